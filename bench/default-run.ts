@@ -4,7 +4,7 @@
  */
 import type { BenchOptions } from './arguments.js';
 import { BenchCluster } from './bench-cluster.js';
-import { currentLoad, machineFacts, machineWarnings, othersWarning } from '../chaos/measure/machine.js';
+import { currentLoad, machineFacts, machineWarnings, backgroundLoadWarning } from '../chaos/measure/machine.js';
 import { checkTargets, type ClusterShape } from './targets.js';
 import { measurePaging, DEFAULT_PAGING_PLAN } from './measures/paging.js';
 import { isUnfiltered, planOf } from './plan.js';
@@ -35,7 +35,7 @@ export async function benchmark(options: BenchOptions): Promise<Report> {
       ? await measureInstrumentation(target, { ...DEFAULT_INSTRUMENTATION_PLAN, keys, seed })
       : null;
     const othersCores = others.cores();
-    const busy = othersWarning(othersCores, machine.cores);
+    const busy = backgroundLoadWarning(othersCores, machine.cores);
     return {
       machine,
       cluster,

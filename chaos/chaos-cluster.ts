@@ -1,6 +1,6 @@
 /** A local cluster with a fault-injection proxy on every link. */
 import type { Topology } from '../src/core/cluster-file/topology.js';
-import { launchCluster, START_CLUSTER, type StartClusterOptions } from '../cluster/start-cluster.js';
+import { launchCluster, START_CLUSTER_OPTION_NAMES, type StartClusterOptions } from '../cluster/start-cluster.js';
 import { LocalCluster, type LaunchedCluster } from '../cluster/local-cluster.js';
 import { processState } from '../cluster/processes/process-state.js';
 import { MAP_ADDRESS, type AddressMappingOption } from '../src/adapters/grpc/address-mapping.js';
@@ -10,7 +10,7 @@ import { ChaosControls } from './chaos-controls.js';
 import { confirmed, type ChaosTarget, type Fault, type Processes, type TargetNode } from './faults/fault.js';
 import type { ResetOptions } from './faults/link-faults.js';
 import type { Network, PlacedToxic } from './network.js';
-import { CLIENTS } from './parties.js';
+import { CLIENTS } from './link-endpoints.js';
 import { ProxiedLinks } from './proxied-links.js';
 import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 import { plannedZoneSettings } from './zone-settings.js';
@@ -28,8 +28,8 @@ export interface StartChaosClusterOptions extends StartClusterOptions {
   readonly zoneLatency?: string | undefined;
 }
 
-const START_CHAOS_CLUSTER: OptionNames<StartChaosClusterOptions> = {
-  ...START_CLUSTER,
+const CHAOS_CLUSTER_OPTION_NAMES: OptionNames<StartChaosClusterOptions> = {
+  ...START_CLUSTER_OPTION_NAMES,
   toxiproxy: true,
   zoneLatency: true,
 };
@@ -51,7 +51,7 @@ const START_CHAOS_CLUSTER: OptionNames<StartChaosClusterOptions> = {
  * ```
  */
 export async function startChaosCluster(options: StartChaosClusterOptions = {}): Promise<ChaosCluster> {
-  checkOptions('startChaosCluster', options, START_CHAOS_CLUSTER);
+  checkOptions('startChaosCluster', options, CHAOS_CLUSTER_OPTION_NAMES);
   let links: ProxiedLinks | undefined;
   try {
     const launched = await launchCluster(options, async ({ topology, folder, cleanup }) => {
@@ -120,7 +120,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   }
 
   protected override async openClient(options: ConnectOptions): Promise<Client> {
-    const name = this.#partyOf(options.name, options.zone);
+    const name = this.#proxyOwnerName(options.name, options.zone);
     // A client that finds the cluster by `url` or `cluster` uses the shared proxies, like an outside application.
     if (name === CLIENTS || options.nodes === undefined) {
       return super.openClient({ ...options, zone: options.zone ?? this.network.zoneOf(CLIENTS) });
@@ -131,7 +131,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   }
 
   /** Returns the name of the proxies that a client uses. Unnamed clients share the proxies of their zone. */
-  #partyOf(name: string | undefined, zone: string | undefined): string {
+  #proxyOwnerName(name: string | undefined, zone: string | undefined): string {
     const { network } = this;
     if (name !== undefined && network.parties.clientProblem({ name }) === undefined) return name;
     return zone === undefined || zone === network.zoneOf(CLIENTS) ? CLIENTS : `${CLIENTS}-${zone}`;

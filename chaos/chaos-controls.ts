@@ -5,37 +5,37 @@ import {
   type BandwidthOptions,
   latency,
   type LatencyOptions,
-  pairsOf,
+  expandLinks,
   resets,
   type ResetOptions,
 } from './faults/link-faults.js';
 import { cutsOf, partition } from './faults/partition.js';
-import { isSamePair, type Pair, type PlacedToxic } from './network.js';
+import { isSameLink, type DirectedLink, type PlacedToxic } from './network.js';
 import { healAllFaults } from './heal-cluster.js';
 
-const PARTITION = 'partition';
+const PARTITION_LABEL = 'partition';
 /** The name under which each type of Toxiproxy fault (toxic) is installed on the proxies. */
-const LABELS = { latency: 'latency', bandwidth: 'bandwidth', reset_peer: 'resets' } as const;
+const LABEL_BY_TOXIC_TYPE = { latency: 'latency', bandwidth: 'bandwidth', reset_peer: 'resets' } as const;
 
 export class ChaosControls {
   constructor(private readonly target: ChaosTarget) {}
 
   /** Applies the partition and restores all links that the expression does not cut. */
   async partition(expression: string): Promise<void> {
-    const fault = partition(this.target, expression, PARTITION);
+    const fault = partition(this.target, expression, PARTITION_LABEL);
     const cuts = cutsOf(this.target, expression);
-    await this.#clear('timeout', (way) => !cuts.some((cut) => isSamePair(cut, way)));
+    await this.#removeToxics('timeout', (way) => !cuts.some((cut) => isSameLink(cut, way)));
     await confirmed(fault);
   }
 
   /** Removes all partitions and leaves other faults in place. */
   join(): Promise<void> {
-    return this.#clear('timeout', () => true);
+    return this.#removeToxics('timeout', () => true);
   }
 
   /** Cuts one direction of a link, keeping existing cuts. */
   async cut(from: string, to: string): Promise<void> {
-    await confirmed(partition(this.target, `${from} > ${to}`, PARTITION));
+    await confirmed(partition(this.target, `${from} > ${to}`, PARTITION_LABEL));
   }
 
   /** Removes all faults from one direction of a link. */
@@ -63,20 +63,20 @@ export class ChaosControls {
     await healAllFaults(this.target);
   }
 
-  async #replaceFault<T extends Pair>(
-    type: keyof typeof LABELS,
+  async #replaceFault<T extends DirectedLink>(
+    type: keyof typeof LABEL_BY_TOXIC_TYPE,
     options: T,
     make: ((target: ChaosTarget, options: T & { readonly label: string }) => Fault) | undefined,
   ): Promise<void> {
     // Build the fault first, so that invalid options throw before anything changes.
-    const fault = make?.(this.target, { ...options, label: LABELS[type] });
-    const pairs = pairsOf(options.from, options.to, this.target.network.parties);
-    await this.#clear(type, (way) => pairs.some((pair) => isSamePair(pair, way)));
+    const fault = make?.(this.target, { ...options, label: LABEL_BY_TOXIC_TYPE[type] });
+    const pairs = expandLinks(options.from, options.to, this.target.network.parties);
+    await this.#removeToxics(type, (way) => pairs.some((pair) => isSameLink(pair, way)));
     if (fault !== undefined) await confirmed(fault);
   }
 
   /** Removes every Toxiproxy fault (toxic) of this type from the links that `isSelected` selects. */
-  async #clear(type: PlacedToxic['type'], isSelected: (way: Pair) => boolean): Promise<void> {
+  async #removeToxics(type: PlacedToxic['type'], isSelected: (way: DirectedLink) => boolean): Promise<void> {
     const { network } = this.target;
     const toRemove = (await network.toxics()).filter((toxic) => toxic.type === type && isSelected(toxic));
     await Promise.all(toRemove.map(({ label, from, to }) => network.remove(label, from, to)));

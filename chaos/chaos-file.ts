@@ -20,7 +20,7 @@ export interface ChaosFile {
 
 export async function writeChaosFile(cluster: ClusterFile, { kind, url, process }: ChosenToxiproxy): Promise<void> {
   const started = process === undefined ? {} : { process: processIdentity(process.pid) };
-  await writeFileAtomic(fileOf(cluster), `${JSON.stringify({ kind, url, ...started })}\n`);
+  await writeFileAtomic(chaosFilePath(cluster), `${JSON.stringify({ kind, url, ...started })}\n`);
 }
 
 /** Reads the cluster's chaos.json. Returns undefined if the cluster has no proxies or the file is unreadable. */
@@ -28,7 +28,7 @@ export function readChaosFile(cluster: ClusterFile): ChaosFile | undefined {
   // If no node connects through a proxy, any chaos.json is left over from an earlier start and must be ignored.
   if (cluster.topology.nodes.every(({ dial }) => dial === undefined)) return undefined;
   try {
-    return JSON.parse(readFileSync(fileOf(cluster), 'utf8')) as ChaosFile;
+    return JSON.parse(readFileSync(chaosFilePath(cluster), 'utf8')) as ChaosFile;
   } catch {
     return undefined;
   }
@@ -51,7 +51,7 @@ function zonesOf(cluster: ClusterFile): ZoneSettings {
 }
 
 /** Cleans up after a stopped cluster: stops its Toxiproxy server, or removes its proxies from a shared one. */
-export async function endProxies(cluster: ClusterFile): Promise<void> {
+export async function cleanUpProxies(cluster: ClusterFile): Promise<void> {
   const file = readChaosFile(cluster);
   if (file === undefined) return;
   if (file.process !== undefined) {
@@ -60,9 +60,9 @@ export async function endProxies(cluster: ClusterFile): Promise<void> {
     const network = await Network.attach(file.url, cluster.topology).catch(() => undefined);
     await network?.close();
   }
-  await rm(fileOf(cluster), { force: true });
+  await rm(chaosFilePath(cluster), { force: true });
 }
 
-function fileOf(cluster: ClusterFile): string {
+function chaosFilePath(cluster: ClusterFile): string {
   return join(dirname(cluster.file), 'chaos.json');
 }

@@ -34,7 +34,7 @@ export interface CheckOptions {
   readonly homes?: (key: string) => readonly string[];
 }
 
-const CHECK: OptionNames<CheckOptions> = {
+const CHECK_OPTION_NAMES: OptionNames<CheckOptions> = {
   budget: true,
   replicas: true,
   copies: true,
@@ -66,7 +66,7 @@ export interface CheckResult {
  * ```
  */
 export function check(history: readonly HistoryEvent[], options: CheckOptions = {}): CheckResult {
-  checkOptions('check', options, CHECK);
+  checkOptions('check', options, CHECK_OPTION_NAMES);
   const operations = pairOperations(history);
   const split = splitHistory(operations);
   const { committed } = split;
@@ -92,16 +92,23 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
   }
   if (options.dumps !== undefined) verdicts.push(checkConvergence(options.dumps, options.homes));
   const result = {
-    verdict: overall(verdicts),
+    verdict: overallOutcome(verdicts),
     operations: operations.length,
     keys: new Set(operations.flatMap(keysOf)).size,
-    outcomes: { ok: count(operations, 'ok'), fail: count(operations, 'fail'), unknown: count(operations, 'unknown') },
+    outcomes: {
+      ok: countWithOutcome(operations, 'ok'),
+      fail: countWithOutcome(operations, 'fail'),
+      unknown: countWithOutcome(operations, 'unknown'),
+    },
     verdicts,
   };
   return undecidedIf(result, coverageProblem(operations, verdicts));
 }
 
-/** Checks the whole history, and each prefix in which transactions had more isolated keys. */
+/**
+ * Checks the history for serializability. The check skips keys that may have had a last-writer-wins write, so if a
+ * key's first such write is unanswered, the history before that write is checked too.
+ */
 function checkTransactions(
   history: readonly HistoryEvent[],
   operations: readonly Operation[],
@@ -125,15 +132,15 @@ export function undecidedIf(result: CheckResult, reason: string | undefined): Ch
 /** Returns the result with one more checker's verdict included. */
 export function withVerdict({ reason, ...result }: CheckResult, verdict: Verdict): CheckResult {
   const verdicts = [...result.verdicts, verdict];
-  return undecidedIf({ ...result, verdict: overall(verdicts), verdicts }, reason);
+  return undecidedIf({ ...result, verdict: overallOutcome(verdicts), verdicts }, reason);
 }
 
-function overall(verdicts: readonly Verdict[]): Outcome {
+function overallOutcome(verdicts: readonly Verdict[]): Outcome {
   const verdictKinds = new Set(verdicts.map(({ verdict }) => verdict));
   return verdictKinds.has('invalid') ? 'invalid' : verdictKinds.has('undecided') ? 'undecided' : 'valid';
 }
 
-function count(operations: readonly Operation[], outcome: Operation['outcome']): number {
+function countWithOutcome(operations: readonly Operation[], outcome: Operation['outcome']): number {
   return operations.filter((one) => one.outcome === outcome).length;
 }
 

@@ -10,21 +10,21 @@ import { healNode } from './faults/node-faults.js';
 
 /** Nodes reconnect within 2 s; the rest is margin for restarts and slow machines. */
 const RECONNECT_TIMEOUT_MS = 60_000;
-const NOTICE_MS = 2 * HEARTBEAT_MS;
+const DISCONNECT_DETECTION_MS = 2 * HEARTBEAT_MS;
 
 /** A cluster to heal. `network` is undefined if it has no proxies. */
 type HealTarget = Omit<ChaosTarget, 'network'> & { readonly network: ChaosTarget['network'] | undefined };
 
 /** The result of scrubbing a node that had flipped bits. */
-type Scrubbed = { readonly node: string } & Pick<ScrubStep, 'damaged' | 'repaired' | 'unrepairedKeys'>;
+type NodeScrubResult = { readonly node: string } & Pick<ScrubStep, 'damaged' | 'repaired' | 'unrepairedKeys'>;
 
 /**
  * Removes network, clock and disk faults, resumes paused nodes and starts stopped ones. Once all nodes can reach each
  * other, scrubs those that have flipped bits. Throws TIMEOUT if the nodes do not reconnect.
  */
-export async function healAllFaults(target: HealTarget): Promise<Scrubbed[]> {
+export async function healAllFaults(target: HealTarget): Promise<NodeScrubResult[]> {
   await reconnect(target);
-  const scrubbed: Scrubbed[] = [];
+  const scrubbed: NodeScrubResult[] = [];
   for (const node of target.targets) {
     const scrub = await healFlippedBits(target, node);
     if (scrub === undefined) continue;
@@ -50,7 +50,7 @@ async function reconnect(target: HealTarget): Promise<void> {
   if (await awaitLinks(targets, waitOptions)) {
     // Wait and check again: removing a partition closes the affected connections, and a node may still report them as
     // up.
-    await sleep(NOTICE_MS);
+    await sleep(DISCONNECT_DETECTION_MS);
     if (await awaitLinks(targets, waitOptions)) return;
   }
   const message = `All faults were removed, but not every node reaches every other one after ${RECONNECT_TIMEOUT_MS} ms. See \`fulcrum status\` and node.log in the data folders.`;

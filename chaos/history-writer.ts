@@ -21,7 +21,7 @@ interface ReadResult extends Pick<GetResult, 'found' | 'value' | 'version'> {
 }
 
 /** For each history, the last TTL that was written to each key. */
-const ttlsOf = new WeakMap<HistoryEvent[], Map<string, number>>();
+const lastTtlsByHistory = new WeakMap<HistoryEvent[], Map<string, number>>();
 
 /** An operation in flight. Call exactly one of its callbacks, once. */
 export interface PendingOperation {
@@ -32,10 +32,10 @@ export interface PendingOperation {
 }
 
 /** Offset from `performance.now()` to the system's monotonic clock, which all local processes share. */
-const BASE_MS = Number(process.hrtime.bigint()) / 1e6 - performance.now();
+const CLOCK_OFFSET_MS = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 
 export function historyTimeMs(): number {
-  return BASE_MS + performance.now();
+  return CLOCK_OFFSET_MS + performance.now();
 }
 
 /**
@@ -43,8 +43,8 @@ export function historyTimeMs(): number {
  * history allows only one operation in flight per process.
  */
 export class HistoryWriter {
-  readonly #free: string[] = [];
-  #slots = 0;
+  readonly #idleProcessNames: string[] = [];
+  #processNameCount = 0;
 
   constructor(
     private readonly events: HistoryEvent[],
@@ -53,14 +53,14 @@ export class HistoryWriter {
   ) {}
 
   begin(key: string, kind: HistoryKind, asked: InvokeFields = {}): PendingOperation {
-    const process = this.#free.pop() ?? this.#newSlot();
+    const process = this.#idleProcessNames.pop() ?? this.#newProcessName();
     for (const item of asked.items ?? []) if (item.ttlMs !== undefined) this.#rememberTtl(item.key, item.ttlMs);
     const begun = this.#beginAs(process, historyTimeMs(), key, kind, this.#withTtl(key, asked));
     const freed =
       <A extends unknown[]>(end: (...args: A) => void) =>
       (...args: A): void => {
         end(...args);
-        this.#free.push(process);
+        this.#idleProcessNames.push(process);
       };
     return {
       succeeded: freed(begun.succeeded),
@@ -74,7 +74,7 @@ export class HistoryWriter {
    * not overlap and any existing name may have been in use since then.
    */
   completedRead(key: string, result: ReadResult, sinceMs: number): void {
-    this.#beginAs(this.#newSlot(), sinceMs, key, 'get').succeeded(result);
+    this.#beginAs(this.#newProcessName(), sinceMs, key, 'get').succeeded(result);
   }
 
   #beginAs(
@@ -92,9 +92,13 @@ export class HistoryWriter {
     };
     return {
       succeeded: (result, fields) =>
-        end('ok', { ...('found' in result ? read(result) : written(result, this.session !== undefined)), ...fields }),
+        end('ok', {
+          ...('found' in result ? readResultFields(result) : writeResultFields(result, this.session !== undefined)),
+          ...fields,
+        }),
       succeededWith: (fields) => end('ok', fields),
-      failed: (error, fields) => end(isDefinite(error, kind) ? 'fail' : 'unknown', { ...refused(error), ...fields }),
+      failed: (error, fields) =>
+        end(isDefinite(error, kind) ? 'fail' : 'unknown', { ...errorFields(error), ...fields }),
     };
   }
 
@@ -103,47 +107,51 @@ export class HistoryWriter {
    * loss.
    */
   #withTtl(key: string, { keepExpiry = false, ...asked }: InvokeFields): InvokeFields {
-    const ttlMs = keepExpiry ? ttlsOf.get(this.events)?.get(key) : asked.ttlMs;
+    const ttlMs = keepExpiry ? lastTtlsByHistory.get(this.events)?.get(key) : asked.ttlMs;
     if (ttlMs === undefined) return asked;
     this.#rememberTtl(key, ttlMs);
     return { ...asked, ttlMs };
   }
 
   #rememberTtl(key: string, ttlMs: number): void {
-    ttlsOf.set(this.events, (ttlsOf.get(this.events) ?? new Map<string, number>()).set(key, ttlMs));
+    lastTtlsByHistory.set(
+      this.events,
+      (lastTtlsByHistory.get(this.events) ?? new Map<string, number>()).set(key, ttlMs),
+    );
   }
 
-  #newSlot(): string {
-    this.#slots += 1;
-    return this.#slots === 1 ? this.name : `${this.name}/${this.#slots}`;
+  #newProcessName(): string {
+    this.#processNameCount += 1;
+    return this.#processNameCount === 1 ? this.name : `${this.name}/${this.#processNameCount}`;
   }
 }
 
-function read({ found, value, version, unchanged = false, receipt }: ReadResult): Partial<HistoryEvent> {
-  if (found && unchanged && value === undefined) return { ...named(version), receipt: recorded(receipt) };
-  if (found) return { value: labelOf(value), ...named(version), receipt: recorded(receipt) };
+function readResultFields({ found, value, version, unchanged = false, receipt }: ReadResult): Partial<HistoryEvent> {
+  if (found && unchanged && value === undefined)
+    return { ...versionField(version), receipt: toHistoryReceipt(receipt) };
+  if (found) return { value: toHistoryValue(value), ...versionField(version), receipt: toHistoryReceipt(receipt) };
   // A non-linearizable read reports an expired value as absent but with the value's version, so omit the version.
   if (receipt.guarantee !== 'linearizable') return { value: null, receipt: withoutVersion(receipt) };
-  return { value: null, ...named(version), receipt: recorded(receipt) };
+  return { value: null, ...versionField(version), receipt: toHistoryReceipt(receipt) };
 }
 
 /**
  * Returns the history fields of a successful write. Only linearizable and session writes record their version, because
  * a last-writer-wins write gets a second version if the node retries it through consensus.
  */
-function written({ existed, version, receipt }: MutateResult, inSession: boolean): Partial<HistoryEvent> {
+function writeResultFields({ existed, version, receipt }: MutateResult, inSession: boolean): Partial<HistoryEvent> {
   const before = existed === undefined ? {} : { existed };
   const hasVersion = receipt.guarantee === 'linearizable' || (inSession && !receipt.superseded);
   if (!hasVersion) return { ...before, receipt: withoutVersion(receipt) };
-  return { ...before, version, receipt: recorded(receipt) };
+  return { ...before, version, receipt: toHistoryReceipt(receipt) };
 }
 
-function refused(error: unknown): Partial<HistoryEvent> {
+function errorFields(error: unknown): Partial<HistoryEvent> {
   if (!(error instanceof FulcrumError)) return {};
   const { code, currentVersion, receipt } = error;
   if (code !== 'CONDITION_FAILED' || receipt === undefined) return { code };
   const found = currentVersion === 'absent' ? receipt.version : currentVersion;
-  return { code, ...named(found), receipt: recorded(receipt) };
+  return { code, ...versionField(found), receipt: toHistoryReceipt(receipt) };
 }
 
 /** Returns whether the operation certainly had no effect, which is always true of a read. */
@@ -151,11 +159,11 @@ function isDefinite(error: unknown, kind: HistoryKind): boolean {
   return !isMutation({ kind }) || (error instanceof FulcrumError && error.definite);
 }
 
-function named(version: string | undefined): { version?: string } {
+function versionField(version: string | undefined): { version?: string } {
   return version === undefined ? {} : { version };
 }
 
-function recorded(receipt: HistoryReceipt): HistoryReceipt {
+function toHistoryReceipt(receipt: HistoryReceipt): HistoryReceipt {
   const { version, ...rest } = receipt;
   return version === undefined ? rest : { ...rest, version };
 }
@@ -171,7 +179,7 @@ const codec = new MsgpackValueCodec();
  * Converts a value to the string stored in a history. Short strings stay unchanged; numbers, booleans and null are put
  * in parentheses, as are bytes that an increment can add to; anything else is hashed.
  */
-export function labelOf(value: unknown): string {
+export function toHistoryValue(value: unknown): string {
   if (typeof value === 'string' && value.length <= LABEL_LENGTH_MAX) return value;
   if (value === null || ['number', 'boolean', 'bigint'].includes(typeof value)) return `(${String(value)})`;
   const digits = value instanceof Uint8Array && value.length <= LABEL_LENGTH_MAX ? String.fromCharCode(...value) : '';

@@ -109,81 +109,85 @@ export interface HistoryEvent {
 const isText = (value: unknown): boolean => typeof value === 'string';
 const isTextOrNull = (value: unknown): boolean => value === null || typeof value === 'string';
 const isFlag = (value: unknown): boolean => typeof value === 'boolean';
-const isAmount = (value: unknown): boolean => typeof value === 'number' && Number.isFinite(value) && value >= 0;
-const isNames = (value: unknown): boolean => Array.isArray(value) && value.every(isText);
+const isNonNegativeNumber = (value: unknown): boolean =>
+  typeof value === 'number' && Number.isFinite(value) && value >= 0;
+const isStringArray = (value: unknown): boolean => Array.isArray(value) && value.every(isText);
 
-type Field = readonly [is: (value: unknown) => boolean, what: string];
-const TEXT: Field = [isText, 'a string'];
-const TEXT_OR_NULL: Field = [isTextOrNull, 'a string or null'];
-const FLAG: Field = [isFlag, 'true or false'];
-const AMOUNT: Field = [isAmount, 'a number, 0 or greater'];
-const INTEGER: Field = [Number.isSafeInteger, 'a whole number'];
-const OBJECT: Field = [(value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'an object'];
-const NAMES: Field = [isNames, 'a list of names'];
+type FieldRule = readonly [is: (value: unknown) => boolean, what: string];
+const STRING_RULE: FieldRule = [isText, 'a string'];
+const STRING_OR_NULL_RULE: FieldRule = [isTextOrNull, 'a string or null'];
+const BOOLEAN_RULE: FieldRule = [isFlag, 'true or false'];
+const NON_NEGATIVE_RULE: FieldRule = [isNonNegativeNumber, 'a number, 0 or greater'];
+const INTEGER_RULE: FieldRule = [Number.isSafeInteger, 'a whole number'];
+const OBJECT_RULE: FieldRule = [
+  (value) => typeof value === 'object' && value !== null && !Array.isArray(value),
+  'an object',
+];
+const STRING_ARRAY_RULE: FieldRule = [isStringArray, 'a list of names'];
 
-const REQUIRED: readonly (keyof HistoryEvent)[] = ['type', 'process', 'time', 'key', 'kind'];
-const EVENT_FIELDS: { readonly [F in keyof Required<HistoryEvent>]: Field } = {
+const REQUIRED_EVENT_FIELDS: readonly (keyof HistoryEvent)[] = ['type', 'process', 'time', 'key', 'kind'];
+const EVENT_FIELDS: { readonly [F in keyof Required<HistoryEvent>]: FieldRule } = {
   type: [(value) => EVENT_TYPES.includes(value as EventType), `one of ${EVENT_TYPES.join(', ')}`],
-  process: TEXT,
+  process: STRING_RULE,
   time: [(value) => typeof value === 'number' && Number.isFinite(value), 'a number of milliseconds'],
-  key: TEXT,
+  key: STRING_RULE,
   kind: [(value) => HISTORY_KINDS.includes(value as HistoryKind), `one of ${HISTORY_KINDS.join(', ')}`],
-  value: TEXT_OR_NULL,
-  expect: TEXT,
-  expectValue: TEXT_OR_NULL,
-  by: INTEGER,
-  min: INTEGER,
-  max: INTEGER,
-  op: TEXT,
-  named: FLAG,
-  version: TEXT,
-  writer: TEXT,
-  existed: FLAG,
-  ttlMs: AMOUNT,
-  session: TEXT,
-  final: FLAG,
-  code: TEXT,
-  receipt: OBJECT,
-  items: [(value) => Array.isArray(value) && value.every(OBJECT[0]), 'a list of objects'],
-  failedKey: TEXT,
-  outOfBounds: FLAG,
-  retried: FLAG,
-  applied: FLAG,
+  value: STRING_OR_NULL_RULE,
+  expect: STRING_RULE,
+  expectValue: STRING_OR_NULL_RULE,
+  by: INTEGER_RULE,
+  min: INTEGER_RULE,
+  max: INTEGER_RULE,
+  op: STRING_RULE,
+  named: BOOLEAN_RULE,
+  version: STRING_RULE,
+  writer: STRING_RULE,
+  existed: BOOLEAN_RULE,
+  ttlMs: NON_NEGATIVE_RULE,
+  session: STRING_RULE,
+  final: BOOLEAN_RULE,
+  code: STRING_RULE,
+  receipt: OBJECT_RULE,
+  items: [(value) => Array.isArray(value) && value.every(OBJECT_RULE[0]), 'a list of objects'],
+  failedKey: STRING_RULE,
+  outOfBounds: BOOLEAN_RULE,
+  retried: BOOLEAN_RULE,
+  applied: BOOLEAN_RULE,
 };
 
-const ITEM_FIELDS: { readonly [F in keyof Required<HistoryItem>]: Field } = {
-  key: TEXT,
-  value: TEXT_OR_NULL,
-  expect: TEXT,
-  version: TEXT,
-  ttlMs: AMOUNT,
-  keepExpiry: FLAG,
-  by: INTEGER,
-  min: INTEGER,
-  max: INTEGER,
+const ITEM_FIELDS: { readonly [F in keyof Required<HistoryItem>]: FieldRule } = {
+  key: STRING_RULE,
+  value: STRING_OR_NULL_RULE,
+  expect: STRING_RULE,
+  version: STRING_RULE,
+  ttlMs: NON_NEGATIVE_RULE,
+  keepExpiry: BOOLEAN_RULE,
+  by: INTEGER_RULE,
+  min: INTEGER_RULE,
+  max: INTEGER_RULE,
 };
 
-const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: Field } = {
+const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: FieldRule } = {
   guarantee: [(value) => GUARANTEES.includes(value as Guarantee), `one of ${GUARANTEES.join(', ')}`],
-  local: OBJECT,
-  operation: TEXT,
-  level: TEXT,
-  policy: TEXT,
-  acks: AMOUNT,
-  required: AMOUNT,
-  replicas: NAMES,
-  missing: NAMES,
-  hinted: AMOUNT,
-  degraded: FLAG,
-  durableCopies: AMOUNT,
-  rounds: AMOUNT,
-  coordinator: TEXT,
-  replayed: FLAG,
-  superseded: FLAG,
-  afterLatencyWrite: FLAG,
-  mayDiverge: FLAG,
-  version: TEXT,
-  serverMs: AMOUNT,
+  local: OBJECT_RULE,
+  operation: STRING_RULE,
+  level: STRING_RULE,
+  policy: STRING_RULE,
+  acks: NON_NEGATIVE_RULE,
+  required: NON_NEGATIVE_RULE,
+  replicas: STRING_ARRAY_RULE,
+  missing: STRING_ARRAY_RULE,
+  hinted: NON_NEGATIVE_RULE,
+  degraded: BOOLEAN_RULE,
+  durableCopies: NON_NEGATIVE_RULE,
+  rounds: NON_NEGATIVE_RULE,
+  coordinator: STRING_RULE,
+  replayed: BOOLEAN_RULE,
+  superseded: BOOLEAN_RULE,
+  afterLatencyWrite: BOOLEAN_RULE,
+  mayDiverge: BOOLEAN_RULE,
+  version: STRING_RULE,
+  serverMs: NON_NEGATIVE_RULE,
 };
 
 /**
@@ -253,7 +257,7 @@ function parseLine(line: string): HistoryEvent | string {
 
 /** Validates an event. Returns the first problem, or undefined. */
 function eventProblem(event: { readonly [field: string]: unknown }): string | undefined {
-  const missing = REQUIRED.find((field) => event[field] === undefined);
+  const missing = REQUIRED_EVENT_FIELDS.find((field) => event[field] === undefined);
   if (missing !== undefined) return `"${missing}" is missing`;
   const problem = fieldsProblem(event, EVENT_FIELDS, '') ?? itemsProblem(event) ?? incrementProblem(event);
   if (problem !== undefined) return problem;
@@ -288,7 +292,7 @@ function itemsProblem({ type, kind, items }: Partial<HistoryEvent>): string | un
 
 function fieldsProblem(
   holder: { readonly [field: string]: unknown },
-  fields: { readonly [field: string]: Field },
+  fields: { readonly [field: string]: FieldRule },
   prefix: string,
 ): string | undefined {
   for (const [name, value] of Object.entries(holder)) {

@@ -11,19 +11,19 @@
 import { invalidArgument } from '../src/core/errors.js';
 import { linesIn, type EventType, type HistoryEvent, type HistoryKind } from './history.js';
 
-const KEY = 'register';
-const LINE = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/s;
+const REGISTER_KEY = 'register';
+const LOG_LINE_PATTERN = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/s;
 const LINEARIZABLE = { receipt: { guarantee: 'linearizable' } } as const;
 
 /** Parses a Jepsen log, skipping nemesis and other unrelated lines. Throws INVALID_ARGUMENT for malformed operands. */
 export function parseJepsenRegisterLog(text: string | Iterable<string>): HistoryEvent[] {
   return [...linesIn(text)].flatMap((line, at): HistoryEvent[] => {
-    const match = LINE.exec(line.trim());
+    const match = LOG_LINE_PATTERN.exec(line.trim());
     if (match === null) return [];
     const [, process, word, operation, operands] = match as unknown as [string, string, string, string, string];
     const kind: HistoryKind = operation === 'read' ? 'get' : operation === 'write' ? 'put' : 'cas';
     const type: EventType = word === 'info' ? 'unknown' : (word as EventType);
-    const base = { type, process, time: at, key: KEY, kind };
+    const base = { type, process, time: at, key: REGISTER_KEY, kind };
     if (operands.startsWith(':')) return [{ ...base, code: operands.slice(1) }];
     return [{ ...base, ...fieldsOf(kind, type, operands, at + 1) }];
   });

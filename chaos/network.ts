@@ -1,8 +1,11 @@
-/** Manages a cluster's proxies: to each node, one from every other node, every named client and the unnamed clients. */
+/**
+ * Manages a cluster's proxies. Each node has one incoming proxy per peer, one per named client, and one that the
+ * unnamed clients share.
+ */
 import type { ToxicDirection, ToxicType } from 'toxiproxy-node-client';
 import { nodeNamed, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';
 import { invalidArgument } from '../src/core/errors.js';
-import { CLIENTS, Parties, type NamedClient } from './parties.js';
+import { CLIENTS, LinkEndpoints, type NamedClient } from './link-endpoints.js';
 import {
   ClusterProxies,
   type ListedProxy,
@@ -14,23 +17,23 @@ import { parseZoneLatency } from './zone-latency.js';
 import type { ZoneSettings } from './zone-settings.js';
 
 /** The label of the toxics that simulate the distance between zones. They are not faults. */
-const BASELINE = 'zones.baseline';
+const ZONE_LATENCY_LABEL = 'zones.baseline';
 /** Label prefix of the copies that apply a fault on `clients` to the proxies of named clients. */
-const INHERITED = `${CLIENTS}.`;
+const INHERITED_LABEL_PREFIX = `${CLIENTS}.`;
 const STREAMS = ['upstream', 'downstream'] as const;
 
 /** A directed link from a sender to a receiver. */
-export interface Pair {
+export interface DirectedLink {
   readonly from: string;
   readonly to: string;
 }
 
-export function isSamePair(one: Pair, other: Pair): boolean {
+export function isSameLink(one: DirectedLink, other: DirectedLink): boolean {
   return one.from === other.from && one.to === other.to;
 }
 
 /** An active toxic (a Toxiproxy fault), with the direction that it affects and the label of its fault. */
-export interface PlacedToxic extends Pair {
+export interface PlacedToxic extends DirectedLink {
   readonly label: string;
   readonly type: ToxicType;
   readonly attributes: Readonly<Record<string, number>>;
@@ -38,13 +41,13 @@ export interface PlacedToxic extends Pair {
 }
 
 /** Returns the upstream host:port of the proxy through which `from` connects to `to`. */
-export type Upstream = (from: string, to: NodeTopology) => string;
+export type UpstreamResolver = (from: string, to: NodeTopology) => string;
 
-const itsAddress: Upstream = (_, { address }) => address;
+const defaultUpstream: UpstreamResolver = (_, { address }) => address;
 
 interface NetworkOptions {
   /** Default: the target node's address. */
-  readonly upstream?: Upstream | undefined;
+  readonly upstream?: UpstreamResolver | undefined;
   readonly zones?: ZoneSettings | undefined;
 }
 
@@ -52,7 +55,7 @@ export class Network {
   /** http://host:port of the Toxiproxy API. */
   readonly url: string;
   readonly nodes: readonly string[];
-  readonly parties: Parties;
+  readonly parties: LinkEndpoints;
 
   private constructor(
     private readonly server: ClusterProxies,
@@ -62,7 +65,7 @@ export class Network {
     private readonly options: NetworkOptions,
   ) {
     this.url = server.url;
-    this.parties = new Parties(topology.nodes, clientsOf(topology, proxies));
+    this.parties = new LinkEndpoints(topology.nodes, clientsOf(topology, proxies));
     this.nodes = this.parties.nodes;
   }
 
@@ -83,20 +86,20 @@ export class Network {
     options: NetworkOptions = {},
     newClients: readonly NamedClient[] = [],
   ): Promise<Network> {
-    const { upstream = itsAddress } = options;
+    const { upstream = defaultUpstream } = options;
     const server = new ClusterProxies(url, topology.name);
     const existing = await server.list();
-    const wanted = pathsOf(topology, [...clientsOf(topology, existing), ...newClients]).map((path) => ({
+    const wanted = requiredProxiesOf(topology, [...clientsOf(topology, existing), ...newClients]).map((path) => ({
       ...path,
       listen: (path.from === CLIENTS ? nodeNamed(topology, path.to).advertise : undefined) ?? '127.0.0.1:0',
       upstream: upstream(path.from, nodeNamed(topology, path.to)),
     }));
     // Also recreate any proxy that points to the wrong address: it belonged to a removed node with the same name.
     await server.create(
-      wanted.filter((proxy) => existing.find((one) => isSamePair(one, proxy))?.upstream !== proxy.upstream),
+      wanted.filter((proxy) => existing.find((one) => isSameLink(one, proxy))?.upstream !== proxy.upstream),
     );
     const network = await Network.attach(url, topology, options);
-    await network.#applyBaseline();
+    await network.#applyZoneLatency();
     return network;
   }
 
@@ -104,7 +107,7 @@ export class Network {
   static async attach(url: string, topology: Topology, options: NetworkOptions = {}): Promise<Network> {
     const server = new ClusterProxies(url, topology.name);
     const proxies = await server.list();
-    const missing = pathsOf(topology, []).find((path) => !proxies.some((proxy) => isSamePair(proxy, path)));
+    const missing = requiredProxiesOf(topology, []).find((path) => !proxies.some((proxy) => isSameLink(proxy, path)));
     if (missing !== undefined) throw server.failure(`the server has no proxy from ${missing.from} to ${missing.to}`);
     return new Network(server, topology, proxies, options);
   }
@@ -130,7 +133,7 @@ export class Network {
         toxics
           .filter(isFault)
           .map((toxic) =>
-            this.server.addToxic({ from: name, to, client }, { ...toxic, label: INHERITED + toxic.label }),
+            this.server.addToxic({ from: name, to, client }, { ...toxic, label: INHERITED_LABEL_PREFIX + toxic.label }),
           ),
       ),
     );
@@ -139,7 +142,7 @@ export class Network {
 
   /** Returns the address of the proxy through which `from` connects to `to`. */
   address(from: string, to: string): string {
-    const proxy = this.proxies.find((one) => isSamePair(one, { from, to }));
+    const proxy = this.proxies.find((one) => isSameLink(one, { from, to }));
     if (proxy === undefined) throw new Error(`there is no proxy for connections from ${from} to ${to}`);
     return proxy.listen;
   }
@@ -164,7 +167,7 @@ export class Network {
   }
 
   /** Whether a fault on the link `fault` applies to `link`. */
-  affects(fault: Pair, link: Pair): boolean {
+  affects(fault: DirectedLink, link: DirectedLink): boolean {
     return this.parties.includes(fault.from, link.from) && this.parties.includes(fault.to, link.to);
   }
 
@@ -188,12 +191,12 @@ export class Network {
     // Named clients may have been created since this object attached.
     const proxies = [from, to].includes(CLIENTS) ? await this.server.list() : this.proxies;
     const candidates = STREAMS.flatMap((stream) =>
-      [label, INHERITED + label].map((name) => ({ ...toxic, stream, label: name })),
+      [label, INHERITED_LABEL_PREFIX + label].map((name) => ({ ...toxic, stream, label: name })),
     );
     await Promise.all(
       proxies.flatMap((proxy) =>
         candidates
-          .filter((one) => belongsTo(faultOf(proxy, one), label, from, to))
+          .filter((one) => matchesFaultFilter(faultOf(proxy, one), label, from, to))
           .map((one) => this.server.addToxic(proxy, one)),
       ),
     );
@@ -204,7 +207,7 @@ export class Network {
     await Promise.all(
       (await this.server.list()).flatMap((proxy) =>
         proxy.toxics
-          .filter((toxic) => isFault(toxic) && belongsTo(faultOf(proxy, toxic), label, from, to))
+          .filter((toxic) => isFault(toxic) && matchesFaultFilter(faultOf(proxy, toxic), label, from, to))
           .map((toxic) => this.server.removeToxic(proxy, toxic)),
       ),
     );
@@ -231,7 +234,7 @@ export class Network {
   }
 
   /** Delays each direction of each proxy by half of the round trip between the zones at its ends. */
-  async #applyBaseline(): Promise<void> {
+  async #applyZoneLatency(): Promise<void> {
     if (this.options.zones === undefined) return;
     const apply = async (proxy: ListedProxy, stream: ToxicDirection): Promise<void> => {
       const halfMs = this.baselineMs(proxy.from, proxy.to) / 2;
@@ -240,13 +243,18 @@ export class Network {
       if (latency === (present?.attributes['latency'] ?? 0)) return;
       if (present !== undefined) await this.server.removeToxic(proxy, present);
       if (latency === 0) return;
-      await this.server.addToxic(proxy, { label: BASELINE, stream, type: 'latency', attributes: { latency } });
+      await this.server.addToxic(proxy, {
+        label: ZONE_LATENCY_LABEL,
+        stream,
+        type: 'latency',
+        attributes: { latency },
+      });
     };
     for (const proxy of this.proxies) await Promise.all(STREAMS.map((stream) => apply(proxy, stream)));
   }
 }
 
-function pathsOf({ nodes }: Topology, clients: readonly NamedClient[]): ProxyId[] {
+function requiredProxiesOf({ nodes }: Topology, clients: readonly NamedClient[]): ProxyId[] {
   const ids = nodes.map(({ id }) => id);
   return ids.flatMap((to) => [
     ...[...ids.filter((id) => id !== to), CLIENTS].map((from) => ({ from, to })),
@@ -265,22 +273,22 @@ function clientsOf({ nodes }: Topology, proxies: readonly ProxyId[]): NamedClien
 }
 
 function isFault({ label }: ListedToxic): boolean {
-  return label !== BASELINE;
+  return label !== ZONE_LATENCY_LABEL;
 }
 
 type FaultId = Pick<PlacedToxic, 'label' | 'from' | 'to'>;
 
 /** Returns the label and the directed link of the fault that a toxic on this proxy implements. */
 function faultOf(proxy: ProxyId, { label, stream }: Pick<ListedToxic, 'label' | 'stream'>): FaultId {
-  if (proxy.client !== undefined && label.startsWith(INHERITED)) {
-    return faultOf({ from: CLIENTS, to: proxy.to }, { label: label.slice(INHERITED.length), stream });
+  if (proxy.client !== undefined && label.startsWith(INHERITED_LABEL_PREFIX)) {
+    return faultOf({ from: CLIENTS, to: proxy.to }, { label: label.slice(INHERITED_LABEL_PREFIX.length), stream });
   }
   return stream === 'upstream' ? { label, from: proxy.from, to: proxy.to } : { label, from: proxy.to, to: proxy.from };
 }
 
 /** Whether the fault has this label and link. An omitted label or link matches every fault. */
-function belongsTo(fault: FaultId, label = fault.label, from?: string, to?: string): boolean {
-  return fault.label === label && (from === undefined || to === undefined || isSamePair(fault, { from, to }));
+function matchesFaultFilter(fault: FaultId, label = fault.label, from?: string, to?: string): boolean {
+  return fault.label === label && (from === undefined || to === undefined || isSameLink(fault, { from, to }));
 }
 
 function refuseReservedName({ nodes }: Topology): void {

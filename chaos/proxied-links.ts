@@ -5,12 +5,12 @@ import { fileURLToPath } from 'node:url';
 import type { OrphanCleanup } from '../cluster/processes/orphan-cleanup.js';
 import { killAndWait } from '../cluster/processes/signals.js';
 import type { Topology } from '../src/core/cluster-file/topology.js';
-import { Network, type Upstream } from './network.js';
-import type { NamedClient } from './parties.js';
+import { Network, type UpstreamResolver } from './network.js';
+import type { NamedClient } from './link-endpoints.js';
 import { chooseToxiproxy, type ChosenToxiproxy } from './toxiproxy/toxiproxy-choice.js';
 import { writeZoneSettings, type ZoneSettings } from './zone-settings.js';
 
-const REAPER = fileURLToPath(new URL('./toxiproxy/proxy-reaper.js', import.meta.url));
+const PROXY_REAPER_SCRIPT = fileURLToPath(new URL('./toxiproxy/proxy-reaper.js', import.meta.url));
 
 interface ProxiedLinksOptions {
   /** Absolute path of the directory that contains the cluster file. */
@@ -19,14 +19,14 @@ interface ProxiedLinksOptions {
   /** Stops the proxies when this process exits or is killed. If undefined, they outlive this process. */
   readonly cleanup: OrphanCleanup | undefined;
   /** Chooses each proxy's upstream. Default: the target node's address. */
-  readonly upstream?: Upstream | undefined;
+  readonly upstream?: UpstreamResolver | undefined;
   /** The latency between zones, which is saved in `folder`. */
   readonly zones?: ZoneSettings | undefined;
 }
 
 export class ProxiedLinks {
   #network: Network | undefined;
-  #updated: Promise<unknown> = Promise.resolve();
+  #lastUpdate: Promise<unknown> = Promise.resolve();
 
   private constructor(
     readonly toxiproxy: ChosenToxiproxy,
@@ -37,7 +37,8 @@ export class ProxiedLinks {
   static async open({ folder, use, cleanup, upstream, zones = {} }: ProxiedLinksOptions): Promise<ProxiedLinks> {
     await writeZoneSettings(folder, zones);
     const logFile = join(folder, 'toxiproxy.log');
-    // On a busy connection, toxiproxy-server overlaps two latency toxics. The embedded server adds them up.
+    // Prefer the embedded server if zones have latency, so that a latency fault adds to that delay. On a busy
+    // connection, toxiproxy-server lets the two delays overlap instead.
     const preferEmbedded = (zones.latency ?? '0') !== '0';
     const toxiproxy = await chooseToxiproxy({ use, preferEmbedded, withParent: cleanup !== undefined, logFile });
     if (toxiproxy.process !== undefined) cleanup?.watch(toxiproxy.process);
@@ -53,7 +54,8 @@ export class ProxiedLinks {
   /** Creates or replaces the proxies and returns the topology with their addresses. */
   async rewire(topology: Topology): Promise<Topology> {
     await this.releasePorts();
-    if (this.toxiproxy.kind === 'given' && this.cleanup !== undefined) reapLater(this.toxiproxy.url, topology.name);
+    if (this.toxiproxy.kind === 'given' && this.cleanup !== undefined)
+      removeProxiesOnExit(this.toxiproxy.url, topology.name);
     this.#network = await Network.create(this.toxiproxy.url, topology, this.options);
     return this.#network.rewire(topology);
   }
@@ -77,8 +79,8 @@ export class ProxiedLinks {
   /** Runs changes in sequence, so that a node and a client that are added concurrently get a proxy between them. */
   #update(change: () => Promise<Network>): Promise<Network> {
     const run = async (): Promise<Network> => (this.#network = await change());
-    const updated = this.#updated.then(run, run);
-    this.#updated = updated;
+    const updated = this.#lastUpdate.then(run, run);
+    this.#lastUpdate = updated;
     return updated;
   }
 
@@ -90,8 +92,8 @@ export class ProxiedLinks {
 }
 
 /** Starts a process that removes the cluster's proxies from an external server when this process exits. */
-function reapLater(url: string, cluster: string): void {
-  const child = spawn(process.execPath, [REAPER, url, cluster], {
+function removeProxiesOnExit(url: string, cluster: string): void {
+  const child = spawn(process.execPath, [PROXY_REAPER_SCRIPT, url, cluster], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });

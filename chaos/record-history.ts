@@ -6,7 +6,7 @@ import { checkOptions, type OptionNames } from '../src/core/options/option-names
 import type { HistoryEvent } from './history.js';
 import { HistoryWriter } from './history-writer.js';
 import { historyTap } from './recording/history-tap.js';
-import { recordedCache, recordedWatch } from './recording/indirect-reads.js';
+import { recordedCache, recordedWatch } from './recording/cache-and-watch-reads.js';
 import { recordedBatches, recordedKeyCalls } from './recording/key-calls.js';
 import { override } from './recording/override.js';
 import { recordedScans } from './recording/scans.js';
@@ -22,12 +22,12 @@ export interface RecordOptions {
   readonly session?: string | undefined;
 }
 
-const RECORD: OptionNames<RecordOptions> = { into: true, process: true, session: true };
+const RECORD_OPTION_NAMES: OptionNames<RecordOptions> = { into: true, process: true, session: true };
 
 /** A client with a `history` of the events recorded so far. */
 export type RecordedClient = Client & { readonly history: HistoryEvent[] };
 
-const callersOf = new WeakMap<HistoryEvent[], number>();
+const callerCountByHistory = new WeakMap<HistoryEvent[], number>();
 
 /**
  * Returns a client that records every value it reads or writes: single calls, batches, updates, locks, scans, pages,
@@ -43,10 +43,10 @@ const callersOf = new WeakMap<HistoryEvent[], number>();
  * ```
  */
 export function recordHistory(client: Client, options: RecordOptions = {}): RecordedClient {
-  checkOptions('recordHistory', options, RECORD);
+  checkOptions('recordHistory', options, RECORD_OPTION_NAMES);
   const history = options.into ?? [];
-  const number = (callersOf.get(history) ?? 0) + 1;
-  callersOf.set(history, number);
+  const number = (callerCountByHistory.get(history) ?? 0) + 1;
+  callerCountByHistory.set(history, number);
   const process = options.process ?? `c${number}`;
   const writer = new HistoryWriter(history, process, options.session);
   // Only some methods need a client that intercepts each request, so it is created on first use.

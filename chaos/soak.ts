@@ -6,7 +6,7 @@ import { messageOf } from '../src/core/errors.js';
 import type { Policy } from '../src/core/policy.js';
 import { writeReport } from './report/write-report.js';
 import { runScenario } from './run/run-scenario.js';
-import { stretched, type Scenario } from './scenario/scenario.js';
+import { scaleToDuration, type Scenario } from './scenario/scenario.js';
 import { shippedScenarios } from './scenario/load.js';
 
 const HELP = `Cycles through all built-in scenarios and their policies for a fixed time.
@@ -39,7 +39,7 @@ interface Round {
   readonly policy: Policy;
 }
 
-interface Line {
+interface SummaryRow {
   readonly scenario: string;
   readonly policy: Policy;
   runs: number;
@@ -51,18 +51,18 @@ interface Line {
 
 async function main(): Promise<number> {
   const [minutes, seed, seconds] = [Number(values.minutes), Number(values.seed), Number(values.seconds)];
-  if (values.help) return description(HELP, 0);
+  if (values.help) return printAndReturn(HELP, 0);
   const rounds = await roundsOf(values.scenario);
   const fits = minutes > 0 && Number.isInteger(seed) && seconds >= 5 && rounds.length > 0;
-  if (!fits) return description(HELP, 2);
+  if (!fits) return printAndReturn(HELP, 2);
   const untilMs = performance.now() + minutes * 60_000;
-  const lines = rounds.map(({ scenario, policy }): Line => {
+  const lines = rounds.map(({ scenario, policy }): SummaryRow => {
     return { scenario: scenario.name, policy, runs: 0, held: 0, broken: 0, failed: 0, operations: 0 };
   });
   for (let number = 0; performance.now() < untilMs; number += 1) {
     const { scenario, policy } = rounds[number % rounds.length]!;
     const line = lines[number % rounds.length]!;
-    await runOne({ policy, scenario: stretched(scenario, seconds) }, seed + number, line);
+    await runOne({ policy, scenario: scaleToDuration(scenario, seconds) }, seed + number, line);
   }
   return summarize(lines.filter(({ runs }) => runs > 0));
 }
@@ -79,7 +79,7 @@ async function roundsOf(names: readonly string[]): Promise<Round[]> {
   );
 }
 
-async function runOne({ scenario, policy }: Round, seed: number, line: Line): Promise<void> {
+async function runOne({ scenario, policy }: Round, seed: number, line: SummaryRow): Promise<void> {
   const title = `${scenario.name} ${policy} seed ${seed}`;
   line.runs += 1;
   try {
@@ -100,7 +100,7 @@ async function runOne({ scenario, policy }: Round, seed: number, line: Line): Pr
   }
 }
 
-function summarize(lines: readonly Line[]): number {
+function summarize(lines: readonly SummaryRow[]): number {
   const broken = lines.reduce((sum, line) => sum + line.broken, 0);
   const failed = lines.reduce((sum, line) => sum + line.failed, 0);
   const runs = lines.reduce((sum, line) => sum + line.runs, 0);
@@ -123,7 +123,7 @@ function summarize(lines: readonly Line[]): number {
   return broken > 0 ? 1 : failed > 0 ? 3 : 0;
 }
 
-function description(text: string, code: number): number {
+function printAndReturn(text: string, code: number): number {
   (code === 0 ? process.stdout : process.stderr).write(`${text}\n`);
   return code;
 }

@@ -31,14 +31,14 @@ function agesOfKey(ofKey: readonly Operation[]): ReadAge[] {
   const writers = groupBy(writes, writtenValue);
   return ofKey.flatMap((read): ReadAge[] => {
     if (isMutation(read) || read.outcome !== 'ok' || read.value === undefined) return [];
-    const shown = lastEnd(writers.get(read.value) ?? [], read);
+    const shown = latestWriteEndMs(writers.get(read.value) ?? [], read);
     if (shown === undefined) return [];
     return [{ read, staleMs: Math.max(0, read.startMs - endAfter(shown)) }];
   });
 }
 
 /** Returns the latest time at which the read's value may have been written, or undefined if no write matches. */
-function lastEnd(writers: readonly Operation[], read: Operation): number | undefined {
+function latestWriteEndMs(writers: readonly Operation[], read: Operation): number | undefined {
   const before = writers.filter(({ startMs }) => startMs <= read.endMs);
   if (before.length > 0) return Math.max(...before.map(({ outcome, endMs }) => (outcome === 'ok' ? endMs : Infinity)));
   return read.value === null ? -Infinity : undefined;

@@ -30,7 +30,7 @@ export interface Workload {
   step(caller: Caller): Promise<unknown>;
 }
 
-export function keysOf(prefix: string, count: number): string[] {
+export function makeWorkloadKeys(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}-${index}`);
 }
 
@@ -40,7 +40,7 @@ function pick<T>(random: SeededRandom, from: readonly T[]): T {
 
 /** Mixes all operation types on a few contended keys, to test linearizability. */
 function register({ levels, timeoutMs }: WorkloadOptions): Workload {
-  const keys = keysOf('register', 12);
+  const keys = makeWorkloadKeys('register', 12);
   return {
     name: 'register',
     keys,
@@ -68,7 +68,7 @@ export const COUNTER_PREFIX = 'counter';
 
 /** Increments counters by read and compare-and-set. checkers/counters.ts verifies the totals. */
 function counters({ timeoutMs }: WorkloadOptions): Workload {
-  const keys = keysOf(COUNTER_PREFIX, 4);
+  const keys = makeWorkloadKeys(COUNTER_PREFIX, 4);
   return {
     name: 'counters',
     keys,
@@ -77,19 +77,19 @@ function counters({ timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
-const STOCK = 'stock';
+const STOCK_KEY = 'stock';
 const STOCK_BOUNDS = { min: 0, max: 4 };
 
-/** Sends native increments: unbounded ones to totals, and bounded ones in both directions to a stock. */
+/** Calls `increment`: adds without bounds to the `total` keys, and adds 1 or -1 within bounds to the `stock` key. */
 function increments({ levels, timeoutMs }: WorkloadOptions): Workload {
-  const keys = [...keysOf('total', 3), STOCK];
+  const keys = [...makeWorkloadKeys('total', 3), STOCK_KEY];
   return {
     name: 'increments',
     keys,
     step: async ({ client, random, label }) => {
       const key = pick(random, keys);
       if (random.unit() < 0.25) return client.get(key, { level: pick(random, levels), timeoutMs });
-      const [by, bounds] = key === STOCK ? [pick(random, [-1, 1]), STOCK_BOUNDS] : [pick(random, [1, 2, 5]), {}];
+      const [by, bounds] = key === STOCK_KEY ? [pick(random, [-1, 1]), STOCK_BOUNDS] : [pick(random, [1, 2, 5]), {}];
       if (random.unit() < 0.8) return client.increment(key, by, { ...bounds, timeoutMs });
       // The second call must replay the first, or take its place if that one was not applied.
       const options = { ...bounds, timeoutMs, opId: label() };
@@ -101,7 +101,7 @@ function increments({ levels, timeoutMs }: WorkloadOptions): Workload {
 
 /** Creates, deletes and reads keys, to detect lost creates and deleted values that reappear. */
 function deletes({ levels, timeoutMs }: WorkloadOptions): Workload {
-  const keys = keysOf('deleted', 16);
+  const keys = makeWorkloadKeys('deleted', 16);
   return {
     name: 'deletes',
     keys,
@@ -118,14 +118,14 @@ function deletes({ levels, timeoutMs }: WorkloadOptions): Workload {
 
 /** Reads and writes only at level ONE, to measure its latency and staleness. */
 function latency({ timeoutMs }: WorkloadOptions): Workload {
-  return readsAndWrites('latency', keysOf('latency', 16), 0.6, { level: 'ONE', timeoutMs });
+  return readsAndWrites('latency', makeWorkloadKeys('latency', 16), 0.6, { level: 'ONE', timeoutMs });
 }
 
 const LARGE_VALUE_BYTES = 1_024;
 
 /** Reads values that are large enough for the value files. Writes are rare, because each replaces a damaged record. */
 function largeValues({ levels, timeoutMs }: WorkloadOptions): Workload {
-  const keys = keysOf('large', 120);
+  const keys = makeWorkloadKeys('large', 120);
   const unwritten = [...keys];
   const padded = ({ random, label }: Caller): string => {
     let value = label();
@@ -155,7 +155,7 @@ const SESSION_CALLS = 60;
 
 /** Reads and writes at level ONE through sessions, to test read-your-writes and monotonic reads. */
 function sessions({ timeoutMs }: WorkloadOptions): Workload {
-  const keys = keysOf('session', 8);
+  const keys = makeWorkloadKeys('session', 8);
   const open = new WeakMap<Caller, { readonly session: Session; left: number }>();
   const options = { level: 'ONE', timeoutMs } as const;
   return {
@@ -202,7 +202,12 @@ export function isWorkload(name: string): name is WorkloadName {
 }
 
 /** Returns a workload of 50 % reads and 50 % writes at one consistency level. */
-export function halfAndHalf(level: Level, keys: readonly string[], name: string, timeoutMs: number): Workload {
+export function evenReadWriteWorkload(
+  level: Level,
+  keys: readonly string[],
+  name: string,
+  timeoutMs: number,
+): Workload {
   return readsAndWrites(name, keys, 0.5, { level, timeoutMs });
 }
 

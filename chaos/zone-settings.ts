@@ -7,7 +7,7 @@ import type { Topology } from '../src/core/cluster-file/topology.js';
 import { invalidArgument, messageOf } from '../src/core/errors.js';
 import { parseZoneLatency } from './zone-latency.js';
 
-const FILE = 'zone-latency.json';
+const SETTINGS_FILE_NAME = 'zone-latency.json';
 
 export interface ZoneSettings {
   /** Round-trip times between zones; see {@link parseZoneLatency}. Default: no added latency. */
@@ -23,7 +23,7 @@ interface WantedZones {
 
 /** Returns the settings saved in a cluster's folder, if any. Throws INVALID_ARGUMENT if the file is damaged. */
 export function readZoneSettings(folder: string): ZoneSettings {
-  const file = join(folder, FILE);
+  const file = join(folder, SETTINGS_FILE_NAME);
   try {
     const { latency, clientZone } = JSON.parse(readFileSync(file, 'utf8')) as ZoneSettings;
     parseZoneLatency(latency ?? '');
@@ -47,5 +47,6 @@ export function plannedZoneSettings(folder: string, { nodes }: Topology, wanted:
 
 /** Saves the settings, if they add latency. */
 export async function writeZoneSettings(folder: string, settings: ZoneSettings): Promise<void> {
-  if (settings.latency !== undefined) await writeFileAtomic(join(folder, FILE), `${JSON.stringify(settings)}\n`);
+  if (settings.latency !== undefined)
+    await writeFileAtomic(join(folder, SETTINGS_FILE_NAME), `${JSON.stringify(settings)}\n`);
 }

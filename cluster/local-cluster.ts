@@ -19,7 +19,7 @@ import {
 import type { Credentials, Tls } from '../src/ports/tls.js';
 import { awaitLinks, awaitReady, START_TIMEOUT_MS, type StartupStage } from './processes/readiness.js';
 import { writeClusterFile, type ClusterFile } from '../src/adapters/cluster-file/cluster-file.js';
-import { PORT_ATTEMPTS, startFailure, type StartedCluster } from './processes/start-nodes.js';
+import { PORT_ATTEMPTS, startupError, type StartedCluster } from './processes/start-nodes.js';
 import type { OrphanCleanup } from './processes/orphan-cleanup.js';
 import { NODE_EXIT } from './processes/node-exit.js';
 import { spawnNode, type NodeChild } from './processes/node-child.js';
@@ -30,7 +30,7 @@ import { allFinished, selectNodes } from './node-selection.js';
 import { nextId, topologyAfter, withNewNode } from './planned-topology.js';
 import {
   clientAddress,
-  additionOf,
+  toAddNodeChange,
   nodeNamed,
   type NodeTopology,
   type Topology,
@@ -90,10 +90,10 @@ export class LocalCluster implements AsyncDisposable {
   readonly #children: Map<string, NodeChild>;
   readonly #clients = new Set<Client>();
   /** Each node's latest startup. The next one waits for it, because two processes cannot share a data folder. */
-  readonly #starts = new Map<string, Promise<void>>();
+  readonly #lastStartByNode = new Map<string, Promise<void>>();
   /** Removed nodes keep their folders, so a new node must not take one of their names. */
-  readonly #removed: NodeTopology[] = [];
-  #rewritten: Promise<Topology> | undefined;
+  readonly #removedNodes: NodeTopology[] = [];
+  #lastClusterFileEdit: Promise<Topology> | undefined;
   #admin: Promise<Admin> | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -181,14 +181,14 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Starts a new node and rebalances keys onto it. Resolves with the node's ID when rebalancing is complete. */
   async add({ zone, ...options }: AddNodeOptions = {}): Promise<string> {
-    const grown = await this.#rewrite(async (topology) => {
+    const grown = await this.#editClusterFile(async (topology) => {
       const [grpc, http] = (await randomFreePorts(2)) as [number, number];
-      const id = nextId({ ...topology, nodes: [...topology.nodes, ...this.#removed] });
+      const id = nextId({ ...topology, nodes: [...topology.nodes, ...this.#removedNodes] });
       return this.wired(withNewNode(topology, { grpc, http }, id, zone).topology);
     });
     const node = grown.nodes.at(-1)!;
     await this.#start(node, 'listening');
-    await this.#change(additionOf(node), options);
+    await this.#changeMembership(toAddNodeChange(node), options);
     await awaitLinks(this.#cluster.topology.nodes);
     return node.id;
   }
@@ -210,8 +210,8 @@ export class LocalCluster implements AsyncDisposable {
    */
   async remove(id: string, options: ChangeMembersOptions = {}): Promise<void> {
     const child = this.#child(id);
-    await this.#change({ kind: 'remove', node: id }, options);
-    this.#removed.push(child.node);
+    await this.#changeMembership({ kind: 'remove', node: id }, options);
+    this.#removedNodes.push(child.node);
     // A removed node exits on its own, unless it missed the membership change.
     if (!(await waitUntil(() => Promise.resolve(child.exit !== undefined), LEAVE_TIMEOUT_MS))) await stopProcess(child);
     this.#children.delete(id);
@@ -219,12 +219,12 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Changes the replication factor. Resolves when rebalancing is complete. */
   async changeReplicas(replicas: number, options: ChangeMembersOptions = {}): Promise<void> {
-    await this.#change({ kind: 'replicas', replicas }, options);
+    await this.#changeMembership({ kind: 'replicas', replicas }, options);
   }
 
   /** Assigns nodes to zones, such as `{ n1: 'eu', n2: 'us', n3: 'ap' }`. Resolves when rebalancing is complete. */
   async changeZones(zones: Zones, options: ChangeMembersOptions = {}): Promise<void> {
-    await this.#change({ kind: 'zones', zones }, options);
+    await this.#changeMembership({ kind: 'zones', zones }, options);
   }
 
   /**
@@ -242,19 +242,19 @@ export class LocalCluster implements AsyncDisposable {
     await this.restart(id);
   }
 
-  async #change(change: MemberChange, options: ChangeMembersOptions): Promise<void> {
+  async #changeMembership(change: MemberChange, options: ChangeMembersOptions): Promise<void> {
     const { replicas } = await (await this.admin()).changeMembers(change, options);
-    await this.#rewrite((topology) => this.wired(topologyAfter(topology, change, replicas)));
+    await this.#editClusterFile((topology) => this.wired(topologyAfter(topology, change, replicas)));
   }
 
   /** Edits the cluster file. Edits are serialized so that concurrent changes do not overwrite each other. */
-  #rewrite(edit: (topology: Topology) => Topology | Promise<Topology>): Promise<Topology> {
+  #editClusterFile(edit: (topology: Topology) => Topology | Promise<Topology>): Promise<Topology> {
     const write = async (): Promise<Topology> => {
       this.#cluster = await writeClusterFile(this.file, await edit(this.#cluster.topology));
       return this.#cluster.topology;
     };
-    this.#rewritten = this.#rewritten?.then(write, write) ?? write();
-    return this.#rewritten;
+    this.#lastClusterFileEdit = this.#lastClusterFileEdit?.then(write, write) ?? write();
+    return this.#lastClusterFileEdit;
   }
 
   /**
@@ -276,8 +276,8 @@ export class LocalCluster implements AsyncDisposable {
 
   #queueStart(id: string, until: StartupStage): Promise<void> {
     const start = (): Promise<void> => this.#startAgain(id, until);
-    const started = (this.#starts.get(id) ?? Promise.resolve()).then(start, start);
-    this.#starts.set(id, started);
+    const started = (this.#lastStartByNode.get(id) ?? Promise.resolve()).then(start, start);
+    this.#lastStartByNode.set(id, started);
     return started;
   }
 
@@ -298,7 +298,7 @@ export class LocalCluster implements AsyncDisposable {
       await killAndWait(child);
       // Retry a port conflict: another program may have bound the port briefly while the node was down.
       const clash = problem.exit?.code === NODE_EXIT.portTaken;
-      if (!clash || attempt === PORT_ATTEMPTS || this.#stopped !== undefined) throw startFailure(problem.message);
+      if (!clash || attempt === PORT_ATTEMPTS || this.#stopped !== undefined) throw startupError(problem.message);
     }
   }
 
@@ -308,7 +308,7 @@ export class LocalCluster implements AsyncDisposable {
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
    */
   async pause(nodeOrZone: string): Promise<void> {
-    await allFinished(this.#running(nodeOrZone).map(({ pid }) => pauseProcess(pid)));
+    await allFinished(this.#selectRunningNodes(nodeOrZone).map(({ pid }) => pauseProcess(pid)));
   }
 
   /**
@@ -317,7 +317,7 @@ export class LocalCluster implements AsyncDisposable {
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
    */
   async resume(nodeOrZone: string): Promise<void> {
-    await allFinished(this.#running(nodeOrZone).map(({ pid }) => resumeProcess(pid)));
+    await allFinished(this.#selectRunningNodes(nodeOrZone).map(({ pid }) => resumeProcess(pid)));
   }
 
   /** Closes the clients, stops every node and deletes the data folder if it is temporary. Safe to call twice. */
@@ -350,7 +350,7 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /** Returns the selected nodes that are running. Throws INVALID_ARGUMENT if there are none. */
-  #running(nodeOrZone: string): NodeChild[] {
+  #selectRunningNodes(nodeOrZone: string): NodeChild[] {
     const running = this.#select(nodeOrZone).filter(({ exit }) => exit === undefined);
     if (running.length > 0) return running;
     const kind = this.#children.has(nodeOrZone) ? 'Node' : 'Zone';

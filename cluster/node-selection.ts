@@ -21,7 +21,10 @@ export function selectNodes<Node extends ZonedNode>(nodes: readonly Node[], name
   );
 }
 
-/** Like `Promise.all`, but waits for every action before it reports a failure, so that cleanup cannot overtake one. */
+/**
+ * Like `Promise.all`, but rejects only after every action has settled, so that cleanup never starts while an action is
+ * still running.
+ */
 export async function allFinished<T>(actions: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(actions);
   return Promise.all(actions);

@@ -1,6 +1,6 @@
 /** Builds the topology (node IDs, addresses and settings) of a cluster whose nodes all run on this machine. */
 import type { ClientLimit } from '../src/core/limits/token-bucket.js';
-import { checked } from '../src/core/options/numeric-options.js';
+import { checkNumericOption } from '../src/core/options/numeric-options.js';
 import { parseTopology, type NodeTopology, type TlsFiles, type Topology } from '../src/core/cluster-file/topology.js';
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../src/core/defaults.js';
 import type { MemberChange } from '../src/core/members/rebalance-plan.js';
@@ -8,7 +8,7 @@ import type { Policy } from '../src/core/policy.js';
 import { invalidArgument } from '../src/core/errors.js';
 import { formatAddress, hostOf, parseAddress } from '../src/core/cluster-file/address.js';
 import { isLoopback } from '../src/core/access/insecure-bind.js';
-import { checkZones, refuseOtherZones, zoneAt, zoneOfNewNode } from './planned-zones.js';
+import { checkZones, assertSameZones, zoneAt, zoneOfNewNode } from './planned-zones.js';
 import { zoneOf } from '../src/core/placement/zones.js';
 
 export const LOOPBACK = '127.0.0.1';
@@ -50,7 +50,7 @@ interface LocalTopologyOptions extends ClusterSettings {
 /** Returns a topology of nodes n1, n2, … on loopback. Throws INVALID_ARGUMENT if the settings are invalid. */
 export function localTopology({ zones, ports, ...options }: LocalTopologyOptions): Topology {
   const nodes = plannedNodes(undefined, { nodes: options.nodes, zones });
-  checked('nodes', nodes, { min: 1, max: NODES_MAX, integer: true });
+  checkNumericOption('nodes', nodes, { min: 1, max: NODES_MAX, integer: true });
   if (zones !== undefined) checkZones(zones, nodes);
   const node = (index: number): NodeTopology => ({
     id: `n${index + 1}`,
@@ -92,8 +92,8 @@ export function plannedTopology(
     ports,
   });
   if (existing === undefined) return plan;
-  refuseChange(existing, plan);
-  if (wanted.zones !== undefined) refuseOtherZones(existing, wanted.zones);
+  assertCanStartAsPlanned(existing, plan);
+  if (wanted.zones !== undefined) assertSameZones(existing, wanted.zones);
   const kept = withoutFaultProxies(existing);
   const nodes = kept.nodes.map((node, i) => ({
     ...node,
@@ -107,7 +107,10 @@ function withPortOf(address: string, planned: string): string {
   return formatAddress({ host: hostOf(address), port: parseAddress(planned)!.port });
 }
 
-/** Removes what a run with fault injection added to the cluster file, because its proxies have ended with it. */
+/**
+ * Removes the chaos flag and the proxy addresses that an earlier run with fault injection left in the topology. Those
+ * proxies stopped when that run ended.
+ */
 function withoutFaultProxies(topology: Topology): Topology {
   const { chaos, ...rest } = topology;
   const isProxied = ({ advertise, dial }: NodeTopology): boolean => advertise !== undefined && dial !== undefined;
@@ -163,8 +166,8 @@ export function isLocal(topology: Topology): boolean {
 }
 
 /** Throws INVALID_ARGUMENT if the existing cluster cannot be started locally with the planned settings. */
-function refuseChange(existing: Topology, plan: Topology): void {
-  const problem = changeProblem(existing, plan) ?? machinesProblem(existing);
+function assertCanStartAsPlanned(existing: Topology, plan: Topology): void {
+  const problem = changeProblem(existing, plan) ?? remoteNodesProblem(existing);
   if (problem !== undefined) throw invalidArgument(problem);
 }
 
@@ -186,7 +189,7 @@ function commandsToChange({ nodes, replicas, policy }: Topology, plan: Topology)
   return ways;
 }
 
-function machinesProblem(existing: Topology): string | undefined {
+function remoteNodesProblem(existing: Topology): string | undefined {
   if (isLocal(existing)) return undefined;
   return (
     `Cluster ${existing.name} spans several machines and cannot be started locally. ` +
@@ -195,13 +198,13 @@ function machinesProblem(existing: Topology): string | undefined {
 }
 
 export function describeShape({ nodes, replicas, policy }: Topology): string {
-  return `${count(nodes.length, 'node')}, ${count(replicas, 'replica')} and policy ${policy}`;
+  return `${formatCount(nodes.length, 'node')}, ${formatCount(replicas, 'replica')} and policy ${policy}`;
 }
 
 function sameShape(a: Topology, b: Topology): boolean {
   return a.nodes.length === b.nodes.length && a.replicas === b.replicas && a.policy === b.policy;
 }
 
-function count(number: number, word: string): string {
+function formatCount(number: number, word: string): string {
   return `${number} ${word}${number === 1 ? '' : 's'}`;
 }

@@ -45,7 +45,7 @@ function checkZoneName(zone: unknown): void {
  * Throws INVALID_ARGUMENT if an existing cluster has other zones than the requested ones. Only the names are compared,
  * because added and removed nodes change the round-robin order.
  */
-export function refuseOtherZones({ nodes }: Topology, wanted: readonly string[]): void {
+export function assertSameZones({ nodes }: Topology, wanted: readonly string[]): void {
   const present = zoneNames(nodes);
   if (present.length === wanted.length && present.every((zone) => wanted.includes(zone))) return;
   const has = present.length === 0 ? 'without zones' : `with zones ${present.join(', ')}`;

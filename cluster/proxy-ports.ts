@@ -23,7 +23,7 @@ export async function withNodesBehindProxies(topology: Topology): Promise<Topolo
 }
 
 /** Throws INVALID_ARGUMENT if fault injection proxies would replace proxies that the user has configured. */
-export function refuseOwnProxies({ nodes }: Topology): void {
+export function assertNoUserProxies({ nodes }: Topology): void {
   const node = nodes.find(({ advertise, dial }) => advertise !== undefined || dial !== undefined);
   if (node === undefined) return;
   throw invalidArgument(

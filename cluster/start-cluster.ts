@@ -30,7 +30,7 @@ export interface StartClusterOptions extends ClusterSettings {
   readonly folder?: string | undefined;
 }
 
-export const START_CLUSTER: OptionNames<StartClusterOptions> = {
+export const START_CLUSTER_OPTION_NAMES: OptionNames<StartClusterOptions> = {
   nodes: true,
   zones: true,
   replicas: true,
@@ -66,7 +66,7 @@ export const START_CLUSTER: OptionNames<StartClusterOptions> = {
  * ```
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<LocalCluster> {
-  checkOptions('startCluster', options, START_CLUSTER);
+  checkOptions('startCluster', options, START_CLUSTER_OPTION_NAMES);
   return new LocalCluster(await launchCluster(options));
 }
 
@@ -74,7 +74,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
  * Hook that inserts proxies in front of the nodes before they start, and returns the topology with the new addresses.
  * The hook must register its processes with `cleanup` for cleanup, and is called again after a port conflict.
  */
-type Rewire = (site: RewireContext) => Promise<Topology>;
+type TopologyRewriter = (site: RewireContext) => Promise<Topology>;
 
 interface RewireContext {
   readonly topology: Topology;
@@ -84,14 +84,14 @@ interface RewireContext {
 }
 
 /** Writes the cluster file, spawns the node processes and waits until they are ready. */
-export async function launchCluster(options: StartClusterOptions, rewire?: Rewire): Promise<LaunchedCluster> {
+export async function launchCluster(options: StartClusterOptions, rewire?: TopologyRewriter): Promise<LaunchedCluster> {
   requireNodePlatform();
-  const folder = await dataFolder(options.folder);
+  const folder = await createDataFolder(options.folder);
   const cleanup = new OrphanCleanup(options.folder === undefined ? folder : undefined);
   try {
     let credentials: Credentials = {};
     const write = async (): Promise<ClusterFile> => {
-      const planned = await plan(folder, options);
+      const planned = await planTopology(folder, options);
       const topology = rewire === undefined ? planned : await rewire({ topology: planned, folder, cleanup });
       const cluster = await writeClusterFile(join(folder, CLUSTER_FILE), topology);
       // Read the credentials before spawning any process, to report certificate errors early.
@@ -106,7 +106,7 @@ export async function launchCluster(options: StartClusterOptions, rewire?: Rewir
   }
 }
 
-async function dataFolder(folder: string | undefined): Promise<string> {
+async function createDataFolder(folder: string | undefined): Promise<string> {
   if (folder === undefined) return realpath(await mkdtemp(join(tmpdir(), 'fulcrum-')));
   await mkdir(folder, { recursive: true, mode: 0o700 });
   return realpath(resolve(folder));
@@ -115,7 +115,7 @@ async function dataFolder(folder: string | undefined): Promise<string> {
 /**
  * Builds the cluster's topology, giving each node random free ports. An existing cluster in `folder` keeps its name.
  */
-async function plan(folder: string, options: StartClusterOptions): Promise<Topology> {
+async function planTopology(folder: string, options: StartClusterOptions): Promise<Topology> {
   const existing = (await readClusterFile(join(folder, CLUSTER_FILE)))?.topology;
   const count = plannedNodes(existing, options);
   const ports = await randomFreePorts(count * 2);
@@ -123,11 +123,11 @@ async function plan(folder: string, options: StartClusterOptions): Promise<Topol
     grpc: ports.slice(0, count),
     http: ports.slice(count),
   });
-  return options.tls === undefined ? topology : { ...topology, tls: absolute(options.tls) };
+  return options.tls === undefined ? topology : { ...topology, tls: withAbsolutePaths(options.tls) };
 }
 
 /** Makes the TLS paths absolute; otherwise they would be resolved relative to the cluster file. */
-function absolute({ ca, cert, key, client, ...rest }: TlsFiles): TlsFiles {
+function withAbsolutePaths({ ca, cert, key, client, ...rest }: TlsFiles): TlsFiles {
   return {
     ...rest,
     ca: resolve(ca),

@@ -123,7 +123,7 @@ async function writeCompletion() {
   /** @param {string} file */
   const built = (file) => import(pathToFileURL(join(folder, file)).href);
   const { COMMANDS } = await built('commands.js');
-  const { wholeProgram } = await built('program.js');
+  const { buildFullProgram } = await built('program.js');
   const { completionWords } = await built('commands/completion.js');
-  writeFileSync(join(folder, 'completion.json'), JSON.stringify(completionWords(await wholeProgram(COMMANDS))));
+  writeFileSync(join(folder, 'completion.json'), JSON.stringify(completionWords(await buildFullProgram(COMMANDS))));
 }

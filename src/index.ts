@@ -1,5 +1,5 @@
 /** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
-import { checkedTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
+import { validateTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
 import { readConnectionString } from './adapters/cluster-file/connection-string.js';
 import { environmentUrl } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
@@ -10,16 +10,16 @@ import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
 import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
 import { loadModule } from './adapters/system/load-module.js';
 import { systemClock } from './adapters/system/system-clock.js';
-import { systemContexts } from './adapters/system/system-contexts.js';
-import { systemStacks } from './adapters/system/system-stacks.js';
+import { systemContexts } from './adapters/system/system-async-contexts.js';
+import { systemStacks } from './adapters/system/async-stack-marker.js';
 import { systemRandom } from './adapters/system/system-random.js';
 import { warnOnce } from './adapters/system/process-warnings.js';
-import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from './adapters/system/cursor-signing.js';
 import { MsgpackValueCodec, VALUE_CODEC, type CodecOption } from './adapters/wire/value-codec.js';
 import { Admin } from './client/admin/admin.js';
-import { captureOptions, snapshot } from './client/calls/copy-arguments.js';
+import { captureOptions, deepCopy } from './client/calls/copy-arguments.js';
 import { Client, type ClientDeps } from './client/client.js';
-import { CLIENT, type ClientOptions } from './client/calls/options.js';
+import { CLIENT_OPTION_NAMES, type ClientOptions } from './client/calls/options.js';
 import { refuse, settingsOf } from './client/calls/settings.js';
 import type { SeedNode } from './client/nodes/node-pool.js';
 import { waitForReady } from './client/wait-for-ready.js';
@@ -182,7 +182,12 @@ export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport
 type InternalOptions = CodecOption & AddressMappingOption;
 
 const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true };
-const CONNECT: OptionNames<ConnectOptions> = { ...CLIENT, ...TARGET_OPTIONS, url: true, waitForReadyMs: true };
+const CONNECT: OptionNames<ConnectOptions> = {
+  ...CLIENT_OPTION_NAMES,
+  ...TARGET_OPTIONS,
+  url: true,
+  waitForReadyMs: true,
+};
 
 const CLUSTER_FILE_DEFAULT = '.fulcrum/cluster.json';
 const KEYSPACE_SCHEME = 'cassandra://';
@@ -204,7 +209,7 @@ const SYSTEM_DEPS = { clock: systemClock, random: systemRandom };
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
   const asked: ConnectOptions & InternalOptions = typeof options === 'string' ? parseTarget(options) : options;
   checkOptions<ConnectOptions>('connect', asked, CONNECT);
-  const { waitForReadyMs = 0, ...rest } = withoutUndefined(snapshot(asked));
+  const { waitForReadyMs = 0, ...rest } = withoutUndefined(deepCopy(asked));
   const { [MAP_ADDRESS]: mapAddress, [VALUE_CODEC]: codec } = asked;
   await waitForReady(() => openClient({ ...rest, onCall: undefined }, mapAddress), waitForReadyMs, systemClock);
   return openClient(rest, mapAddress, codec);
@@ -222,7 +227,13 @@ async function openClient(
   const { nodes, attemptTimeoutMs } = backend;
   const { transport, changes } = mapAddress ? withAddressMapping(backend, mapAddress) : backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
-  const deps = { ...SYSTEM_DEPS, contexts: systemContexts, stacks: systemStacks, seal: hmacCursorSeal, warn: warnOnce };
+  const deps = {
+    ...SYSTEM_DEPS,
+    contexts: systemContexts,
+    stacks: systemStacks,
+    seal: hmacCursorSigner,
+    warn: warnOnce,
+  };
   return Client.open(settings, { ...deps, codec, transport, changes });
 }
 
@@ -268,7 +279,7 @@ async function cassandraBackend(url: string, { discover, nearCache, ...asked }: 
  */
 export async function connectAdmin(options: AdminConnectOptions = {}): Promise<Admin> {
   checkOptions('connectAdmin', options, TARGET_OPTIONS);
-  const { nodes, credentials } = await resolveTarget(withoutUndefined(snapshot(options)));
+  const { nodes, credentials } = await resolveTarget(withoutUndefined(deepCopy(options)));
   // Imported lazily, because loading the admin protos would more than double an ordinary client's connect time.
   const { AdminClient } = await loadModule('connectAdmin', import('./adapters/grpc/admin/admin-client.js'));
   const codec = new MsgpackValueCodec();
@@ -286,7 +297,7 @@ export async function connectAdmin(options: AdminConnectOptions = {}): Promise<A
  */
 export async function watchCluster(options: AdminConnectOptions = {}): Promise<ClusterWatch> {
   checkOptions('watchCluster', options, TARGET_OPTIONS);
-  const { nodes, credentials } = await resolveTarget(withoutUndefined(snapshot(options)));
+  const { nodes, credentials } = await resolveTarget(withoutUndefined(deepCopy(options)));
   const { ClusterWatch } = await loadModule('watchCluster', import('./adapters/grpc/admin/cluster-watch.js'));
   return new ClusterWatch({ nodes, clock: systemClock, credentials });
 }
@@ -320,7 +331,7 @@ interface ClusterTarget {
 async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   const url = urlOf(asked);
   const { nodes, cluster, tls, token } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
-  const given = { tls: tls && checkedTls(tls), token: token === undefined ? undefined : checkedToken(token) };
+  const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : checkedToken(token) };
   if (nodes !== undefined) return { nodes: givenNodes(nodes, cluster), credentials: given };
   if (cluster !== undefined && typeof cluster !== 'string') refuse('cluster must be the path of a file or folder');
   const file = clusterPath(cluster ?? (process.env['FULCRUM_CLUSTER'] || CLUSTER_FILE_DEFAULT));

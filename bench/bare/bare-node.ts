@@ -4,7 +4,7 @@
  * an IPC channel as `bare-node.js FOLDER RECORD_BYTES`.
  */
 import { Server, ServerCredentials, type ServerDuplexStream, type UntypedHandleCall } from '@grpc/grpc-js';
-import { asIs } from '../../src/adapters/grpc/frame-stream.js';
+import { passBytesThrough } from '../../src/adapters/grpc/frame-stream.js';
 import { ClientStreams } from '../../src/adapters/grpc/client-streams.js';
 import { SERVER_OPTIONS } from '../../src/adapters/grpc/grpc-options.js';
 import { openLogFiles } from '../../src/adapters/disk/wal-files.js';
@@ -156,7 +156,12 @@ class ReplyBatcher {
 async function main(folder: string, recordBytes: number): Promise<void> {
   const node = new BareNode(new BareLog(await openLogFiles(folder)), recordBytes);
   const server = new Server(SERVER_OPTIONS);
-  const [requestSerialize, requestDeserialize, responseSerialize, responseDeserialize] = [asIs, asIs, asIs, asIs];
+  const [requestSerialize, requestDeserialize, responseSerialize, responseDeserialize] = [
+    passBytesThrough,
+    passBytesThrough,
+    passBytesThrough,
+    passBytesThrough,
+  ];
   const codecs = { requestSerialize, requestDeserialize, responseSerialize, responseDeserialize };
   const pipe = { path: BARE_PATH, requestStream: true, responseStream: true, ...codecs };
   server.addService({ pipe }, { pipe: ((call: Call) => node.serve(call)) as UntypedHandleCall });

@@ -1,6 +1,6 @@
 /** Fills a new cluster by restoring a generated backup, which is much faster than inserting the keys. */
 import { pipeline } from 'node:stream/promises';
-import { backupOf } from '../../src/adapters/backup/backup-files.js';
+import { generateBackupFiles } from '../../src/adapters/backup/backup-files.js';
 import type { BackupEntry } from '../../src/adapters/backup/part-files.js';
 import { toTar } from '../../src/adapters/backup/tar.js';
 import { encodeRecord } from '../../src/adapters/disk/record-codec.js';
@@ -38,7 +38,12 @@ type Preload = Pick<StepPlan, 'data' | 'keys' | 'valueBytes' | 'seed'>;
 /** Creates three nodes in `data` that hold the keys with an index below `keys`. */
 export async function preload(plan: Preload): Promise<void> {
   const now = Date.now() * 1_000;
-  const files = backupOf({ cluster: 'generated', entries: entriesOf(plan, now), clock: () => now, missing: new Set() });
+  const files = generateBackupFiles({
+    cluster: 'generated',
+    entries: entriesOf(plan, now),
+    clock: () => now,
+    missing: new Set(),
+  });
   const { input, ended } = startCommand('restore', '-', '--cluster', plan.data);
   // The command's error comes first, because it explains a broken pipe.
   for (const result of await Promise.allSettled([ended, pipeline(toTar(files), input)]))

@@ -7,7 +7,7 @@ import {
   currentLoad,
   machineFacts,
   machineWarnings,
-  othersWarning,
+  backgroundLoadWarning,
   type MachineFacts,
 } from '../../chaos/measure/machine.js';
 import type { BenchOptions } from '../arguments.js';
@@ -84,7 +84,7 @@ export async function compare(
     for (const one of turns) measures.get(one)!.push(...(await run.measure(one, times, progress)));
     progress.stop();
     const rows = [...measures].filter(([, all]) => all.length > 0).map(([one, all]) => rowOf(one, all));
-    const busy = turns.length === 0 ? undefined : othersWarning(others.cores(), machine.cores);
+    const busy = turns.length === 0 ? undefined : backgroundLoadWarning(others.cores(), machine.cores);
     return {
       machine,
       options: { seconds, rounds, warmup, keys, seed },

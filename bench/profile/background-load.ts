@@ -1,5 +1,5 @@
 /** Measures background load: the mean number of cores that unrelated processes have used since construction. */
-import { busyMs } from '../../chaos/measure/machine.js';
+import { totalCpuBusyMs } from '../../chaos/measure/machine.js';
 import type { MeasuredProcess } from '../measure.js';
 import { cpuMicrosOf } from '../process-cpu.js';
 
@@ -26,6 +26,6 @@ export class BackgroundLoad {
       if (micros === null) return null;
       own += micros / 1_000;
     }
-    return busyMs() - own;
+    return totalCpuBusyMs() - own;
   }
 }

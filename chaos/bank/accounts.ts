@@ -1,12 +1,12 @@
 /** The accounts of the bank workload, and the check that transfers keep their total. */
-import { countOf } from '../checkers/counters.js';
+import { parseCounterValue } from '../checkers/counters.js';
 import { describe, type Operation } from '../checkers/operation.js';
 import { verdictOf, type Verdict } from '../checkers/verdict.js';
 
 export const ACCOUNTS: readonly string[] = Array.from({ length: 10 }, (_, index) => `account-${index}`);
 /** The balance of an account that has not been written yet. */
 export const OPENING_BALANCE = 100;
-const TOTAL = ACCOUNTS.length * OPENING_BALANCE;
+const TOTAL_BALANCE = ACCOUNTS.length * OPENING_BALANCE;
 
 /** Checks the total in every snapshot of all accounts, and in their final reads. */
 export function checkTotals(operations: readonly Operation[]): Verdict {
@@ -20,13 +20,17 @@ export function checkTotals(operations: readonly Operation[]): Verdict {
     .filter(({ items }) => items.length === ACCOUNTS.length);
   const violations = audits.flatMap(({ reads, items }) => {
     const total = items.reduce(
-      (sum, { value }) => sum + (value === null ? OPENING_BALANCE : (countOf(value) ?? NaN)),
+      (sum, { value }) => sum + (value === null ? OPENING_BALANCE : (parseCounterValue(value) ?? NaN)),
       0,
     );
-    if (total === TOTAL) return [];
+    if (total === TOTAL_BALANCE) return [];
     const where = reads.length === 1 ? describe(reads[0]!) : 'the final reads';
     return [
-      { key: ACCOUNTS[0]!, explanation: `the total is ${total} instead of ${TOTAL} in ${where}`, operations: reads },
+      {
+        key: ACCOUNTS[0]!,
+        explanation: `the total is ${total} instead of ${TOTAL_BALANCE} in ${where}`,
+        operations: reads,
+      },
     ];
   });
   return verdictOf('totals', audits.length, violations);

@@ -12,13 +12,16 @@ interface Transfer {
   readonly options: { readonly timeoutMs: number; readonly opId: string | undefined };
 }
 
-type Send = (client: Client) => Promise<unknown>;
+type SendTransfer = (client: Client) => Promise<unknown>;
 
 const AMOUNT_MAX = 20;
 
 export class BankCalls {
-  /** Repeats and look-ups of transfers, which the next caller of another client sends. */
-  readonly #followUps = new Map<Client, Send>();
+  /**
+   * Pending repeats and outcome look-ups of transfers, keyed by the client that sent the transfer. A different client
+   * sends each one as its next call.
+   */
+  readonly #followUps = new Map<Client, SendTransfer>();
 
   constructor(private readonly timeoutMs: number) {}
 
@@ -32,11 +35,11 @@ export class BankCalls {
     const from = ACCOUNTS[random.below(ACCOUNTS.length)]!;
     const draw = random.unit();
     if (draw < 0.25) return client.snapshot(ACCOUNTS, { timeoutMs });
-    if (draw < 0.35) return rewrite(client, from, timeoutMs);
+    if (draw < 0.35) return rewriteBalance(client, from, timeoutMs);
     const to = ACCOUNTS.filter((key) => key !== from)[random.below(ACCOUNTS.length - 1)]!;
     const options = { timeoutMs, opId: random.unit() < 0.3 ? label() : undefined };
     const transfer = { from, to, amount: 1 + random.below(AMOUNT_MAX), options };
-    const send = draw < 0.7 ? await asCommit(client, transfer) : asFunction(transfer);
+    const send = draw < 0.7 ? await prepareCommitTransfer(client, transfer) : makeTransactionTransfer(transfer);
     if (options.opId !== undefined) this.#followUps.set(client, send);
     return send(client).catch((error: unknown) => {
       const operation = error instanceof FulcrumError ? error.operation : undefined;
@@ -48,12 +51,12 @@ export class BankCalls {
 }
 
 /** Gives an account a new version with the same balance, so that single-key calls compete with transactions. */
-async function rewrite(client: Client, key: string, timeoutMs: number): Promise<unknown> {
+async function rewriteBalance(client: Client, key: string, timeoutMs: number): Promise<unknown> {
   const read = await client.get<number>(key, { level: 'QUORUM', timeoutMs });
   return client.compareAndSet(key, read.value ?? OPENING_BALANCE, { expect: expectationOf(read), timeoutMs });
 }
 
-async function asCommit(reader: Client, { from, to, amount, options }: Transfer): Promise<Send> {
+async function prepareCommitTransfer(reader: Client, { from, to, amount, options }: Transfer): Promise<SendTransfer> {
   const [payer, payee] = await reader.snapshot<number>([from, to], { timeoutMs: options.timeoutMs });
   const [debited, credited] = balancesAfter(amount, payer.value, payee.value);
   return (client) =>
@@ -66,7 +69,7 @@ async function asCommit(reader: Client, { from, to, amount, options }: Transfer)
       .commit(options);
 }
 
-function asFunction({ from, to, amount, options }: Transfer): Send {
+function makeTransactionTransfer({ from, to, amount, options }: Transfer): SendTransfer {
   return (client) =>
     client.transaction(async (tx) => {
       const [payer, payee] = await Promise.all([tx.get<number>(from), tx.get<number>(to)]);

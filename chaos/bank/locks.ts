@@ -19,7 +19,10 @@ export async function checkLocks(cluster: ChaosTarget, keys: readonly string[]):
   }
 }
 
-/** Uses `inspect`, because a read would recover the lock. The verdict is `undecided` if a node does not answer. */
+/**
+ * Polls until no replica holds a lock on the keys. Uses `inspect`, because a normal read would itself trigger the
+ * recovery of a leftover lock. The verdict is `undecided` if a node does not answer.
+ */
 export async function awaitRelease(
   nodes: readonly Pick<AdminClient, 'inspect'>[],
   keys: readonly string[],

@@ -4,8 +4,13 @@ import { openCql } from '../../src/adapters/cassandra/cql.js';
 import { bucketOf } from '../../src/adapters/cassandra/index-directory.js';
 import { ADD_ENTRY, readDirectory } from '../../src/adapters/cassandra/index-tables.js';
 import { groupsOf } from '../../src/adapters/cassandra/maintenance-session.js';
-import { revisionOf, secondsToKeep, stateCell } from '../../src/adapters/cassandra/rows.js';
-import { LIST_KEY, readSettings, WRITE, reads } from '../../src/adapters/cassandra/schema.js';
+import { revisionOf, secondsToKeep, encodeStateCell } from '../../src/adapters/cassandra/rows.js';
+import {
+  ADD_SCHEMA_1_ENTRY,
+  readSettings,
+  WRITE_VALUE,
+  valuePreservingStatement,
+} from '../../src/adapters/cassandra/schema.js';
 import { lwwState } from '../../src/core/register/mutation.js';
 import { makeOperation, type Mutation } from '../../src/core/register/operation.js';
 
@@ -32,16 +37,21 @@ export async function loadKeys(
   const send = (text: string, rows: readonly unknown[][], size: number): Promise<unknown>[] =>
     groupsOf(rows, size).map((group) =>
       cql.run(
-        reads(`BEGIN UNLOGGED BATCH ${`${text}; `.repeat(group.length)}APPLY BATCH`),
+        valuePreservingStatement(`BEGIN UNLOGGED BATCH ${`${text}; `.repeat(group.length)}APPLY BATCH`),
         group.flat(),
         'ALL',
         TIMEOUT_MS,
       ),
     );
   const setDurable = (isOn: boolean): Promise<unknown> =>
-    cql.run(reads(`ALTER KEYSPACE ${connection.keyspace} WITH durable_writes = ${isOn}`), [], 'ALL', TIMEOUT_MS);
+    cql.run(
+      valuePreservingStatement(`ALTER KEYSPACE ${connection.keyspace} WITH durable_writes = ${isOn}`),
+      [],
+      'ALL',
+      TIMEOUT_MS,
+    );
   try {
-    // Otherwise each row waits for a sync of the commit log.
+    // Turn off durable writes during the load, so that each row does not wait for a sync of the commit log.
     await setDurable(false);
     const { buckets: oldBuckets, now } = await readSettings(cql, connection.keyspace, TIMEOUT_MS);
     const segment =
@@ -58,9 +68,9 @@ export async function loadKeys(
         if (fate !== 'gone') values.push([...cells[fate], key]);
         entries[bucket]!.push(segment === undefined ? [bucket, key, BigInt(time)] : [segment.id, bucket, key]);
       }
-      const { text } = segment === undefined ? LIST_KEY : ADD_ENTRY;
+      const { text } = segment === undefined ? ADD_SCHEMA_1_ENTRY : ADD_ENTRY;
       await Promise.all([
-        ...send(WRITE.text, values, VALUES_PER_BATCH),
+        ...send(WRITE_VALUE.text, values, VALUES_PER_BATCH),
         ...entries.flatMap((rows) => send(text, rows, ENTRIES_PER_BATCH)),
       ]);
       onProgress(Math.min(count, start + KEYS_PER_BATCH));
@@ -76,7 +86,7 @@ function cellsAt(time: number): Record<Exclude<KeyState, 'gone'>, unknown[]> {
   const cellsOf = (mutation: Mutation): unknown[] => {
     const operation = makeOperation({ time, node: 'client', incarnation: '0000000000000001', sub: 0 }, 'lww', mutation);
     const state = lwwState(operation);
-    return [secondsToKeep(state, time), BigInt(time), stateCell(state), revisionOf(operation)];
+    return [secondsToKeep(state, time), BigInt(time), encodeStateCell(state), revisionOf(operation)];
   };
   const put = { kind: 'put', value: new TextEncoder().encode('a session'), encoding: 'bytes', expect: null } as const;
   return {

@@ -11,12 +11,12 @@ import { openLog } from '../../cluster/processes/node-log.js';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { withLogTail } from '../../cluster/processes/readiness.js';
 import { killAndWait, pauseProcess, resumeProcess } from '../../cluster/processes/signals.js';
-import { startFailure } from '../../cluster/processes/start-nodes.js';
+import { startupError } from '../../cluster/processes/start-nodes.js';
 import { waitFor, waitUntil } from '../../cluster/processes/wait.js';
 import { invalidArgument, retryableRefusal } from '../../src/core/errors.js';
 import { answersCql } from './cql-probe.js';
 import { cassandraInstallation, type Installation } from './installation.js';
-import { DATACENTER, javaArguments, settingsOf, type CassandraNode, type CassandraPlan } from './node-settings.js';
+import { DATACENTER, javaArguments, configFilesOf, type CassandraNode, type CassandraPlan } from './node-settings.js';
 
 /** A node needs about 6 s of CPU time to start; the rest is margin for busy machines. */
 const START_TIMEOUT_MS = 180_000;
@@ -26,10 +26,10 @@ const CONNECT_TIMEOUT_MS = 90_000;
 const ARCHIVE_TIMEOUT_MS = 60_000;
 
 /** Changes the plan before the nodes start, for example to put them behind proxies or in several datacenters. */
-type Rewire = (plan: CassandraPlan, cleanup: OrphanCleanup) => Promise<CassandraPlan>;
+type PlanRewriter = (plan: CassandraPlan, cleanup: OrphanCleanup) => Promise<CassandraPlan>;
 
 /** Starts the nodes and resolves once all of them serve queries. Throws UNAVAILABLE if a node cannot start. */
-export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<CassandraCluster> {
+export async function startCassandra(nodes = 3, rewire?: PlanRewriter): Promise<CassandraCluster> {
   const installation = await cassandraInstallation();
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'fulcrum-cassandra-')));
   const cleanup = new OrphanCleanup(folder);
@@ -55,9 +55,9 @@ export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<Cassan
 export class CassandraCluster implements AsyncDisposable {
   readonly #children = new Map<string, ChildHandle>();
   readonly #killed = new WeakSet<ChildHandle>();
-  readonly #archive: string;
+  readonly #cdsArchivePath: string;
   /** Temporary path to which the first node writes the CDS archive; undefined if the archive already exists. */
-  readonly #newArchive: string | undefined;
+  readonly #newCdsArchivePath: string | undefined;
 
   /** Use {@link startCassandra} to create a cluster. */
   constructor(
@@ -66,8 +66,10 @@ export class CassandraCluster implements AsyncDisposable {
     private readonly cleanup: OrphanCleanup,
   ) {
     // A JVM class data sharing (CDS) archive halves the startup work of later nodes.
-    this.#archive = join(installation.lib, 'classes.jsa');
-    this.#newArchive = existsSync(this.#archive) ? undefined : join(installation.lib, `classes-${process.pid}.jsa`);
+    this.#cdsArchivePath = join(installation.lib, 'classes.jsa');
+    this.#newCdsArchivePath = existsSync(this.#cdsArchivePath)
+      ? undefined
+      : join(installation.lib, `classes-${process.pid}.jsa`);
   }
 
   /** The client address (host:port) of each node, in node order. */
@@ -91,24 +93,24 @@ export class CassandraCluster implements AsyncDisposable {
     const node = this.#node(id);
     const folder = join(this.plan.folder, id);
     await mkdir(folder, { recursive: true });
-    for (const [name, text] of settingsOf(this.plan, node)) await writeFile(join(folder, name), text);
+    for (const [name, text] of configFilesOf(this.plan, node)) await writeFile(join(folder, name), text);
     const child = this.#spawn(node, folder);
-    if ((await this.#answers(id, OWN, 1, START_TIMEOUT_MS)) || this.#killed.has(child)) return;
+    if ((await this.#waitUntilServing(id, LOCAL_TABLE_QUERY, 1, START_TIMEOUT_MS)) || this.#killed.has(child)) return;
     const what = child.exit === undefined ? `was not ready within ${START_TIMEOUT_MS} ms` : describeExit(child.exit);
     await killAndWait(child);
-    throw startFailure(withLogTail(`Cassandra node ${id} ${what}.`, folder));
+    throw startupError(withLogTail(`Cassandra node ${id} ${what}.`, folder));
   }
 
   /** Resolves once every node can serve a query that needs all replicas. Throws TIMEOUT otherwise. */
-  async waitUntilConnected(question = SHARED): Promise<void> {
+  async waitUntilConnected(question = REPLICATED_TABLE_QUERY): Promise<void> {
     const copies = Math.min(this.plan.nodes.length, 3);
-    const all = this.plan.nodes.map(({ id }) => this.#answers(id, question, copies, CONNECT_TIMEOUT_MS));
+    const all = this.plan.nodes.map(({ id }) => this.#waitUntilServing(id, question, copies, CONNECT_TIMEOUT_MS));
     if ((await Promise.all(all)).every(Boolean)) return;
     const message = `The Cassandra nodes are running but cannot all reach each other after ${CONNECT_TIMEOUT_MS} ms.`;
     throw retryableRefusal('TIMEOUT', message);
   }
 
-  async #answers(id: string, question: string, copies: number, timeoutMs: number): Promise<boolean> {
+  async #waitUntilServing(id: string, question: string, copies: number, timeoutMs: number): Promise<boolean> {
     const child = this.#child(id);
     const address = { host: this.#node(id).host, port: this.plan.port };
     const answer = await waitFor(async () => {
@@ -119,10 +121,10 @@ export class CassandraCluster implements AsyncDisposable {
   }
 
   #spawn(node: CassandraNode, folder: string): ChildHandle {
-    const leavesArchive = this.#newArchive !== undefined && node === this.plan.nodes[0];
+    const leavesArchive = this.#newCdsArchivePath !== undefined && node === this.plan.nodes[0];
     const sharing = leavesArchive
-      ? `-XX:ArchiveClassesAtExit=${this.#newArchive}`
-      : `-XX:SharedArchiveFile=${this.#archive}`;
+      ? `-XX:ArchiveClassesAtExit=${this.#newCdsArchivePath}`
+      : `-XX:SharedArchiveFile=${this.#cdsArchivePath}`;
     const log = openLog(folder);
     try {
       const args = [sharing, ...javaArguments(this.installation.lib, folder)];
@@ -156,7 +158,8 @@ export class CassandraCluster implements AsyncDisposable {
   async stop(): Promise<void> {
     const first = this.#children.get(this.plan.nodes[0]!.id);
     await Promise.all([...this.#children.values()].filter((one) => one !== first).map(killAndWait));
-    if (first !== undefined && this.#newArchive !== undefined) await this.#stopGracefully(first, this.#newArchive);
+    if (first !== undefined && this.#newCdsArchivePath !== undefined)
+      await this.#stopGracefully(first, this.#newCdsArchivePath);
     if (first !== undefined) await killAndWait(first);
     await this.cleanup.finish();
   }
@@ -171,7 +174,7 @@ export class CassandraCluster implements AsyncDisposable {
     // A paused process handles SIGTERM only after it is resumed.
     node.kill('SIGCONT');
     const ended = await waitUntil(() => node.exit !== undefined, ARCHIVE_TIMEOUT_MS);
-    if (ended) await rename(archive, this.#archive).catch(() => undefined);
+    if (ended) await rename(archive, this.#cdsArchivePath).catch(() => undefined);
     await rm(archive, { force: true });
   }
 
@@ -186,6 +189,7 @@ export class CassandraCluster implements AsyncDisposable {
   }
 }
 
-/** Readiness queries: OWN reads a node-local table, SHARED a table that is replicated to three nodes. */
-const OWN = 'SELECT key FROM system.local';
-const SHARED = "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'a' AND view_name = 'a'";
+/** Readiness queries: LOCAL_TABLE_QUERY reads a node-local table, REPLICATED_TABLE_QUERY a table that is replicated to three nodes. */
+const LOCAL_TABLE_QUERY = 'SELECT key FROM system.local';
+const REPLICATED_TABLE_QUERY =
+  "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'a' AND view_name = 'a'";

@@ -5,20 +5,20 @@ import { fileURLToPath } from 'node:url';
 import type { OrphanCleanup } from '../../cluster/processes/orphan-cleanup.js';
 import { childHandle } from '../../cluster/processes/node-child.js';
 import { processState } from '../../cluster/processes/process-state.js';
-import { startFailure } from '../../cluster/processes/start-nodes.js';
+import { startupError } from '../../cluster/processes/start-nodes.js';
 import { clientAddress, nodeNamed, type Topology } from '../../src/core/cluster-file/topology.js';
 import type { Policy } from '../../src/core/policy.js';
 import { connect, type Client } from '../../src/index.js';
 import { initKeyspace } from '../../src/adapters/cassandra/keyspace-init.js';
 import { ChaosControls } from '../chaos-controls.js';
 import type { PathProbe, Processes, TargetNode } from '../faults/fault.js';
-import type { Network, Upstream } from '../network.js';
-import { CLIENTS } from '../parties.js';
+import type { Network, UpstreamResolver } from '../network.js';
+import { CLIENTS } from '../link-endpoints.js';
 import { ProxiedLinks } from '../proxied-links.js';
 import type { SystemUnderTest } from '../system-under-test.js';
 import { startCassandra, type CassandraCluster } from './cassandra-cluster.js';
 import type { Route } from './connection-router.js';
-import { cassandraProbe } from './path-probe.js';
+import { cassandraProbe } from './connectivity-probe.js';
 import type { CassandraPlan } from './node-settings.js';
 
 const ROUTER_SCRIPT = fileURLToPath(new URL('./connection-router.js', import.meta.url));
@@ -37,14 +37,15 @@ export async function startChaosCassandra({ policy, toxiproxy }: ChaosCassandraO
     const cluster = await startCassandra(3, async (bare, cleanup) => {
       const nodes = bare.nodes.map((node, index) => ({ ...node, broadcastAddress: `127.0.1.${index + 1}` }));
       const plan = { ...bare, nodes };
-      const upstream: Upstream = (from, { id }) => at(plan, id, from === CLIENTS ? 'port' : 'storagePort');
+      const upstream: UpstreamResolver = (from, { id }) =>
+        directAddressOf(plan, id, from === CLIENTS ? 'port' : 'storagePort');
       links = await ProxiedLinks.open({ folder: plan.folder, use: toxiproxy, cleanup, upstream });
       await startRouter(routesOf(plan, await links.rewire(topologyOf(plan))), cleanup);
       return plan;
     });
     try {
       const keyspace = { copies: cluster.plan.nodes.length, buckets: 1, tablesOnly: false };
-      await initKeyspace(addressOf(cluster.addresses, policy), keyspace);
+      await initKeyspace(connectionUrlOf(cluster.addresses, policy), keyspace);
       await cluster.waitUntilConnected('SELECT name FROM fulcrum.fulcrum_settings');
     } catch (error) {
       await cluster.stop();
@@ -71,7 +72,7 @@ class ChaosCassandra implements SystemUnderTest {
   ) {
     this.look = cassandraProbe(cluster.plan);
     this.processes = {
-      state: (id) => STATES[processState(cluster.pid(id))],
+      state: (id) => NODE_STATE_BY_OS_STATE[processState(cluster.pid(id))],
       kill: (id) => cluster.kill(id),
       start: (id) => cluster.start(id),
       pause: (id) => cluster.pause(id),
@@ -100,7 +101,7 @@ class ChaosCassandra implements SystemUnderTest {
     nodes = this.cluster.addresses,
     ...options
   }: Parameters<SystemUnderTest['connect']>[0]): Promise<Client> {
-    const client = await connect({ url: addressOf(nodes, this.policy), ...options });
+    const client = await connect({ url: connectionUrlOf(nodes, this.policy), ...options });
     this.#clients.add(client);
     return client;
   }
@@ -139,20 +140,20 @@ class ChaosCassandra implements SystemUnderTest {
 }
 
 /** Returns the connection string for these nodes. */
-function addressOf(nodes: readonly string[], policy: Policy): string {
+function connectionUrlOf(nodes: readonly string[], policy: Policy): string {
   return `cassandra://${nodes.join(',')}/fulcrum?policy=${policy}`;
 }
 
-const STATES = { running: 'running', stopped: 'paused', gone: 'down' } as const;
+const NODE_STATE_BY_OS_STATE = { running: 'running', stopped: 'paused', gone: 'down' } as const;
 
-function at(plan: CassandraPlan, id: string, port: 'port' | 'storagePort'): string {
+function directAddressOf(plan: CassandraPlan, id: string, port: 'port' | 'storagePort'): string {
   return `${plan.nodes.find((node) => node.id === id)!.host}:${plan[port]}`;
 }
 
 /** Describes the Cassandra nodes as a Fulcrum topology, so that both stores share the proxy setup. */
 function topologyOf(plan: CassandraPlan): Topology {
   const nodes = plan.nodes.map(({ id }) => {
-    const address = at(plan, id, 'port');
+    const address = directAddressOf(plan, id, 'port');
     return { id, address, http: address, folder: id };
   });
   return { name: plan.name, policy: 'PA/EL', replicas: nodes.length, nodes };
@@ -163,7 +164,7 @@ function routesOf(plan: CassandraPlan, wired: Topology): Route[] {
   return plan.nodes.flatMap(({ id, broadcastAddress }) => {
     const ways = plan.nodes.map((sender): [string, string] => {
       const dialled = wired.nodes.find((node) => node.id === sender.id)!.dial!;
-      return [sender.broadcastAddress, dialled[id] ?? at(plan, id, 'storagePort')];
+      return [sender.broadcastAddress, dialled[id] ?? directAddressOf(plan, id, 'storagePort')];
     });
     return [
       { listen: `${broadcastAddress}:${plan.port}`, leadsTo: clientAddress(nodeNamed(wired, id)) },
@@ -182,5 +183,5 @@ async function startRouter(routes: readonly Route[], cleanup: OrphanCleanup): Pr
   cleanup.watch(started);
   const output = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
   child.stdout.destroy();
-  if (!Buffer.isBuffer(output[0])) throw startFailure('The connection router in front of Cassandra failed to start.');
+  if (!Buffer.isBuffer(output[0])) throw startupError('The connection router in front of Cassandra failed to start.');
 }

@@ -16,23 +16,23 @@ export interface Route {
 }
 
 /** Byte range of the sender's IPv4 address in the internode handshake, after two 32-bit fields and a length byte. */
-const SENDER = { from: 9, to: 13 };
+const SENDER_IP_BYTE_RANGE = { from: 9, to: 13 };
 
-async function senderOf(client: Socket): Promise<string> {
+async function peekSenderIp(client: Socket): Promise<string> {
   for (;;) {
-    const head = client.read(SENDER.to) as Buffer | null;
+    const head = client.read(SENDER_IP_BYTE_RANGE.to) as Buffer | null;
     if (head === null) {
       await once(client, 'readable');
       continue;
     }
     client.unshift(head);
-    return head.subarray(SENDER.from, SENDER.to).join('.');
+    return head.subarray(SENDER_IP_BYTE_RANGE.from, SENDER_IP_BYTE_RANGE.to).join('.');
   }
 }
 
 async function routeConnection(client: Socket, { leadsTo }: Route): Promise<void> {
   client.on('error', () => undefined);
-  const address = typeof leadsTo === 'string' ? leadsTo : leadsTo[await senderOf(client)];
+  const address = typeof leadsTo === 'string' ? leadsTo : leadsTo[await peekSenderIp(client)];
   const at = parseAddress(address);
   if (at === undefined) return void client.destroy();
   const behind = connect({ ...at, noDelay: true });

@@ -1,7 +1,7 @@
 /** Queries one Cassandra node over native protocol v4. The driver is not used because it fails over to other nodes. */
 import { connect } from 'node:net';
 
-const VERSION = 4;
+const PROTOCOL_VERSION = 4;
 export const HEADER_BYTES = 9;
 export const OPCODE = {
   error: 0,
@@ -34,35 +34,35 @@ export async function answersCql(
     socket.setTimeout(TIMEOUT_MS, () => end(false));
     socket.on('error', () => end(false));
     socket.on('close', () => end(false));
-    socket.on('connect', () => socket.write(frame(OPCODE.startup, STARTUP)));
+    socket.on('connect', () => socket.write(encodeCqlFrame(OPCODE.startup, STARTUP_BODY)));
     socket.on('data', (data) => {
       received = Buffer.concat([received, data]);
       if (received.length < HEADER_BYTES) return;
       const opcode = received[4];
       if (opcode !== OPCODE.ready) return end(opcode === OPCODE.result || opcode === OPCODE.authenticate);
       received = received.subarray(HEADER_BYTES);
-      socket.write(frame(OPCODE.query, queryOf(cql, replicas)));
+      socket.write(encodeCqlFrame(OPCODE.query, encodeQueryBody(cql, replicas)));
     });
   });
 }
 
-export function frame(opcode: number, body: Buffer): Buffer {
+export function encodeCqlFrame(opcode: number, body: Buffer): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
-  header[0] = VERSION;
+  header[0] = PROTOCOL_VERSION;
   header[4] = opcode;
   header.writeInt32BE(body.length, 5);
   return Buffer.concat([header, body]);
 }
 
-const STARTUP = Buffer.concat([Buffer.from([0, 1]), text('CQL_VERSION'), text('3.0.0')]);
+const STARTUP_BODY = Buffer.concat([Buffer.from([0, 1]), encodeCqlString('CQL_VERSION'), encodeCqlString('3.0.0')]);
 
-export function text(value: string): Buffer {
+export function encodeCqlString(value: string): Buffer {
   const bytes = Buffer.from(value);
   return Buffer.concat([Buffer.from([bytes.length >> 8, bytes.length & 255]), bytes]);
 }
 
 /** Encodes a QUERY body. Consistency ONE, TWO and THREE are coded as 1, 2 and 3; the last byte means no parameters. */
-function queryOf(cql: string, replicas: number): Buffer {
+function encodeQueryBody(cql: string, replicas: number): Buffer {
   const length = Buffer.alloc(4);
   length.writeInt32BE(Buffer.byteLength(cql));
   return Buffer.concat([length, Buffer.from(cql), Buffer.from([0, replicas, 0])]);

@@ -14,15 +14,15 @@ export interface Installation {
   readonly lib: string;
 }
 
-const VERSION = '5.0.6';
+const CASSANDRA_VERSION = '5.0.6';
 /** Java versions that Cassandra 5 supports. It needs the security manager, which Java 18 and later disable. */
-const JAVA = [11, 17];
+const SUPPORTED_JAVA_VERSIONS = [11, 17];
 /** Timeout for one Maven download of Cassandra, which is about 100 jars (66 MB). */
 const FETCH_TIMEOUT_MS = 240_000;
 /** The Maven download is retried because a single jar may time out. Jars that were already fetched stay cached. */
 const FETCH_ATTEMPTS = 3;
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 
 /**
  * Finds Java at JAVA_HOME or on the PATH, and downloads the jars into the user's cache directory if necessary. Throws
@@ -30,26 +30,27 @@ const run = promisify(execFile);
  */
 export async function cassandraInstallation(): Promise<Installation> {
   // Each node needs its own loopback address, and other systems provide only 127.0.0.1.
-  if (process.platform !== 'linux') throw missing('Linux');
+  if (process.platform !== 'linux') throw prerequisiteError('Linux');
   const home = process.env['JAVA_HOME'] ?? '';
   const java = home === '' ? 'java' : join(home, 'bin', 'java');
-  const output = await run(java, ['-version']).catch(() => ({ stderr: '' }));
-  if (!JAVA.includes(Number(/version "(\d+)/.exec(output.stderr)?.[1]))) {
-    throw missing(`Java ${JAVA.join(' or ')} at JAVA_HOME or on the PATH`);
+  const output = await execFileAsync(java, ['-version']).catch(() => ({ stderr: '' }));
+  if (!SUPPORTED_JAVA_VERSIONS.includes(Number(/version "(\d+)/.exec(output.stderr)?.[1]))) {
+    throw prerequisiteError(`Java ${SUPPORTED_JAVA_VERSIONS.join(' or ')} at JAVA_HOME or on the PATH`);
   }
   const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'fulcrum');
-  const lib = join(cache, `cassandra-${VERSION}`);
+  const lib = join(cache, `cassandra-${CASSANDRA_VERSION}`);
   if (!existsSync(lib)) await fetchJars(cache, lib);
   return { java, lib };
 }
 
-function missing(what: string): Error {
-  return permanentRefusal('UNAVAILABLE', `Cassandra ${VERSION} cannot be started here: it needs ${what}.`);
+function prerequisiteError(what: string): Error {
+  return permanentRefusal('UNAVAILABLE', `Cassandra ${CASSANDRA_VERSION} cannot be started here: it needs ${what}.`);
 }
 
 /** Downloads into a temporary directory and renames it, so that other processes never see a partial download. */
 async function fetchJars(cache: string, lib: string): Promise<void> {
-  if (!(await run('mvn', ['-version']).then(Boolean, () => false))) throw missing('Maven on the PATH, to fetch it');
+  if (!(await execFileAsync('mvn', ['-version']).then(Boolean, () => false)))
+    throw prerequisiteError('Maven on the PATH, to fetch it');
   await mkdir(cache, { recursive: true });
   const folder = await mkdtemp(join(cache, 'fetching-'));
   try {
@@ -57,7 +58,7 @@ async function fetchJars(cache: string, lib: string): Promise<void> {
     await writeFile(pom, POM);
     const jars = join(folder, 'jars');
     const args = ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${jars}`];
-    await fetched(args);
+    await runMavenWithRetries(args);
     await rename(jars, lib).catch((error: unknown) => {
       if (!existsSync(lib)) throw error;
     });
@@ -66,15 +67,15 @@ async function fetchJars(cache: string, lib: string): Promise<void> {
   }
 }
 
-async function fetched(args: readonly string[]): Promise<void> {
+async function runMavenWithRetries(args: readonly string[]): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      await run('mvn', args, { timeout: FETCH_TIMEOUT_MS });
+      await execFileAsync('mvn', args, { timeout: FETCH_TIMEOUT_MS });
       return;
     } catch (error) {
       if (attempt < FETCH_ATTEMPTS) continue;
       const output = (error as { readonly stdout?: string }).stdout?.trim().slice(0, 500);
-      const message = `Maven could not download Cassandra ${VERSION}. Try again, or check the Maven settings. Output: ${output}`;
+      const message = `Maven could not download Cassandra ${CASSANDRA_VERSION}. Try again, or check the Maven settings. Output: ${output}`;
       throw retryableRefusal('UNAVAILABLE', message, error);
     }
   }
@@ -84,7 +85,7 @@ const POM = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>fulcrum</groupId><artifactId>cassandra</artifactId><version>1</version>
   <dependencies><dependency>
-    <groupId>org.apache.cassandra</groupId><artifactId>cassandra-all</artifactId><version>${VERSION}</version>
+    <groupId>org.apache.cassandra</groupId><artifactId>cassandra-all</artifactId><version>${CASSANDRA_VERSION}</version>
   </dependency></dependencies>
 </project>
 `;

@@ -29,7 +29,7 @@ export interface CassandraPlan {
 
 export const DATACENTER = 'datacenter1';
 const HEAP_MB = 512;
-const TIMEOUTS = [
+const TIMEOUT_SETTING_NAMES = [
   'read_request_timeout',
   'range_request_timeout',
   'write_request_timeout',
@@ -38,7 +38,7 @@ const TIMEOUTS = [
 ];
 
 /** Returns the contents of the node's configuration files, by file name. */
-export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMap<string, string> {
+export function configFilesOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMap<string, string> {
   return new Map([
     ['cassandra.yaml', yamlOf(plan, node)],
     ['logback.xml', LOGBACK],
@@ -79,7 +79,8 @@ function yamlOf(plan: CassandraPlan, node: CassandraNode): string {
     memtable_offheap_space: '64MiB',
     concurrent_reads: 8,
     concurrent_writes: 16,
-    ...(requestTimeoutMs !== undefined && Object.fromEntries(TIMEOUTS.map((one) => [one, `${requestTimeoutMs}ms`]))),
+    ...(requestTimeoutMs !== undefined &&
+      Object.fromEntries(TIMEOUT_SETTING_NAMES.map((one) => [one, `${requestTimeoutMs}ms`]))),
     ...(hasRoles === true && { authenticator: 'PasswordAuthenticator', authorizer: 'CassandraAuthorizer' }),
   };
   return `${JSON.stringify(settings, null, 2)}\n`;
@@ -100,7 +101,7 @@ const LOGBACK = `<configuration>
 `;
 
 /** The JDK packages whose internals Cassandra accesses, by module. */
-const OPENED = {
+const OPENED_JDK_PACKAGES = {
   'java.base': [
     ...['java.io', 'java.lang', 'java.lang.module', 'java.lang.ref', 'java.lang.reflect', 'java.math', 'java.net'],
     ...['java.nio', 'java.util', 'java.util.concurrent', 'java.util.concurrent.atomic', 'jdk.internal.loader'],
@@ -116,7 +117,7 @@ const OPENED = {
 
 /** Returns the JVM arguments. `lib` is the jar directory and `settings` the configuration directory. */
 export function javaArguments(lib: string, settings: string): string[] {
-  const opened = Object.entries(OPENED).flatMap(([module, packages]) =>
+  const opened = Object.entries(OPENED_JDK_PACKAGES).flatMap(([module, packages]) =>
     packages.flatMap((name) =>
       ['--add-opens', '--add-exports'].flatMap((how) => [how, `${module}/${name}=ALL-UNNAMED`]),
     ),

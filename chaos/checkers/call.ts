@@ -23,36 +23,39 @@ export interface Call {
 export function callsOf(operations: readonly Operation[]): Call[] {
   const reads = operations.filter((one) => !isMutation(one) && one.outcome === 'ok' && isLinearizable(one));
   const mutations = operations.filter((one) => isMutation(one) && (one.outcome !== 'fail' || isFailedCondition(one)));
-  const attempts = groupBy(mutations, (one) => (one.op === undefined ? one : attemptName(one)));
-  const calls = [...reads.map((read) => single(read, true)), ...[...attempts.values()].map(merge)];
+  const attempts = groupBy(mutations, (one) => (one.op === undefined ? one : attemptGroupKey(one)));
+  const calls = [...reads.map((read) => toCall(read, true)), ...[...attempts.values()].map(mergeAttempts)];
   return calls.sort((a, b) => a.start - b.start);
 }
 
 /** Groups attempts by operation id and payload. Reusing an id with another payload is a separate call (OP_MISMATCH). */
-export function attemptName({ op, kind, value, expect, expectValue, by, min, max }: Operation): string {
+export function attemptGroupKey({ op, kind, value, expect, expectValue, by, min, max }: Operation): string {
   return JSON.stringify([op, kind, by === undefined ? value : [by, min, max], expect, expectValue]);
 }
 
-/** Makes each replay start with the first attempt that may have applied, because it reports that attempt's effect. */
+/**
+ * Moves the start time of each repeated write back to that of its first attempt that may have applied, because the
+ * repeat reports the effect of that attempt.
+ */
 export function withReplaysBackdated(operations: readonly Operation[]): Operation[] {
   const starts = new Map<string, number>();
   return operations.map((one) => {
     if (one.op === undefined || !mayHaveApplied(one)) return one;
-    const name = attemptName(one) + one.key;
+    const name = attemptGroupKey(one) + one.key;
     const start = starts.get(name);
     if (start === undefined) starts.set(name, one.start);
     return start === undefined ? one : { ...one, start };
   });
 }
 
-function merge(group: readonly Operation[]): Call {
-  const strongest = group.reduce((best, attempt) => (strength(attempt) > strength(best) ? attempt : best));
+function mergeAttempts(group: readonly Operation[]): Call {
+  const strongest = group.reduce((best, attempt) => (evidenceRank(attempt) > evidenceRank(best) ? attempt : best));
   const start = Math.min(...group.map((attempt) => attempt.start));
-  const same = group.filter((attempt) => strength(attempt) === strength(strongest));
+  const same = group.filter((attempt) => evidenceRank(attempt) === evidenceRank(strongest));
   return {
-    ...single(strongest, strength(strongest) >= 2),
+    ...toCall(strongest, evidenceRank(strongest) >= 2),
     start,
-    end: strength(strongest) >= 2 ? Math.min(...same.map(({ end }) => end)) : Infinity,
+    end: evidenceRank(strongest) >= 2 ? Math.min(...same.map(({ end }) => end)) : Infinity,
   };
 }
 
@@ -60,13 +63,13 @@ function merge(group: readonly Operation[]): Call {
  * Ranks attempts of one operation by how much their outcome proves: 3 for a linearizable success, 2 for a failed
  * condition, 1 for a non-linearizable success and 0 for an unknown outcome.
  */
-function strength(attempt: Operation): number {
+function evidenceRank(attempt: Operation): number {
   if (isFailedCondition(attempt)) return 2;
   if (attempt.outcome !== 'ok') return 0;
   return isLinearizable(attempt) ? 3 : 1;
 }
 
-function single(operation: Operation, binding: boolean): Call {
+function toCall(operation: Operation, binding: boolean): Call {
   const isReadOnly = !isMutation(operation) || operation.outcome === 'fail';
   return { operation, start: operation.start, end: binding ? operation.end : Infinity, binding, isReadOnly };
 }

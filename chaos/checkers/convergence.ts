@@ -30,7 +30,10 @@ export function checkConvergence(
     const held = replicas.map((node) => {
       const dump = dumps.find((one) => one.node === node);
       const record = dump?.records.get(key);
-      return { node, shown: dump === undefined ? 'not dumped' : record === undefined ? 'nothing' : shownAs(record) };
+      return {
+        node,
+        shown: dump === undefined ? 'not dumped' : record === undefined ? 'nothing' : describeRecord(record),
+      };
     });
     if (held.every(({ shown }) => shown === held[0]!.shown) && held[0]?.shown !== 'not dumped') continue;
     const explanation = `the key's replicas differ: ${held.map(({ node, shown }) => `${node} holds ${shown}`).join('; ')}`;
@@ -39,6 +42,6 @@ export function checkConvergence(
   return verdictOf('convergence', keys.size, violations);
 }
 
-function shownAs({ ballot, version, digest }: ReplicaRecord): string {
+function describeRecord({ ballot, version, digest }: ReplicaRecord): string {
   return `${digest === null ? 'a tombstone' : digest} (${version}) with ballot ${ballot}`;
 }

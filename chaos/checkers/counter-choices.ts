@@ -1,6 +1,7 @@
 /**
- * Tells the linearizability search which optional calls are worth trying on a key with increments. A sum depends on
- * every write before it, so any call may matter, but an increment only if a value that some call needs stays in reach.
+ * Tells the linearizability search which optional calls (writes that may or may not have applied) to try on a key with
+ * increments. Any of them may matter, because a sum depends on every earlier write. An optional increment is tried only
+ * if the counter can afterwards still reach a value that some call needs.
  */
 import { integerOf, rangeOfSums } from './increments.js';
 import { registerAfter, satisfies, type RegisterModel } from './register-model.js';
@@ -13,7 +14,7 @@ interface CounterChoice {
   readonly distance: number;
 }
 
-/** The distance to a value that the history does not show. */
+/** Stands in for the difference between two counter values when the history did not record one of them. */
 const UNKNOWN_DISTANCE = Number.MAX_SAFE_INTEGER;
 
 /**

@@ -12,7 +12,7 @@ export function checkCounters(operations: readonly Operation[], isCounter: (key:
     if (!isCounter(key) || read === undefined) return { checked: 0, violations: [] };
     const acknowledged = ofKey.filter(isAcknowledged).length;
     const max = ofKey.filter(mayHaveApplied).length;
-    const shown = countOf(read.value);
+    const shown = parseCounterValue(read.value);
     if (shown !== undefined && shown >= acknowledged && shown <= max) return { checked: max, violations: [] };
     const explanation =
       `the counter's final value is wrong: ${describe(read)} after ${acknowledged} acknowledged increments` +
@@ -22,7 +22,7 @@ export function checkCounters(operations: readonly Operation[], isCounter: (key:
 }
 
 /** Parses a number as `recordHistory` records it, such as `(7)`. An absent key counts as 0. */
-export function countOf(value: string | null | undefined): number | undefined {
+export function parseCounterValue(value: string | null | undefined): number | undefined {
   if (value === null) return 0;
   const match = /^\((\d+)\)$/.exec(value ?? '');
   return match === null ? undefined : Number(match[1]);

@@ -4,7 +4,7 @@
  * One exception: after CONDITION_FAILED, an `eventual` read may return an earlier attempt of the same operation from a
  * replica that accepted it alone and has not yet learned the majority's decision.
  */
-import { ComputedValues } from './computed-values.js';
+import { ComputedValues } from './increment-read-matching.js';
 import { describe, isMutation, type Operation } from './operation.js';
 import { verdictByKey, type Verdict } from './verdict.js';
 
@@ -16,8 +16,8 @@ export function checkDefiniteFailures(operations: readonly Operation[]): Verdict
     const violations = failed.flatMap((one) => {
       const read = reads.find(
         (shown) =>
-          shows(shown, one) &&
-          !ofKey.some((other) => other.start < shown.end && mayExplain(other, one)) &&
+          returnsFailedWrite(shown, one) &&
+          !ofKey.some((other) => other.start < shown.end && mayHaveWrittenSame(other, one)) &&
           (shown.writer !== undefined || !computed.claim(shown)),
       );
       if (read === undefined) return [];
@@ -28,14 +28,14 @@ export function checkDefiniteFailures(operations: readonly Operation[]): Verdict
   });
 }
 
-function shows(read: Operation, failed: Operation): boolean {
+function returnsFailedWrite(read: Operation, failed: Operation): boolean {
   if (failed.code === 'CONDITION_FAILED' && read.receipt?.guarantee === 'eventual' && !read.final) return false;
   if (read.writer !== undefined && failed.op !== undefined) return read.writer === failed.op;
   return typeof failed.value === 'string' && read.value === failed.value;
 }
 
 /** Returns whether `other` may have written the value: it did not fail and has the same operation id or value. */
-function mayExplain(other: Operation, failed: Operation): boolean {
+function mayHaveWrittenSame(other: Operation, failed: Operation): boolean {
   if (!isMutation(other) || other.outcome === 'fail') return false;
   return (
     (failed.op !== undefined && other.op === failed.op) || (failed.value !== undefined && other.value === failed.value)

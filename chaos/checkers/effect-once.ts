@@ -1,8 +1,8 @@
 /**
  * Checks that each operation applies at most once: its id has one version, and an overwritten value never reappears.
  */
-import { attemptName } from './call.js';
-import { ComputedValues } from './computed-values.js';
+import { attemptGroupKey } from './call.js';
+import { ComputedValues } from './increment-read-matching.js';
 import {
   describe,
   groupBy,
@@ -17,15 +17,19 @@ import { verdictByKey, type Finding, type Verdict } from './verdict.js';
 export function checkEffectOnce(operations: readonly Operation[]): Verdict {
   return verdictByKey('effect-once', operations, (ofKey) => {
     const answered = ofKey.filter((one) => one.outcome === 'ok' || isFailedCondition(one));
-    const violations = [...severalEffects(answered), ...severalSums(answered), ...resurrectedValues(ofKey)];
+    const violations = [
+      ...findRepeatedEffects(answered),
+      ...findConflictingSums(answered),
+      ...resurrectedValues(ofKey),
+    ];
     return { checked: answered.length, violations };
   });
 }
 
 /** Finds increments whose replay returned another sum. A replay with a weaker receipt has no version to compare. */
-function severalSums(answered: readonly Operation[]): Finding['violations'] {
+function findConflictingSums(answered: readonly Operation[]): Finding['violations'] {
   const named = answered.filter(({ by, op, value }) => by !== undefined && op !== undefined && value !== undefined);
-  return [...groupBy(named, attemptName).values()].flatMap(([first, ...replays]) => {
+  return [...groupBy(named, attemptGroupKey).values()].flatMap(([first, ...replays]) => {
     const other = replays.find(({ value }) => value !== first!.value);
     if (other === undefined) return [];
     const explanation = `operation ${other.op} returned two sums: ${describe(first!)}; ${describe(other)}`;
@@ -34,9 +38,9 @@ function severalSums(answered: readonly Operation[]): Finding['violations'] {
 }
 
 /** Finds operation ids that created several versions, or that both applied and reported a failed condition. */
-function severalEffects(answered: readonly Operation[]): Finding['violations'] {
+function findRepeatedEffects(answered: readonly Operation[]): Finding['violations'] {
   // Ignore results that no majority confirmed: they may come from an uncommitted attempt that a retry later replaced.
-  const strong = answered.filter((one) => !isWeak(one));
+  const strong = answered.filter((one) => !mayBeUncommitted(one));
   const byId = groupBy(strong, (one) => (isMutation(one) ? one.op : one.writer));
   return [...byId].flatMap(([id, shown]) => {
     const took = shown.filter((one) => one.outcome === 'ok' && one.version !== undefined);
@@ -53,7 +57,7 @@ function severalEffects(answered: readonly Operation[]): Finding['violations'] {
 }
 
 /** Returns whether the result may reflect a write that no majority committed. */
-function isWeak(one: Operation): boolean {
+function mayBeUncommitted(one: Operation): boolean {
   if (isMutation(one))
     return one.outcome === 'ok' && one.receipt?.guarantee === 'eventual' && one.receipt.degraded === true;
   return !isLinearizable(one) && !one.final;
@@ -65,7 +69,7 @@ function resurrectedValues(ofKey: readonly Operation[]): Finding['violations'] {
   const reads = ofKey.filter(
     (one) => one.kind === 'get' && one.outcome === 'ok' && isLinearizable(one) && typeof one.value === 'string',
   );
-  const written = writersOf(ofKey);
+  const written = countWritersByValue(ofKey);
   const computed = new ComputedValues(ofKey);
   const firstSeen = new Map<string, Operation>();
   for (const one of [...reads, ...overwrites].sort((a, b) => a.end - b.end)) {
@@ -82,7 +86,7 @@ function resurrectedValues(ofKey: readonly Operation[]): Finding['violations'] {
 }
 
 /** Counts the operations that wrote each value. Attempts with the same operation id count once. */
-function writersOf(ofKey: readonly Operation[]): Map<string, number> {
+function countWritersByValue(ofKey: readonly Operation[]): Map<string, number> {
   const writers = new Map<string, Set<string>>();
   for (const one of ofKey) {
     if (!isMutation(one) || typeof one.value !== 'string') continue;

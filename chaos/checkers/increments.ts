@@ -18,9 +18,11 @@ export interface Increment {
   readonly refused: boolean;
 }
 
-const INTEGER = /^(?:\((?:bytes )?(0|-?[1-9]\d*)\)|(0|-?[1-9]\d*))$/;
-/** Release 0.3.0 recorded a counter that is stored as bytes by its digest. */
-const DIGEST = /^#[0-9a-f]{16}$/;
+const INTEGER_PATTERN = /^(?:\((?:bytes )?(0|-?[1-9]\d*)\)|(0|-?[1-9]\d*))$/;
+/**
+ * Matches a hashed value. Histories from release 0.3.0 have such a hash in place of a counter that is stored as bytes.
+ */
+const DIGEST_PATTERN = /^#[0-9a-f]{16}$/;
 
 export function isIncrement({ kind, by, value, expect, expectValue }: Operation): boolean {
   return kind === 'put' && (by !== undefined || (value ?? expect ?? expectValue) === undefined);
@@ -39,19 +41,19 @@ export function incrementIn(item: HistoryItem, refused: boolean): Increment {
 /** Returns the number that an increment adds to, or undefined if the value is unknown or not a safe integer. */
 export function integerOf(value: Value): number | undefined {
   if (value === null) return 0;
-  const match = INTEGER.exec(value ?? '');
+  const match = INTEGER_PATTERN.exec(value ?? '');
   const integer = Number(match?.[1] ?? match?.[2]);
   return Number.isSafeInteger(integer) ? integer : undefined;
 }
 
 /** Spells an integer as a number, whether it is stored as a number, a string or bytes. Other values stay unchanged. */
-export function canonical<V extends Value>(value: V): V | string {
+export function normalizeInteger<V extends Value>(value: V): V | string {
   const integer = value === null ? undefined : integerOf(value);
   return integer === undefined ? value : `(${integer})`;
 }
 
-/** Whether the increment has its recorded result if the key holds `before`. */
-export function mayFollow(before: Value, increment: Increment): boolean {
+/** Whether applying the increment to the value `before` can give the result that the history recorded. */
+export function fitsIncrementResult(before: Value, increment: Increment): boolean {
   const { by, sum, refused } = increment;
   if (before === undefined) return sum === undefined || mayProduce(increment, sum);
   if (by === undefined) return before === null || mayProduce(increment, before);
@@ -64,7 +66,9 @@ export function mayFollow(before: Value, increment: Increment): boolean {
 export function mayProduce(increment: Increment, value: Value): boolean {
   if (value === undefined || value === null) return value === undefined;
   const integer = integerOf(value);
-  return integer === undefined ? increment.by === undefined && DIGEST.test(value) : isWithin(integer, increment);
+  return integer === undefined
+    ? increment.by === undefined && DIGEST_PATTERN.test(value)
+    : isWithin(integer, increment);
 }
 
 /** Returns the value that the increment writes over `before`. */

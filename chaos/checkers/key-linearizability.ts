@@ -3,23 +3,23 @@ import type { Call } from './call.js';
 import { searchLinearization, type SearchResult } from './linearization-search.js';
 import { matchedVersions, type VersionFacts } from './version-facts.js';
 import { buildModel, type RegisterModel } from './register-model.js';
-import { IMPOSSIBLE, INITIAL_ABSENT, OTHER_PRESENT } from './register-states.js';
-import { zonesOf } from './version-zones.js';
+import { IMPOSSIBLE_STATE, INITIAL_ABSENT, OTHER_PRESENT } from './register-states.js';
+import { precheckVersionOrder } from './linearizability-precheck.js';
 
 /** The register's state before the first call. */
-export type Before = 'absent' | 'any value';
+export type InitialKeyState = 'absent' | 'any value';
 
 /** The most increments that {@link withUnitIncrements} creates. */
-const UNITS_MAX = 5_000;
+const UNIT_INCREMENTS_MAX = 5_000;
 
 /**
  * Searches for a linearization of the calls, and returns `undecided` after `budget` search states. If `before` is `any
  * value`, the key's initial value may come from a write with an uncertain outcome that started before time `from`.
  */
-export function explain(
+export function tryLinearize(
   calls: readonly Call[],
   facts: VersionFacts,
-  before: Before,
+  before: InitialKeyState,
   budget: number,
   from = -Infinity,
 ): SearchResult {
@@ -29,14 +29,14 @@ export function explain(
 }
 
 /**
- * Splits each unanswered increment into increments by 1 or -1 without bounds, which explain everything that it does.
- * Refuting the result is much faster, because the search need not try each combination of amounts for each gap.
- * Returns undefined if that would gain nothing.
+ * Replaces each unanswered increment with unbounded increments by 1 or -1. These can produce every value that the
+ * original can, so if the new calls are not linearizable, neither are the original ones. Proving that is much faster,
+ * because the search need not try each combination of amounts. Returns undefined if splitting would gain nothing.
  */
 function withUnitIncrements(calls: readonly Call[]): Call[] | undefined {
   const isSplit = ({ operation: { by, outcome } }: Call): boolean => by !== undefined && outcome === 'unknown';
   const amounts = calls.filter(isSplit).map(({ operation }) => Math.abs(operation.by!));
-  if (new Set(amounts).size < 2 || amounts.reduce((sum, by) => sum + by) > UNITS_MAX) return undefined;
+  if (new Set(amounts).size < 2 || amounts.reduce((sum, by) => sum + by) > UNIT_INCREMENTS_MAX) return undefined;
   return calls.flatMap((call) => {
     if (!isSplit(call)) return [call];
     const by = call.operation.by!;
@@ -48,7 +48,7 @@ function withUnitIncrements(calls: readonly Call[]): Call[] | undefined {
 function search(
   calls: readonly Call[],
   facts: VersionFacts,
-  before: Before,
+  before: InitialKeyState,
   budget: number,
   from: number,
 ): SearchResult {
@@ -56,9 +56,9 @@ function search(
   let outcome: SearchResult['outcome'] = 'invalid';
   for (const met of matchedVersions(calls, facts)) {
     const model = buildModel(calls, facts, met);
-    const initials = before === 'absent' ? [INITIAL_ABSENT] : possibleInitials(model, from);
+    const initials = before === 'absent' ? [INITIAL_ABSENT] : possibleInitialStates(model, from);
     for (const initial of initials) {
-      const zones = zonesOf(model, initial);
+      const zones = precheckVersionOrder(model, initial);
       if (!zones.possible) continue;
       const result = searchLinearization(model, initial, zones.order, budget - visited);
       visited += result.visited;
@@ -70,7 +70,7 @@ function search(
 }
 
 /** Returns the candidate initial states: absent, an unobserved value, and values that may have been written earlier. */
-function possibleInitials({ table, steps, pools }: RegisterModel, from: number): number[] {
+function possibleInitialStates({ table, steps, pools }: RegisterModel, from: number): number[] {
   const created = new Set(table.versioned ? steps.map(({ target }) => target) : []);
   const optional = new Map<number, number>();
   for (const { targets, starts } of pools) {
@@ -78,7 +78,7 @@ function possibleInitials({ table, steps, pools }: RegisterModel, from: number):
   }
   const earlier: number[] = [];
   const orphans: number[] = [];
-  for (let state = IMPOSSIBLE + 1; state < table.size; state += 1) {
+  for (let state = IMPOSSIBLE_STATE + 1; state < table.size; state += 1) {
     if (created.has(state) || table.isForged(state)) continue;
     const start = optional.get(state);
     if (start === undefined && table.versioned && table.demand[state]! > 0) orphans.push(state);

@@ -3,8 +3,8 @@
  * respects real time. Weaker writes and unknown outcomes may be included or omitted (docs/protocol.md rule 12).
  */
 import { callsOf } from './call.js';
-import { explain } from './key-linearizability.js';
-import { offendingWindow } from './offending-window.js';
+import { tryLinearize } from './key-linearizability.js';
+import { shrinkToCounterexample } from './shrink-counterexample.js';
 import { byKey, describe, type Operation } from './operation.js';
 import { versionFacts } from './version-facts.js';
 import { verdictOf, type Counterexample, type Verdict, type Violation } from './verdict.js';
@@ -13,7 +13,7 @@ import { verdictOf, type Counterexample, type Verdict, type Violation } from './
  * Default limit on the states that the linearizability search visits per key; reaching it takes 5 to 30 seconds. Large
  * states count as several, which also limits memory to a few hundred megabytes.
  */
-export const BUDGET_DEFAULT = 300_000;
+export const SEARCH_BUDGET_DEFAULT = 300_000;
 
 export function checkLinearizability(
   operations: readonly Operation[],
@@ -26,9 +26,9 @@ export function checkLinearizability(
     const calls = callsOf(ofKey);
     checked += calls.filter(({ binding }) => binding).length;
     const facts = versionFacts(ofKey);
-    const { outcome } = explain(calls, facts, 'absent', options.budget ?? BUDGET_DEFAULT);
+    const { outcome } = tryLinearize(calls, facts, 'absent', options.budget ?? SEARCH_BUDGET_DEFAULT);
     if (outcome === 'undecided') undecided.push(key);
-    if (outcome === 'invalid') violations.push(violationOf(offendingWindow(key, calls, facts, 'absent')));
+    if (outcome === 'invalid') violations.push(violationOf(shrinkToCounterexample(key, calls, facts, 'absent')));
   }
   return verdictOf('linearizability', checked, violations, undecided);
 }

@@ -6,7 +6,7 @@
  * last-writer-wins order is not visible in a history, and non-final reads need not see it (docs/protocol.md rule 12).
  * It must not disappear without being superseded.
  */
-import { ComputedValues } from './computed-values.js';
+import { ComputedValues } from './increment-read-matching.js';
 import type { Value } from './increments.js';
 import {
   describe,
@@ -30,7 +30,7 @@ export function checkLostWrites(
   options: { readonly discarded?: readonly DiscardedWrite[] | undefined } = {},
 ): Verdict {
   return verdictByKey('lost-writes', operations, (ofKey, key) => {
-    const listed = listedOf(key, ofKey, options.discarded ?? []);
+    const listed = discardedWritesOf(key, ofKey, options.discarded ?? []);
     // A write is not lost if the cluster reported discarding it, or discarding a write that may have overwritten it.
     const isAccounted = (one: Operation): boolean => listed.some((other) => other === one || other.end > one.start);
     const acknowledged = ofKey.filter((one) => isAcknowledged(one) && !isAccounted(one));
@@ -39,7 +39,7 @@ export function checkLostWrites(
       (one) => one.kind === 'get' && one.outcome === 'ok' && one.start > lastEnd && (one.final || isLinearizable(one)),
     );
     const computed = new ComputedValues(ofKey);
-    const violations = finals.flatMap((read) => lostBefore(read, ofKey, acknowledged, computed));
+    const violations = finals.flatMap((read) => findWritesLostBefore(read, ofKey, acknowledged, computed));
     return { checked: finals.length === 0 ? 0 : acknowledged.length, violations: violations.slice(0, 1) };
   });
 }
@@ -48,7 +48,11 @@ export function checkLostWrites(
  * Returns the key's writes that the cluster reported as discarded. If a reported version is not in the history, any
  * write whose version was not recorded could be the one, so all of those are returned.
  */
-function listedOf(key: string, ofKey: readonly Operation[], discarded: readonly DiscardedWrite[]): Operation[] {
+function discardedWritesOf(
+  key: string,
+  ofKey: readonly Operation[],
+  discarded: readonly DiscardedWrite[],
+): Operation[] {
   const versions = new Set(discarded.filter((one) => one.key === key).map(({ version }) => version));
   const known = new Set(ofKey.filter(({ kind }) => kind !== 'get').map(({ version }) => version));
   const isUnknownListed = [...versions].some((version) => !known.has(version));
@@ -59,7 +63,7 @@ function listedOf(key: string, ofKey: readonly Operation[], discarded: readonly 
   );
 }
 
-function lostBefore(
+function findWritesLostBefore(
   read: Operation,
   ofKey: readonly Operation[],
   lasting: readonly Operation[],
@@ -67,7 +71,7 @@ function lostBefore(
 ): Finding['violations'] {
   const acknowledged = lasting.filter((one) => one.receipt?.superseded !== true && (read.final || isLinearizable(one)));
   const writes = ofKey.filter((one) => mayHaveApplied(one) && one.start < read.end);
-  const left = writes.filter((one) => mayShow(one, read));
+  const left = writes.filter((one) => mayHaveBeenRead(one, read));
   const writers = left.filter((one) => !isMadeObsolete(one, acknowledged));
   if (writers.length > 0 || acknowledged.length === 0) return [];
   const isVersionTaken = read.version !== undefined && left.some(({ version }) => version === read.version);
@@ -80,23 +84,24 @@ function lostBefore(
 
 /** Returns the values that the key may have had after its last acknowledged write, before unanswered increments. */
 function lastValues(writes: readonly Operation[], acknowledged: readonly Operation[]): Value[] {
-  // A replayed commit acknowledges an increment without its sum. The serializability checker verifies that it counts.
-  const known = acknowledged.filter((one) => one.by === undefined || !isUnansweredSum(one));
-  const last = writes.filter((one) => !isUnansweredSum(one) && !isMadeObsolete(one, known));
+  // Skip increments that were acknowledged without a sum, as by a replayed commit. The serializability checker verifies
+  // that those were applied.
+  const known = acknowledged.filter((one) => one.by === undefined || !hasUnknownResult(one));
+  const last = writes.filter((one) => !hasUnknownResult(one) && !isMadeObsolete(one, known));
   const mayBeAbsent = !known.some(isLinearizable) || last.some(({ ttlMs }) => ttlMs > 0);
   return [...last.map(writtenValue), ...(mayBeAbsent ? [null] : [])];
 }
 
 /** Whether the history shows neither the value nor the version of a write. {@link ComputedValues} judges these. */
-function isUnansweredSum(write: Operation): boolean {
+function hasUnknownResult(write: Operation): boolean {
   return writtenValue(write) === undefined && write.version === undefined;
 }
 
 /** Returns whether the read may have observed this mutation. */
-function mayShow(mutation: Operation, read: Operation): boolean {
+function mayHaveBeenRead(mutation: Operation, read: Operation): boolean {
   if (read.value === null) return mutation.kind === 'delete' || mutation.ttlMs > 0;
   if (mutation.version !== undefined && read.version !== undefined) return mutation.version === read.version;
-  if (isUnansweredSum(mutation)) return false;
+  if (hasUnknownResult(mutation)) return false;
   const written = writtenValue(mutation);
   // A read with `knownVersion` may report that there is a value without returning it.
   if (read.value === undefined) return written !== null;

@@ -1,7 +1,7 @@
 /** Pairs history events into operations, the input of the checkers. */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { HistoryEvent, HistoryItem } from '../history.js';
-import { canonical, isIncrement } from './increments.js';
+import { normalizeInteger, isIncrement } from './increments.js';
 
 /** An invocation merged with its completion. */
 export interface Operation extends Omit<HistoryEvent, 'type' | 'time'> {
@@ -36,7 +36,7 @@ export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
       if (started !== undefined)
         throw badEvent(line, event, 'this process invoked an operation before its previous one completed');
       open.set(event.process, starts.length);
-      operations.push(join(starts.length, event, rank, undefined, Infinity));
+      operations.push(buildOperation(starts.length, event, rank, undefined, Infinity));
       starts.push({ invoke: event, rank });
       return;
     }
@@ -50,21 +50,30 @@ export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
       );
     }
     open.delete(event.process);
-    operations[index] = join(index, started.invoke, started.rank, event, event.type === 'unknown' ? Infinity : rank);
+    operations[index] = buildOperation(
+      index,
+      started.invoke,
+      started.rank,
+      event,
+      event.type === 'unknown' ? Infinity : rank,
+    );
   });
   return withCanonicalIntegers(operations);
 }
 
-/** An increment returns a number however the counter is stored, so on its key each integer gets one spelling. */
+/**
+ * Rewrites all integers on keys with increments to one format, so that they compare equal. An increment returns a
+ * number even if the counter is stored as a string or as bytes.
+ */
 function withCanonicalIntegers(operations: Operation[]): Operation[] {
   const parts = operations.flatMap((one): readonly HistoryItem[] => one.items ?? [one]);
   const counters = new Set(parts.filter(({ by }) => by !== undefined).map(({ key }) => key));
   if (counters.size === 0) return operations;
   const respelled = <T extends HistoryItem>(one: T): T =>
-    counters.has(one.key) && typeof one.value === 'string' ? { ...one, value: canonical(one.value) } : one;
+    counters.has(one.key) && typeof one.value === 'string' ? { ...one, value: normalizeInteger(one.value) } : one;
   return operations.map((one) => {
     if (one.items !== undefined) return { ...one, items: one.items.map(respelled) };
-    return counters.has(one.key) ? { ...respelled(one), expectValue: canonical(one.expectValue) } : one;
+    return counters.has(one.key) ? { ...respelled(one), expectValue: normalizeInteger(one.expectValue) } : one;
   });
 }
 
@@ -72,7 +81,7 @@ function badEvent(line: number, event: HistoryEvent, problem: string): FulcrumEr
   return invalidArgument(`event ${line + 1} (${event.type} ${event.kind} by ${event.process}): ${problem}`);
 }
 
-function join(
+function buildOperation(
   index: number,
   invoke: HistoryEvent,
   start: number,
@@ -185,7 +194,7 @@ export function describe(operation: Operation): string {
   const { process, outcome, version, op, code } = operation;
   const what = isTransactional(operation) ? describeTransaction(operation) : describeKeyCall(operation);
   const at = version === undefined ? '' : ` (${outcome === 'fail' ? 'found ' : ''}${version})`;
-  const end = outcome === 'ok' ? weakness(operation) : ` ${outcome}${code === undefined ? '' : ` ${code}`}`;
+  const end = outcome === 'ok' ? weakGuaranteeSuffix(operation) : ` ${outcome}${code === undefined ? '' : ` ${code}`}`;
   return `${process} ${what}${at}${op === undefined ? '' : ` [${op}]`}${end}`;
 }
 
@@ -218,7 +227,7 @@ function describeItem(item: HistoryItem): string {
   return `${JSON.stringify(key)}${by === undefined ? state : ` ${describeIncrement(item)}`}${expect === undefined ? '' : ` if ${expect}`}`;
 }
 
-function weakness(operation: Operation): string {
+function weakGuaranteeSuffix(operation: Operation): string {
   const guarantee = operation.receipt?.guarantee;
   return guarantee === 'linearizable' ? '' : ` ${guarantee ?? 'no receipt'}`;
 }

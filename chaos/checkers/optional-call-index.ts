@@ -22,16 +22,16 @@ interface SearchContext {
 }
 
 export class OptionalCallIndex {
-  readonly #all: readonly PoolChoice[];
-  readonly #absent: readonly PoolChoice[];
-  readonly #present: readonly PoolChoice[];
+  readonly #allChoices: readonly PoolChoice[];
+  readonly #choicesLeavingAbsent: readonly PoolChoice[];
+  readonly #choicesLeavingPresent: readonly PoolChoice[];
   readonly #byTarget: ReadonlyMap<number, readonly PoolChoice[]>;
 
   constructor(private readonly model: RegisterModel) {
-    this.#all = model.pools.flatMap(({ targets }, pool) => targets.map((target) => ({ pool, target })));
-    this.#absent = this.#all.filter(({ target }) => model.table.isAbsent(target));
-    this.#present = this.#all.filter(({ target }) => !model.table.isAbsent(target));
-    this.#byTarget = groupBy(this.#all, ({ target }) => target);
+    this.#allChoices = model.pools.flatMap(({ targets }, pool) => targets.map((target) => ({ pool, target })));
+    this.#choicesLeavingAbsent = this.#allChoices.filter(({ target }) => model.table.isAbsent(target));
+    this.#choicesLeavingPresent = this.#allChoices.filter(({ target }) => !model.table.isAbsent(target));
+    this.#byTarget = groupBy(this.#allChoices, ({ target }) => target);
   }
 
   /**
@@ -39,7 +39,7 @@ export class OptionalCallIndex {
    * directly or by enabling further uncertain writes.
    */
   choices(needs: readonly Precondition[], moment: SearchContext): PoolChoice[] {
-    if (this.#all.length === 0) return [];
+    if (this.#allChoices.length === 0) return [];
     const { pools } = this.model;
     const chosen = new Set<PoolChoice>();
     const seen = new Set<string>();
@@ -48,7 +48,7 @@ export class OptionalCallIndex {
       const name = `${need.test} ${need.state}`;
       if (seen.has(name)) continue;
       seen.add(name);
-      for (const choice of this.#leadingTo(need)) {
+      for (const choice of this.#choicesSatisfying(need)) {
         if (!moment.usable(choice.pool)) continue;
         const own = pools[choice.pool]!.need;
         if (moment.satisfied(own)) chosen.add(choice);
@@ -58,9 +58,9 @@ export class OptionalCallIndex {
     return [...chosen];
   }
 
-  #leadingTo({ test, state }: Precondition): readonly PoolChoice[] {
+  #choicesSatisfying({ test, state }: Precondition): readonly PoolChoice[] {
     if (test === 'is') return this.#byTarget.get(state) ?? [];
-    if (test === 'not') return this.#all.filter(({ target }) => target !== state);
-    return test === 'absent' ? this.#absent : this.#present;
+    if (test === 'not') return this.#allChoices.filter(({ target }) => target !== state);
+    return test === 'absent' ? this.#choicesLeavingAbsent : this.#choicesLeavingPresent;
   }
 }

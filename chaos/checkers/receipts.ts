@@ -41,16 +41,17 @@ function receiptProblem(operation: Operation, receipt: HistoryReceipt, replicaCo
   // A transaction also lists the missing replicas of its other keys, which do not count towards one key's replicas.
   const missing = receipt.missing?.filter((node) => receipt.replicas?.includes(node) === true);
   const ofOneKey = isTransactional(operation) ? { ...receipt, missing } : receipt;
-  // A replay from an idempotency record asks no replica of the key. It reports the copies of the first attempt.
+  // A reply that is replayed from an idempotency record has 0 acks, because no replica of the key was contacted. Its
+  // `durableCopies` describes the first attempt.
   const isFromRecord = receipt.replayed === true && receipt.acks === 0;
   return (
-    answersProblem(ofOneKey, replicaCount) ??
+    replicaListsProblem(ofOneKey, replicaCount) ??
     levelProblem(isFromRecord ? { ...receipt, acks: undefined } : receipt, replicaCount) ??
     guaranteeProblem(operation, isFromRecord ? { ...receipt, acks: receipt.durableCopies ?? 0 } : receipt, replicaCount)
   );
 }
 
-function answersProblem(receipt: HistoryReceipt, replicaCount: number): string | undefined {
+function replicaListsProblem(receipt: HistoryReceipt, replicaCount: number): string | undefined {
   const { acks, replicas = [], missing = [] } = receipt;
   if (new Set(replicas).size !== replicas.length) return 'the receipt lists the same replica twice';
   // Cassandra does not report which replicas responded, so both lists may be empty.

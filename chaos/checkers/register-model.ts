@@ -11,7 +11,7 @@ import type { MatchedVersion, VersionFacts } from './version-facts.js';
 import {
   incrementOf,
   isIncrement,
-  mayFollow,
+  fitsIncrementResult,
   mayProduce,
   valueAfter,
   type Increment,
@@ -19,13 +19,13 @@ import {
 } from './increments.js';
 import { isConditional, type Operation, expectsAbsence, writtenValue } from './operation.js';
 import {
-  ABSENCE,
-  ANY,
-  EXPIRING,
-  NEVER,
+  MUST_BE_ABSENT,
+  ALWAYS_SATISFIED,
+  MUST_HAVE_TTL,
+  NEVER_SATISFIED,
   OTHER_ABSENT,
   OTHER_PRESENT,
-  PRESENCE,
+  MUST_BE_PRESENT,
   StateTable,
   type Precondition,
   type Register,
@@ -38,7 +38,7 @@ interface Write {
   readonly increment: Increment | undefined;
 }
 
-const EXPIRY: Write = { value: null, expires: false, increment: undefined };
+const EXPIRY_WRITE: Write = { value: null, expires: false, increment: undefined };
 
 /** A call that the linearization must include. */
 export interface Step {
@@ -54,7 +54,7 @@ export const READ_ONLY = -1;
  * A group of interchangeable writes that may or may not have applied. Each can set the register to one of `targets`,
  * once, at any time after its start.
  */
-export interface Pool {
+export interface OptionalWritePool {
   readonly need: Precondition;
   readonly targets: readonly number[];
   readonly write: Write | undefined;
@@ -66,7 +66,7 @@ export interface RegisterModel {
   readonly table: StateTable;
   /** The calls that the linearization must include, sorted by start time. */
   readonly steps: readonly Step[];
-  readonly pools: readonly Pool[];
+  readonly pools: readonly OptionalWritePool[];
 }
 
 export function buildModel(all: readonly Call[], facts: VersionFacts, met: readonly MatchedVersion[]): RegisterModel {
@@ -76,7 +76,7 @@ export function buildModel(all: readonly Call[], facts: VersionFacts, met: reado
   const table = new StateTable(facts, versioned, hasExpiry(calls), hasIncrements);
   for (const call of calls) if (!call.isReadOnly) table.addWriter(call);
   for (const { version, isTombstone } of met) table.addMet(version, isTombstone);
-  const needs = calls.map((call) => needOf(call, table));
+  const needs = calls.map((call) => preconditionOf(call, table));
   const steps: Step[] = [];
   calls.forEach((call, index) => {
     const need = needs[index]!;
@@ -90,7 +90,7 @@ export function buildModel(all: readonly Call[], facts: VersionFacts, met: reado
 }
 
 export function satisfies(table: StateTable, held: Register, { test, state, increment }: Precondition): boolean {
-  if (increment !== undefined && !mayFollow(held.value, increment)) return false;
+  if (increment !== undefined && !fitsIncrementResult(held.value, increment)) return false;
   switch (test) {
     case 'any':
       return true;
@@ -130,7 +130,10 @@ function writeOf({ operation }: Call, table: StateTable): Write | undefined {
   return { value: writtenValue(operation), expires: operation.ttlMs > 0, increment: incrementOf(operation) };
 }
 
-/** A write with neither a version nor a value has no state of its own, so the search must choose one for it. */
+/**
+ * Makes a write optional if the history has neither its version nor its value. The register state that such a write
+ * produced is unknown, so the search must choose one.
+ */
 function optionalIfUnidentified(call: Call): Call {
   const isIdentified = call.isReadOnly || writtenValue(call.operation) !== undefined;
   return isIdentified ? call : { ...call, binding: false, end: Infinity };
@@ -147,36 +150,37 @@ function isVersioned(calls: readonly Call[]): boolean {
   return calls.some(({ operation }) => operation.version !== undefined);
 }
 
-function needOf(call: Call, table: StateTable): Precondition {
+function preconditionOf(call: Call, table: StateTable): Precondition {
   const { operation } = call;
   if (operation.kind === 'get') return table.needOfRead(operation);
   const increment = incrementOf(operation);
-  if (increment !== undefined && !mayFollow(undefined, increment)) return NEVER;
-  if (increment !== undefined) return { ...(increment.refused ? needOfFailure(operation, table) : ANY), increment };
-  if (operation.outcome === 'fail') return needOfFailure(operation, table);
+  if (increment !== undefined && !fitsIncrementResult(undefined, increment)) return NEVER_SATISFIED;
+  if (increment !== undefined)
+    return { ...(increment.refused ? preconditionOfFailure(operation, table) : ALWAYS_SATISFIED), increment };
+  if (operation.outcome === 'fail') return preconditionOfFailure(operation, table);
   if (isConditional(operation)) return table.needOfCondition(operation);
-  if (!call.binding || operation.existed === undefined) return ANY;
-  return operation.existed ? PRESENCE : ABSENCE;
+  if (!call.binding || operation.existed === undefined) return ALWAYS_SATISFIED;
+  return operation.existed ? MUST_BE_PRESENT : MUST_BE_ABSENT;
 }
 
 /**
  * Returns the register state that explains a failed conditional write: the version that the failure reported or, if
  * that is unknown, any state other than the one that the write expected.
  */
-function needOfFailure(operation: Operation, table: StateTable): Precondition {
+function preconditionOfFailure(operation: Operation, table: StateTable): Precondition {
   const wanted = table.needOfCondition(operation);
   const wantedAbsent = expectsAbsence(operation);
   const found = operation.version === undefined ? undefined : table.find(operation.version);
   if (found !== undefined) {
     const held = wantedAbsent ? table.isAbsent(found) : wanted.test === 'is' && wanted.state === found;
-    return held ? NEVER : { test: 'is', state: found };
+    return held ? NEVER_SATISFIED : { test: 'is', state: found };
   }
-  if (wantedAbsent) return PRESENCE;
-  return wanted.test === 'is' ? { test: 'not', state: wanted.state } : ANY;
+  if (wantedAbsent) return MUST_BE_PRESENT;
+  return wanted.test === 'is' ? { test: 'not', state: wanted.state } : ALWAYS_SATISFIED;
 }
 
-function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): Pool[] {
-  const pools = new Map<string, Pool & { starts: number[] }>();
+function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): OptionalWritePool[] {
+  const pools = new Map<string, OptionalWritePool & { starts: number[] }>();
   const add = (need: Precondition, targets: readonly number[], start: number, write?: Write): void => {
     if (targets.length === 0) return;
     const name = `${need.test} ${need.state} ${targets.join()} ${JSON.stringify(write)}`;
@@ -184,12 +188,12 @@ function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: 
     if (pool === undefined) pools.set(name, { need, targets, write, starts: [start] });
     else pool.starts.push(start);
   };
-  const wanted = wantedOthers(calls, needs, table);
+  const wanted = neededCatchAllStates(calls, needs, table);
   calls.forEach((call, index) => {
     const targets = call.binding ? [] : table.targetsOf(call, wanted);
     add(needs[index]!, targets, call.start, writeOf(call, table));
     if (call.operation.ttlMs <= 0 || call.isReadOnly || !wanted.includes(OTHER_ABSENT)) return;
-    if (table.hasIncrements) return add(EXPIRING, [OTHER_ABSENT], call.start, EXPIRY);
+    if (table.hasIncrements) return add(MUST_HAVE_TTL, [OTHER_ABSENT], call.start, EXPIRY_WRITE);
     const written = call.binding
       ? [table.writtenBy(call) ?? OTHER_PRESENT]
       : table.targetsOf(call, [OTHER_PRESENT, OTHER_ABSENT]);
@@ -199,7 +203,7 @@ function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: 
 }
 
 /** Returns which of OTHER_PRESENT and OTHER_ABSENT could satisfy some call's precondition. */
-function wantedOthers(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): number[] {
+function neededCatchAllStates(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): number[] {
   const tests = new Set(needs.map(({ test }) => test));
   const expiring = hasExpiry(calls);
   needs.forEach((need) => {

@@ -9,7 +9,7 @@ export interface Precondition {
   readonly test: 'any' | 'is' | 'not' | 'absent' | 'present' | 'expiring';
   /** The operand of the `is` and `not` tests. */
   readonly state: number;
-  /** If set, the register's value must also give this increment its result. */
+  /** If set, applying this increment to the register's value must also give the increment's recorded result. */
   readonly increment?: Increment;
 }
 
@@ -26,13 +26,13 @@ export const INITIAL_ABSENT = 0;
 export const OTHER_PRESENT = 1;
 export const OTHER_ABSENT = 2;
 /** A register state that no write produces. It is the precondition of calls whose result is impossible. */
-export const IMPOSSIBLE = 3;
+export const IMPOSSIBLE_STATE = 3;
 
-export const ANY: Precondition = { test: 'any', state: -1 };
-export const ABSENCE: Precondition = { test: 'absent', state: -1 };
-export const PRESENCE: Precondition = { test: 'present', state: -1 };
-export const EXPIRING: Precondition = { test: 'expiring', state: -1 };
-export const NEVER: Precondition = { test: 'is', state: IMPOSSIBLE };
+export const ALWAYS_SATISFIED: Precondition = { test: 'any', state: -1 };
+export const MUST_BE_ABSENT: Precondition = { test: 'absent', state: -1 };
+export const MUST_BE_PRESENT: Precondition = { test: 'present', state: -1 };
+export const MUST_HAVE_TTL: Precondition = { test: 'expiring', state: -1 };
+export const NEVER_SATISFIED: Precondition = { test: 'is', state: IMPOSSIBLE_STATE };
 
 export class StateTable {
   /** For each register state, the number of linearizable calls whose result is possible only in that state. */
@@ -41,13 +41,13 @@ export class StateTable {
   readonly writers: number[] = [0, 0, 0, 0];
   readonly #absent: boolean[] = [true, false, true, false];
   readonly #values: (string | undefined)[] = [undefined, undefined, undefined, undefined];
-  readonly #forged: boolean[] = [false, false, false, true];
-  readonly #referred = new Set<number>();
-  readonly #numbers = new Map<string, number>();
+  readonly #hasMismatchedValue: boolean[] = [false, false, false, true];
+  readonly #referencedStates = new Set<number>();
+  readonly #stateByName = new Map<string, number>();
   /** Versions that were observed in the history, but that no recorded write reported creating. */
-  readonly #unresolved: { readonly state: number; readonly writer: string | undefined }[] = [];
+  readonly #versionsWithoutWriter: { readonly state: number; readonly writer: string | undefined }[] = [];
   /** True if each tombstone that was read gets its own state, because exactly one delete must have written it. */
-  readonly #namesTombstones: boolean;
+  readonly #hasStatePerTombstone: boolean;
   /** True if an increment without a recorded sum can write any integer again, in a history without versions. */
   #repeatsIntegers = false;
 
@@ -58,7 +58,7 @@ export class StateTable {
     readonly hasExpiry: boolean,
     readonly hasIncrements: boolean,
   ) {
-    this.#namesTombstones = versioned && !hasExpiry;
+    this.#hasStatePerTombstone = versioned && !hasExpiry;
   }
 
   get size(): number {
@@ -73,9 +73,12 @@ export class StateTable {
     return this.#absent[state]! ? null : this.#values[state];
   }
 
-  /** Returns whether the state is a catch-all although the value has a state of its own. */
+  /**
+   * Returns whether `state` is the catch-all OTHER_PRESENT although some call refers to `value`, which therefore has
+   * its own state.
+   */
   hides(state: number, value: Value): boolean {
-    return state === OTHER_PRESENT && !this.versioned && typeof value === 'string' && this.#referredValue(value);
+    return state === OTHER_PRESENT && !this.versioned && typeof value === 'string' && this.#isValueReferenced(value);
   }
 
   /** Returns whether the state can occur at most once, so that all reads of it must precede the next write. */
@@ -86,25 +89,25 @@ export class StateTable {
 
   /** Returns whether the state is a version that was read with a different value than was written. */
   isForged(state: number): boolean {
-    return this.#forged[state]!;
+    return this.#hasMismatchedValue[state]!;
   }
 
   refer(state: number): void {
-    this.#referred.add(state);
+    this.#referencedStates.add(state);
   }
 
   /** Returns the state of a version, or undefined if no call wrote or read it. */
   find(version: string): number | undefined {
     const value = this.facts.values.get(version);
-    if (!this.versioned) return typeof value === 'string' ? this.#ofValue(value) : undefined;
-    const isShown = typeof value === 'string' || (value === null && this.#namesTombstones);
-    return isShown ? this.#ofVersion(version) : this.#numbers.get(version);
+    if (!this.versioned) return typeof value === 'string' ? this.#stateOfValue(value) : undefined;
+    const isShown = typeof value === 'string' || (value === null && this.#hasStatePerTombstone);
+    return isShown ? this.#stateOfVersion(version) : this.#stateByName.get(version);
   }
 
   /** Registers a version that appears in the history only as the expected version of a successful conditional write. */
   addMet(version: string, isTombstone: boolean): void {
-    if (!this.versioned || this.#numbers.has(version)) return;
-    const state = this.#ofVersion(version);
+    if (!this.versioned || this.#stateByName.has(version)) return;
+    const state = this.#stateOfVersion(version);
     this.#absent[state] = isTombstone;
   }
 
@@ -113,10 +116,10 @@ export class StateTable {
     if (this.versioned) {
       if (operation.version === undefined) return;
       const shown = value === undefined ? (this.facts.values.get(operation.version) ?? undefined) : value;
-      const state = this.#numbers.get(operation.version) ?? this.#add(operation.version, shown);
+      const state = this.#stateByName.get(operation.version) ?? this.#add(operation.version, shown);
       this.writers[state]! += 1;
     } else if (typeof value === 'string') {
-      this.writers[this.#ofValue(value)]! += 1;
+      this.writers[this.#stateOfValue(value)]! += 1;
     } else if (isIncrement(operation)) {
       this.#repeatsIntegers = true;
     }
@@ -124,21 +127,26 @@ export class StateTable {
 
   /** Returns the state that a mutation wrote, if known. */
   writtenBy({ operation }: Call): number | undefined {
-    if (this.versioned) return operation.version === undefined ? undefined : this.#numbers.get(operation.version);
+    if (this.versioned) return operation.version === undefined ? undefined : this.#stateByName.get(operation.version);
     const value = writtenValue(operation);
-    return typeof value === 'string' ? this.#ofValue(value) : undefined;
+    return typeof value === 'string' ? this.#stateOfValue(value) : undefined;
   }
 
   needOfRead({ value, version }: Operation): Precondition {
     if (value === null) {
       const tombstone = version === undefined || !this.versioned ? undefined : this.find(version);
-      return tombstone === undefined ? ABSENCE : this.isAbsent(tombstone) ? { test: 'is', state: tombstone } : NEVER;
+      return tombstone === undefined
+        ? MUST_BE_ABSENT
+        : this.isAbsent(tombstone)
+          ? { test: 'is', state: tombstone }
+          : NEVER_SATISFIED;
     }
-    if (!this.versioned) return value === undefined ? ANY : { test: 'is', state: this.#ofValue(value) };
-    const state = this.#ofVersion(version!);
+    if (!this.versioned)
+      return value === undefined ? ALWAYS_SATISFIED : { test: 'is', state: this.#stateOfValue(value) };
+    const state = this.#stateOfVersion(version!);
     const written = this.#values[state];
     if (this.isAbsent(state) || (written !== undefined && value !== undefined && written !== value)) {
-      return { test: 'is', state: this.#forge(version!, value) };
+      return { test: 'is', state: this.#stateOfMismatchedRead(version!, value) };
     }
     return { test: 'is', state };
   }
@@ -146,12 +154,12 @@ export class StateTable {
   /** Returns the precondition under which a conditional write succeeds. */
   needOfCondition(operation: Operation): Precondition {
     const { expect, expectValue } = operation;
-    if (expectsAbsence(operation)) return ABSENCE;
-    if (typeof expectValue === 'string') return { test: 'is', state: this.#ofValue(expectValue) };
-    if (expect === undefined) return ANY;
+    if (expectsAbsence(operation)) return MUST_BE_ABSENT;
+    if (typeof expectValue === 'string') return { test: 'is', state: this.#stateOfValue(expectValue) };
+    if (expect === undefined) return ALWAYS_SATISFIED;
     const state = this.find(expect);
     if (state !== undefined) return { test: 'is', state };
-    return this.facts.values.get(expect) === null ? ABSENCE : ANY;
+    return this.facts.values.get(expect) === null ? MUST_BE_ABSENT : ALWAYS_SATISFIED;
   }
 
   /**
@@ -163,12 +171,12 @@ export class StateTable {
     const other = value === null ? OTHER_ABSENT : OTHER_PRESENT;
     const nameless = others.includes(other) ? [other] : [];
     const known = this.writtenBy(call);
-    if (known !== undefined) return this.#referred.has(known) ? [known] : nameless;
+    if (known !== undefined) return this.#referencedStates.has(known) ? [known] : nameless;
     if (!this.versioned)
       return value === undefined
-        ? [...[...this.#referred].filter((state) => state > IMPOSSIBLE), ...nameless]
+        ? [...[...this.#referencedStates].filter((state) => state > IMPOSSIBLE_STATE), ...nameless]
         : nameless;
-    const candidates = this.#unresolved.filter(({ state, writer }) => {
+    const candidates = this.#versionsWithoutWriter.filter(({ state, writer }) => {
       if (this.#absent[state] !== (value === null)) return false;
       if (writer !== undefined && operation.op !== undefined) return writer === operation.op;
       const seen = this.#values[state];
@@ -177,37 +185,37 @@ export class StateTable {
     return [...candidates.map(({ state }) => state), ...nameless];
   }
 
-  #referredValue(value: string): boolean {
-    return this.#referred.has(this.#numbers.get(value) ?? -1);
+  #isValueReferenced(value: string): boolean {
+    return this.#referencedStates.has(this.#stateByName.get(value) ?? -1);
   }
 
-  #ofValue(value: string): number {
-    return this.#numbers.get(value) ?? this.#add(value, value);
+  #stateOfValue(value: string): number {
+    return this.#stateByName.get(value) ?? this.#add(value, value);
   }
 
-  #ofVersion(version: string): number {
-    const known = this.#numbers.get(version);
+  #stateOfVersion(version: string): number {
+    const known = this.#stateByName.get(version);
     if (known !== undefined) return known;
     const state = this.#add(version, this.facts.values.get(version));
-    this.#unresolved.push({ state, writer: this.facts.writers.get(version) });
+    this.#versionsWithoutWriter.push({ state, writer: this.facts.writers.get(version) });
     return state;
   }
 
-  #forge(version: string, value: string | undefined): number {
+  #stateOfMismatchedRead(version: string, value: string | undefined): number {
     const name = JSON.stringify([version, value]);
-    const known = this.#numbers.get(name);
+    const known = this.#stateByName.get(name);
     if (known !== undefined) return known;
     const state = this.#add(name, value);
-    this.#forged[state] = true;
+    this.#hasMismatchedValue[state] = true;
     return state;
   }
 
   #add(name: string, value: string | null | undefined): number {
     const state = this.#absent.length;
-    this.#numbers.set(name, state);
+    this.#stateByName.set(name, state);
     this.#absent.push(value === null);
     this.#values.push(value ?? undefined);
-    this.#forged.push(false);
+    this.#hasMismatchedValue.push(false);
     this.demand.push(0);
     this.writers.push(0);
     return state;

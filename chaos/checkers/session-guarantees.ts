@@ -42,7 +42,7 @@ function checkSessions(
       const earlier = session.filter((one) => one.end < read.start);
       const missed = earlier
         .filter(counts)
-        .find((one) => isBehind(read, one, order, ofKey) || isForgotten(read, one, earlier));
+        .find((one) => isBehind(read, one, order, ofKey) || readsReplacedVersion(read, one, earlier));
       if (missed === undefined) return [];
       return [{ explanation: `${describe(read)} ${why}: ${describe(missed)}`, operations: [missed, read] }];
     });
@@ -67,7 +67,7 @@ function isBehind(read: Operation, earlier: Operation, order: VersionOrder, ofKe
     return (
       known !== ABSENT_VERSION &&
       order.isOlder(shown, known) &&
-      (isLinearizable(earlier) || !isMintedLater(shown, known))
+      (isLinearizable(earlier) || !hasLaterTimestamp(shown, known))
     );
   if (earlier.value === null || earlier.kind === 'delete') return false;
   return !ofKey.some((one) => mayHaveApplied(one) && one.start < read.end && (one.kind === 'delete' || one.ttlMs > 0));
@@ -77,7 +77,7 @@ function isBehind(read: Operation, earlier: Operation, order: VersionOrder, ofKe
  * Returns whether `version` has a later timestamp than `than`. Last-writer-wins writes are ordered by timestamp rather
  * than by real time (docs/protocol.md rule 12).
  */
-function isMintedLater(version: string, than: string): boolean {
+function hasLaterTimestamp(version: string, than: string): boolean {
   const [one, other] = [parseVersion(version), parseVersion(than)];
   return one !== undefined && other !== undefined && one.time > other.time;
 }
@@ -86,7 +86,7 @@ function isMintedLater(version: string, than: string): boolean {
  * Returns whether the read went back to a version that the session had already seen replaced. An absent result without
  * a version may come from any delete, so it does not count.
  */
-function isForgotten(read: Operation, left: Operation, earlier: readonly Operation[]): boolean {
+function readsReplacedVersion(read: Operation, left: Operation, earlier: readonly Operation[]): boolean {
   const [shown, known] = [versionSeen(read)!, versionSeen(left)!];
   if (shown === known || shown === ABSENT_VERSION) return false;
   if (known === ABSENT_VERSION && read.value === null) return false;

@@ -31,7 +31,7 @@ export interface MatchedVersion {
  * A version that no operation returned could be a value or a tombstone, and trying both doubles the search. Only this
  * many such versions are tried both ways; the rest are ignored. Without an optional delete, all of them are values.
  */
-const TRIED_MAX = 3;
+const AMBIGUOUS_VERSIONS_MAX = 3;
 
 /**
  * Finds the versions that appear only as a conditional write's expected version. Each could be a value or a tombstone,
@@ -48,7 +48,7 @@ export function matchedVersions(calls: readonly Call[], facts: VersionFacts): re
   const mayBeTombstones = calls.some(({ binding, operation }) => !binding && operation.kind === 'delete');
   if (!mayBeTombstones) return [[...met].map((version) => ({ version, isTombstone: false }))];
   let possibilities: MatchedVersion[][] = [[]];
-  for (const version of [...met].slice(0, TRIED_MAX)) {
+  for (const version of [...met].slice(0, AMBIGUOUS_VERSIONS_MAX)) {
     possibilities = possibilities.flatMap((before) =>
       [false, true].map((isTombstone) => [...before, { version, isTombstone }]),
     );

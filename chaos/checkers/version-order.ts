@@ -16,12 +16,12 @@ export class VersionOrder {
   /** The earliest moment by which a version certainly existed. */
   readonly #existedBy = new Map<string, number>();
   /** The moment before which a version certainly did not exist. */
-  readonly #bornAfter = new Map<string, number>();
+  readonly #createdAfter = new Map<string, number>();
   /**
    * Versions form a tree in which a compare-and-set creates a child of the version that it replaced. This stores each
    * version's depth-first entry and exit number, so that ancestry can be tested in constant time.
    */
-  readonly #spans = new Map<string, { readonly from: number; to: number }>();
+  readonly #dfsIntervals = new Map<string, { readonly from: number; to: number }>();
 
   constructor(operations: readonly Operation[]) {
     const parents = new Map<string, string>();
@@ -31,10 +31,10 @@ export class VersionOrder {
       if (isLinearizable(operation))
         this.#existedBy.set(version, Math.min(operation.end, this.#existedBy.get(version) ?? Infinity));
       if (!isAcknowledged(operation)) continue;
-      this.#bornAfter.set(version, Math.min(operation.start, this.#bornAfter.get(version) ?? Infinity));
+      this.#createdAfter.set(version, Math.min(operation.start, this.#createdAfter.get(version) ?? Infinity));
       if (operation.expect !== undefined && operation.expect !== 'absent') parents.set(version, operation.expect);
     }
-    this.#measure(parents);
+    this.#assignDfsIntervals(parents);
   }
 
   /** Returns the time by which a version certainly existed, or Infinity if no linearizable operation saw it. */
@@ -47,8 +47,8 @@ export class VersionOrder {
    */
   isOlder(version: string, than: string): boolean {
     if (version === than) return false;
-    if (this.existedBy(version) < (this.#bornAfter.get(than) ?? -Infinity)) return true;
-    const [outer, inner] = [this.#spans.get(version), this.#spans.get(than)];
+    if (this.existedBy(version) < (this.#createdAfter.get(than) ?? -Infinity)) return true;
+    const [outer, inner] = [this.#dfsIntervals.get(version), this.#dfsIntervals.get(than)];
     return outer !== undefined && inner !== undefined && outer.from < inner.from && inner.to <= outer.to;
   }
 
@@ -56,15 +56,15 @@ export class VersionOrder {
    * Assigns depth-first entry and exit numbers to the version tree. Skips cycles; the linearizability checker reports
    * them.
    */
-  #measure(parents: ReadonlyMap<string, string>): void {
+  #assignDfsIntervals(parents: ReadonlyMap<string, string>): void {
     const children = new Map<string, string[]>();
     for (const [child, parent] of parents) children.set(parent, [...(children.get(parent) ?? []), child]);
     let moment = 0;
     const open = [...children.keys()].filter((version) => !parents.has(version));
     for (let version = open.at(-1); version !== undefined; version = open.at(-1)) {
-      const span = this.#spans.get(version);
+      const span = this.#dfsIntervals.get(version);
       if (span === undefined) {
-        this.#spans.set(version, { from: moment, to: Infinity });
+        this.#dfsIntervals.set(version, { from: moment, to: Infinity });
         moment += 1;
         open.push(...(children.get(version) ?? []));
       } else {

@@ -7,12 +7,16 @@ export function checkVersionValues(operations: readonly Operation[]): Verdict {
   return verdictByKey('version-values', operations, (ofKey) => {
     const answered = ofKey.filter(({ outcome, version }) => outcome === 'ok' && version !== undefined);
     const violations = [...groupBy(answered, ({ version }) => version)].flatMap(([version, named]) => [
-      ...unlikeFirst(
+      ...findMismatchesWithFirst(
         named.filter((one) => writtenValue(one) !== undefined),
         (first, one) => writtenValue(first) === writtenValue(one),
         `version ${version} has two values`,
       ),
-      ...unlikeFirst(named.filter(isMutation), mayShare, `version ${version} was created by two different writes`),
+      ...findMismatchesWithFirst(
+        named.filter(isMutation),
+        mayShareVersion,
+        `version ${version} was created by two different writes`,
+      ),
     ]);
     return { checked: answered.length, violations };
   });
@@ -25,14 +29,18 @@ export function checkSuccessors(operations: readonly Operation[]): Verdict {
       (one) => isAcknowledged(one) && one.expect !== undefined && one.expect !== 'absent',
     );
     const violations = [...groupBy(conditioned, ({ expect }) => expect)].flatMap(([expect, successors]) =>
-      unlikeFirst(successors, isSameOperation, `version ${expect} was replaced by two different conditional writes`),
+      findMismatchesWithFirst(
+        successors,
+        isSameOperation,
+        `version ${expect} was replaced by two different conditional writes`,
+      ),
     );
     return { checked: conditioned.length, violations };
   });
 }
 
 /** Two mutations may report the same version if one retries the other, or both are deletes (one may be a no-op). */
-function mayShare(a: Operation, b: Operation): boolean {
+function mayShareVersion(a: Operation, b: Operation): boolean {
   return isSameOperation(a, b) || (a.kind === 'delete' && b.kind === 'delete');
 }
 
@@ -41,7 +49,7 @@ function isSameOperation(a: Operation, b: Operation): boolean {
 }
 
 /** Returns a violation for each operation that disagrees with the first one. */
-function unlikeFirst(
+function findMismatchesWithFirst(
   [first, ...others]: readonly Operation[],
   agree: (first: Operation, other: Operation) => boolean,
   problem: string,

@@ -38,11 +38,14 @@ export interface BitFlips extends Fault {
 
 type Target = Omit<ChaosTarget, 'network'>;
 
-const FLIP_BITS: OptionNames<FlipBitsOptions> = { bits: true, seed: true, anyKey: true };
+const FLIP_BITS_OPTION_NAMES: OptionNames<FlipBitsOptions> = { bits: true, seed: true, anyKey: true };
 export const BITS_MAX = 100_000;
-/** A checkpoint writes a value to a value file within 10 s. */
+/**
+ * How long to wait for enough records to damage. A new value reaches a value file with the next checkpoint, within 10
+ * s.
+ */
 const CHECKPOINT_WAIT_MS = 12_000;
-/** The wait while there is no record at all, which allows for a checkpoint on a busy machine. */
+/** How long to wait for the first record to damage. Long enough for a checkpoint on a busy machine. */
 const FIRST_RECORD_WAIT_MS = 30_000;
 /** Lists the flips that no scrub has repaired, one per line, so that any process can show and heal them. */
 const FLIPS_FILE = 'flipped-bits.ndjson';
@@ -61,7 +64,7 @@ const FLIPS_FILE = 'flipped-bits.ndjson';
  * ```
  */
 export function flipBits(target: Target, nodeOrZone: string, options: FlipBitsOptions): BitFlips {
-  checkOptions('flipBits', options, FLIP_BITS);
+  checkOptions('flipBits', options, FLIP_BITS_OPTION_NAMES);
   const { bits, seed = 1, anyKey = false } = options;
   if (!Number.isInteger(bits) || bits < 1 || bits > BITS_MAX)
     throw invalidArgument(`The number of bits must be a whole number from 1 to ${BITS_MAX}. Nothing was changed.`);
@@ -100,7 +103,7 @@ function nodeBitFlips(
         onFlip(flip);
         await appendFile(join(node.dataFolder, FLIPS_FILE), `${JSON.stringify(flip)}\n`, { mode: PRIVATE_FILE });
       }
-      if (count === 0) throw permanentRefusal('UNAVAILABLE', nothingToFlip(id, anyKey));
+      if (count === 0) throw permanentRefusal('UNAVAILABLE', nothingToFlipMessage(id, anyKey));
     },
     probe: () => Promise.resolve(count > 0 ? undefined : `no bit of ${id} has been flipped`),
     effect() {
@@ -130,21 +133,24 @@ async function awaitEntries(target: Target, node: NodeFolder, wanted: number, an
   return entries;
 }
 
-function nothingToFlip(id: string, anyKey: boolean): string {
+function nothingToFlipMessage(id: string, anyKey: boolean): string {
   const missing = anyKey ? 'no intact record' : 'no record that is assigned to it and has a copy on another node';
   const other = anyKey ? '' : ', or allow the loss of data with --any-key (anyKey in the library)';
   return `No bit was flipped: the value files of ${id} have ${missing}. Write more values of 512 bytes or more${other}.`;
 }
 
 /** Returns the number of bits that were flipped on this node since it was last healed. */
-export async function flippedBitsOf({ dataFolder }: Pick<TargetNode, 'dataFolder'>): Promise<number> {
+export async function countFlippedBits({ dataFolder }: Pick<TargetNode, 'dataFolder'>): Promise<number> {
   const listed = dataFolder === undefined ? undefined : await readIfExists(join(dataFolder, FLIPS_FILE));
   return listed === undefined ? 0 : listed.toString().split('\n').length - 1;
 }
 
-/** Scrubs a running node if it has flipped bits. They stay listed while a damaged record is left. */
+/**
+ * Scrubs a running node if it has flipped bits. Deletes the file that lists the flips only if the scrub repaired every
+ * damaged record.
+ */
 export async function healFlippedBits(target: Target, node: TargetNode): Promise<ScrubStep | undefined> {
-  if (!hasFolder(node) || (await flippedBitsOf(node)) === 0) return undefined;
+  if (!hasFolder(node) || (await countFlippedBits(node)) === 0) return undefined;
   const scrub = await scrubNode(node, credentialsOf(target));
   if (scrub.repaired === scrub.damaged) await rm(join(node.dataFolder, FLIPS_FILE), { force: true });
   return scrub;

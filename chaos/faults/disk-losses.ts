@@ -6,15 +6,15 @@ import type { ChaosTarget, Fault } from './fault.js';
 import { kill, nodeAmong } from './node-faults.js';
 import { onNodeOrZone } from './zone-fault.js';
 
-type WithFolders = Pick<LocalCluster, 'nodes'>;
-type Restartable = WithFolders & Pick<LocalCluster, 'kill' | 'restart'>;
+type ClusterWithDataFolders = Pick<LocalCluster, 'nodes'>;
+type Restartable = ClusterWithDataFolders & Pick<LocalCluster, 'kill' | 'restart'>;
 
 /** Returns a fault that kills the node and deletes its data. Healing restarts it empty, with the same id. */
-export function loseDisk(cluster: ChaosTarget & WithFolders, nodeOrZone: string): Fault {
+export function loseDisk(cluster: ChaosTarget & ClusterWithDataFolders, nodeOrZone: string): Fault {
   return onNodeOrZone(cluster.nodes, nodeOrZone, (id) => loseNodeDisk(cluster, id));
 }
 
-function loseNodeDisk(cluster: ChaosTarget & WithFolders, id: string): Fault {
+function loseNodeDisk(cluster: ChaosTarget & ClusterWithDataFolders, id: string): Fault {
   const killed = kill(cluster, id);
   return {
     ...killed,
@@ -31,7 +31,7 @@ function loseNodeDisk(cluster: ChaosTarget & WithFolders, id: string): Fault {
 }
 
 /** Copying is retried because a running node may delete files during the copy. */
-const ATTEMPTS = 5;
+const COPY_ATTEMPTS = 5;
 
 /** Copies the data directory of a running node to `copy`, replacing anything at that path. */
 export async function copyRunningFolder(folder: string, copy: string): Promise<void> {
@@ -40,7 +40,7 @@ export async function copyRunningFolder(folder: string, copy: string): Promise<v
     try {
       return await cp(folder, copy, { recursive: true });
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === ATTEMPTS) throw error;
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === COPY_ATTEMPTS) throw error;
     }
   }
 }

@@ -12,7 +12,7 @@ export interface Fault {
   probe(): Promise<string | undefined>;
   /** Describes what the fault has done so far, if that is known only after it was injected. */
   effect?(): string | undefined;
-  /** Whether healing needs working nodes and links, and so must follow that of the other faults. */
+  /** True if this fault must be healed after the others, because its healing needs working nodes and links. */
   readonly healsLast?: boolean | undefined;
   /** Undoes this fault only. Safe to call repeatedly, or before `inject`. */
   heal(): Promise<void>;

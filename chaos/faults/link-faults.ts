@@ -1,9 +1,9 @@
 /** Network faults. Each one adds a Toxiproxy toxic to one or more directed links. */
 import { type OptionNames, checkOptions } from '../../src/core/options/option-names.js';
-import { isSamePair, type Network, type Pair, type PlacedToxic } from '../network.js';
-import type { Parties } from '../parties.js';
+import { isSameLink, type Network, type DirectedLink, type PlacedToxic } from '../network.js';
+import type { LinkEndpoints } from '../link-endpoints.js';
 import type { NewToxic } from '../toxiproxy/cluster-proxies.js';
-import { probeLink, type LinkProbeResult } from './path-probe.js';
+import { probeLink, type LinkProbeResult } from './connectivity-probe.js';
 import { newLabel, type ChaosTarget, type Fault, type PathProbeOptions } from './fault.js';
 import { invalidArgument } from '../../src/core/errors.js';
 
@@ -16,7 +16,7 @@ interface Link {
   readonly label?: string | undefined;
 }
 
-const LINK: OptionNames<Link> = { from: true, to: true, label: true };
+const LINK_OPTION_NAMES: OptionNames<Link> = { from: true, to: true, label: true };
 
 /** Probe timeout, in addition to the delay that the fault adds. */
 const PROBE_TIMEOUT_MS = 5_000;
@@ -28,29 +28,32 @@ interface LinkFault {
   readonly toxic: NewToxic;
   readonly look: PathProbeOptions;
   /** Returns undefined if the probe result confirms the fault, or else the reason why not. */
-  readonly missing: (probeResult: LinkProbeResult, pair: Pair) => string | undefined | Promise<string | undefined>;
+  readonly missing: (
+    probeResult: LinkProbeResult,
+    pair: DirectedLink,
+  ) => string | undefined | Promise<string | undefined>;
 }
 
 /** Returns a fault that installs one Toxiproxy rule (toxic) on each of the directed links. */
-export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: LinkFault): Fault {
+export function faultOnLinks(target: ChaosTarget, pairs: readonly DirectedLink[], fault: LinkFault): Fault {
   const { network } = target;
   const { label, description } = fault;
   return {
     description,
     async inject() {
       const placed = await network.toxics();
-      const missing = pairs.filter((pair) => !isPlaced(placed, pair, label));
+      const missing = pairs.filter((pair) => !isToxicInstalled(placed, pair, label));
       await Promise.all(missing.map(({ from, to }) => network.add(label, from, to, fault.toxic)));
     },
     async probe() {
       const placed = await network.toxics();
       const seen = await Promise.all(
         pairs.map(async (pair) => {
-          if (!isPlaced(placed, pair, label))
+          if (!isToxicInstalled(placed, pair, label))
             return `Toxiproxy does not list this fault on the link ${pair.from} > ${pair.to}`;
           // A partition or a dead node makes this fault impossible to measure. It is then enough that Toxiproxy lists
           // the fault.
-          if (isHidden(network, placed, pair, label)) return undefined;
+          if (isMaskedByOtherFault(network, placed, pair, label)) return undefined;
           const probeResult = await probeLink(target, pair.from, pair.to, fault.look);
           return probeResult.nodesAnswer ? fault.missing(probeResult, pair) : undefined;
         }),
@@ -71,16 +74,21 @@ function linkFault(
   fault: Omit<LinkFault, 'description' | 'label'>,
 ): Fault {
   const description = `${kind} ${from} > ${to}${detail}`;
-  const pairs = pairsOf(from, to, target.network.parties);
-  return pairsFault(target, pairs, { ...fault, description, label: label ?? newLabel(kind) });
+  const pairs = expandLinks(from, to, target.network.parties);
+  return faultOnLinks(target, pairs, { ...fault, description, label: label ?? newLabel(kind) });
 }
 
 /** Returns whether a Toxiproxy fault with this label is installed on the link. */
-function isPlaced(placed: readonly PlacedToxic[], pair: Pair, label: string): boolean {
-  return placed.some((toxic) => toxic.label === label && isSamePair(toxic, pair));
+function isToxicInstalled(placed: readonly PlacedToxic[], pair: DirectedLink, label: string): boolean {
+  return placed.some((toxic) => toxic.label === label && isSameLink(toxic, pair));
 }
 
-function isHidden(network: Network, placed: readonly PlacedToxic[], pair: Pair, label: string): boolean {
+function isMaskedByOtherFault(
+  network: Network,
+  placed: readonly PlacedToxic[],
+  pair: DirectedLink,
+  label: string,
+): boolean {
   return placed.some(
     (one) =>
       one.label !== label &&
@@ -98,11 +106,11 @@ export interface LatencyOptions extends Link {
 /** Allows for timers that fire slightly early. */
 const TOLERANCE_MS = 2;
 
-const LATENCY: OptionNames<LatencyOptions> = { ...LINK, ms: true, jitterMs: true };
+const LATENCY_OPTION_NAMES: OptionNames<LatencyOptions> = { ...LINK_OPTION_NAMES, ms: true, jitterMs: true };
 
 /** Returns a fault that delays data on a link. Throws INVALID_ARGUMENT for an unknown node or an invalid time. */
 export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
-  checkOptions('latency', options, LATENCY);
+  checkOptions('latency', options, LATENCY_OPTION_NAMES);
   const { ms, jitterMs = 0, ...link } = options;
   if (!Number.isInteger(ms) || !Number.isInteger(jitterMs) || ms < 0 || jitterMs < 0 || jitterMs > ms) {
     throw invalidArgument(
@@ -137,11 +145,11 @@ export interface BandwidthOptions extends Link {
  */
 const PROBE_TRANSFER_MS = 200;
 
-const BANDWIDTH: OptionNames<BandwidthOptions> = { ...LINK, kbPerSecond: true };
+const BANDWIDTH_OPTION_NAMES: OptionNames<BandwidthOptions> = { ...LINK_OPTION_NAMES, kbPerSecond: true };
 
 /** Returns a fault that limits a link's bandwidth. Throws INVALID_ARGUMENT for an unknown node or an invalid rate. */
 export function bandwidth(target: ChaosTarget, options: BandwidthOptions): Fault {
-  checkOptions('bandwidth', options, BANDWIDTH);
+  checkOptions('bandwidth', options, BANDWIDTH_OPTION_NAMES);
   const { kbPerSecond, ...link } = options;
   if (!Number.isInteger(kbPerSecond) || kbPerSecond < 1) {
     throw invalidArgument(`Bandwidth must be a whole number of KB/s, at least 1, not ${kbPerSecond}.`);
@@ -167,11 +175,11 @@ export interface ResetOptions extends Link {
   readonly share?: number | undefined;
 }
 
-const RESETS: OptionNames<ResetOptions> = { ...LINK, afterMs: true, share: true };
+const RESET_OPTION_NAMES: OptionNames<ResetOptions> = { ...LINK_OPTION_NAMES, afterMs: true, share: true };
 
 /** Returns a fault that resets connections when they carry data. Throws INVALID_ARGUMENT for invalid options. */
 export function resets(target: ChaosTarget, options: ResetOptions): Fault {
-  checkOptions('resets', options, RESETS);
+  checkOptions('resets', options, RESET_OPTION_NAMES);
   const { afterMs = 0, share = 1, ...link } = options;
   if (!Number.isInteger(afterMs) || afterMs < 0 || !(share > 0) || share > 1) {
     throw invalidArgument('afterMs must be a non-negative integer, and share must be above 0 and at most 1.');
@@ -198,14 +206,16 @@ export function resets(target: ChaosTarget, options: ResetOptions): Fault {
 export const EVERY_NODE = '*';
 
 /** Expands `from` and `to` (a node, zone, client or `*`) into directed links. Throws INVALID_ARGUMENT if none match. */
-export function pairsOf(from: string, to: string, parties: Parties): Pair[] {
-  const pairs = named(from, parties).flatMap((one) => named(to, parties).map((other) => ({ from: one, to: other })));
+export function expandLinks(from: string, to: string, parties: LinkEndpoints): DirectedLink[] {
+  const pairs = expandEndpoint(from, parties).flatMap((one) =>
+    expandEndpoint(to, parties).map((other) => ({ from: one, to: other })),
+  );
   const real = pairs.filter((pair) => parties.areLinked(pair.from, pair.to));
   if (real.length > 0) return real;
   throw invalidArgument(`There is no link from ${from} to ${to}: the two must differ, and one must be a node.`);
 }
 
-function named(name: string, parties: Parties): readonly string[] {
+function expandEndpoint(name: string, parties: LinkEndpoints): readonly string[] {
   const found = name === EVERY_NODE ? parties.nodes : parties.expand(name);
   if (found.length > 0) return found;
   const known = parties.names.join(', ');

@@ -75,7 +75,10 @@ export function fullDisk(target: ChaosTarget, nodeOrZone: string): Fault {
   });
 }
 
-/** A node measures its disk once a second. */
+/**
+ * How long to wait for a node to report that its disk is full, or no longer full. A node measures its free space once a
+ * second.
+ */
 const DISK_LEVEL_WAIT_MS = 10_000;
 
 /** Waits until the node reports that its disk is full, or that it is not. Returns false on timeout. */
@@ -89,7 +92,7 @@ async function reportsFullDisk({ http }: Pick<TargetNode, 'http'>): Promise<bool
 }
 
 function diskFault(target: ChaosTarget, id: string, fault: DiskFault, description: string): Fault {
-  return innerFault(target, id, {
+  return inProcessFault(target, id, {
     description,
     inject: (address, credentials) => setDisk(address, fault, credentials),
     missing({ stalled, writeDelayMs, full = false }) {
@@ -139,25 +142,25 @@ export interface ClockSkewOptions {
 /**
  * A clock skew counts as confirmed at this fraction of the requested offset, because drift may have reduced the offset.
  */
-const TOLERANCE = 0.5;
+const CONFIRMED_SKEW_FRACTION = 0.5;
 
-const CLOCK_SKEW: OptionNames<ClockSkewOptions> = { offsetMs: true, driftPpm: true };
+const CLOCK_SKEW_OPTION_NAMES: OptionNames<ClockSkewOptions> = { offsetMs: true, driftPpm: true };
 
 /**
  * Returns a fault that adds an offset or drift to the node's clock. Healing steps the clock back to the correct time.
  */
 export function clockSkew(target: ChaosTarget, nodeOrZone: string, options: ClockSkewOptions): Fault {
-  checkOptions('clockSkew', options, CLOCK_SKEW);
+  checkOptions('clockSkew', options, CLOCK_SKEW_OPTION_NAMES);
   return onNodeOrZone(target.targets, nodeOrZone, (id) => nodeClockSkew(target, id, options));
 }
 
 function nodeClockSkew(target: ChaosTarget, id: string, { offsetMs = 0, driftPpm = 0 }: ClockSkewOptions): Fault {
-  return innerFault(target, id, {
+  return inProcessFault(target, id, {
     description: `clock of ${id} ${skewText(offsetMs, driftPpm)}`,
     inject: (address, credentials) => setClock(address, { offsetMs, driftPpm }, credentials),
     missing(state) {
       if (state.driftPpm !== driftPpm) return `the clock of ${id} drifts by ${state.driftPpm} ppm`;
-      const isThere = Math.abs(state.clockErrorMs) >= Math.abs(offsetMs) * TOLERANCE;
+      const isThere = Math.abs(state.clockErrorMs) >= Math.abs(offsetMs) * CONFIRMED_SKEW_FRACTION;
       return isThere ? undefined : `the clock of ${id} is wrong by ${state.clockErrorMs} ms`;
     },
     heal: healClock,
@@ -166,25 +169,25 @@ function nodeClockSkew(target: ChaosTarget, id: string, { offsetMs = 0, driftPpm
 
 function skewText(offsetMs: number, driftPpm: number): string {
   const parts = [
-    ...(offsetMs === 0 ? [] : [spanText(offsetMs)]),
+    ...(offsetMs === 0 ? [] : [formatClockOffset(offsetMs)]),
     ...(driftPpm === 0 ? [] : [`${driftPpm > 0 ? '+' : ''}${driftPpm / 10_000} %`]),
   ];
   return parts.join(', ') || 'right';
 }
 
-const UNITS = [
+const TIME_UNITS = [
   ['h', 3_600_000],
   ['min', 60_000],
   ['s', 1_000],
 ] as const;
 
 /** Formats a clock offset, such as `+1 h`, `-10 min` or `+250 ms`. */
-function spanText(ms: number): string {
-  const [unit, size] = UNITS.find(([, unitMs]) => ms % unitMs === 0) ?? (['ms', 1] as const);
+function formatClockOffset(ms: number): string {
+  const [unit, size] = TIME_UNITS.find(([, unitMs]) => ms % unitMs === 0) ?? (['ms', 1] as const);
   return `${ms > 0 ? '+' : ''}${ms / size} ${unit}`;
 }
 
-interface InnerFault {
+interface InProcessFault {
   readonly description: string;
   readonly inject: (address: string, credentials?: Credentials) => Promise<unknown>;
   /** Returns undefined if the node's reported state confirms the fault, or else the reason why not. */
@@ -193,7 +196,11 @@ interface InnerFault {
 }
 
 /** Returns a fault that the node simulates internally. The node must have been started in chaos mode. */
-function innerFault(target: ChaosTarget, id: string, { description, inject, missing, heal }: InnerFault): Fault {
+function inProcessFault(
+  target: ChaosTarget,
+  id: string,
+  { description, inject, missing, heal }: InProcessFault,
+): Fault {
   const address = addressOf(target, id);
   const credentials = credentialsOf(target);
   return {
@@ -208,13 +215,13 @@ function innerFault(target: ChaosTarget, id: string, { description, inject, miss
   };
 }
 
-const healDisk: InnerFault['heal'] = (address, credentials) =>
+const healDisk: InProcessFault['heal'] = (address, credentials) =>
   setDisk(address, { stalled: false, writeDelayMs: 0 }, credentials);
-const healClock: InnerFault['heal'] = (address, credentials) =>
+const healClock: InProcessFault['heal'] = (address, credentials) =>
   setClock(address, { offsetMs: 0, driftPpm: 0 }, credentials);
 
 /** Returns a node's active clock and disk faults, or undefined if the node is not in chaos mode. */
-export async function nodeHealth(address: string, credentials?: Credentials): Promise<ChaosState | undefined> {
+export async function fetchNodeFaults(address: string, credentials?: Credentials): Promise<ChaosState | undefined> {
   try {
     return await chaosState(address, credentials);
   } catch (error) {
@@ -226,7 +233,7 @@ export async function nodeHealth(address: string, credentials?: Credentials): Pr
 /** Removes a node's clock and disk faults. */
 export async function healNode(node: TargetNode, credentials?: Credentials): Promise<void> {
   const { address } = node;
-  const state = await nodeHealth(address, credentials);
+  const state = await fetchNodeFaults(address, credentials);
   if (state === undefined) return;
   if (state.clockErrorMs !== 0 || state.driftPpm !== 0) await healClock(address, credentials);
   if (state.stalled || state.writeDelayMs !== 0 || state.full === true) await healDisk(address, credentials);
@@ -234,7 +241,13 @@ export async function healNode(node: TargetNode, credentials?: Credentials): Pro
 }
 
 /** Describes a node's active faults, or returns undefined if it has none. */
-export function healthText({ clockErrorMs, driftPpm, stalled, writeDelayMs, full }: ChaosState): string | undefined {
+export function describeNodeFaults({
+  clockErrorMs,
+  driftPpm,
+  stalled,
+  writeDelayMs,
+  full,
+}: ChaosState): string | undefined {
   const text = [
     ...(clockErrorMs === 0 ? [] : [`clock ${clockErrorMs > 0 ? '+' : ''}${Math.round(clockErrorMs)} ms`]),
     ...(driftPpm === 0 ? [] : [`clock drifts ${driftPpm / 10_000} %`]),

@@ -1,7 +1,7 @@
 /** Network partitions. Data is dropped while connections stay open, as with packet loss. */
-import { isSamePair, type Pair } from '../network.js';
-import type { LinkProbeResult } from './path-probe.js';
-import { pairsFault } from './link-faults.js';
+import { isSameLink, type DirectedLink } from '../network.js';
+import type { LinkProbeResult } from './connectivity-probe.js';
+import { faultOnLinks } from './link-faults.js';
 import { credentialsOf, newLabel, type ChaosTarget, type Fault } from './fault.js';
 import { parsePartition } from './partition-expression.js';
 
@@ -11,7 +11,7 @@ const SILENCE_MS = 400;
 /** Returns a partition fault, such as `n1 | n2 n3`. Throws INVALID_ARGUMENT if the expression is malformed. */
 export function partition(target: ChaosTarget, expression: string, label = newLabel('partition')): Fault {
   const cuts = cutsOf(target, expression);
-  return pairsFault(target, cuts, {
+  return faultOnLinks(target, cuts, {
     description: `partition ${expression}`,
     label,
     toxic: { type: 'timeout', attributes: { timeout: 0 } },
@@ -21,20 +21,20 @@ export function partition(target: ChaosTarget, expression: string, label = newLa
 }
 
 /** Returns the directed links that the expression cuts. Throws INVALID_ARGUMENT if it is malformed. */
-export function cutsOf({ network }: ChaosTarget, expression: string): Pair[] {
+export function cutsOf({ network }: ChaosTarget, expression: string): DirectedLink[] {
   return parsePartition(expression, network.parties);
 }
 
 async function problemOf(
   target: ChaosTarget,
-  cuts: readonly Pair[],
-  cut: Pair,
+  cuts: readonly DirectedLink[],
+  cut: DirectedLink,
   probeResult: LinkProbeResult,
 ): Promise<string | undefined> {
   const { from, to } = cut;
   if (probeResult.asked?.roundTripMs !== undefined) return `${to} still responds to ${from}`;
   if (probeResult.answered?.firstFrameMs !== undefined) return `${to} still receives data from ${from}`;
-  const isBothWays = cuts.some((other) => isSamePair(other, { from: to, to: from }));
+  const isBothWays = cuts.some((other) => isSameLink(other, { from: to, to: from }));
   return isBothWays ? undefined : oneWayProblem(target, cut, probeResult);
 }
 
@@ -44,7 +44,7 @@ async function problemOf(
  */
 async function oneWayProblem(
   target: ChaosTarget,
-  { from, to }: Pair,
+  { from, to }: DirectedLink,
   probeResult: LinkProbeResult,
 ): Promise<string | undefined> {
   if (credentialsOf(target).tls !== undefined || target.look !== undefined) return undefined;

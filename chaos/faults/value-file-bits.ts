@@ -30,7 +30,7 @@ export interface FlippedBit {
   readonly bit: number;
 }
 
-/** More than any record has. It bounds the memory for decompressing a damaged entry. */
+/** Limits the memory used to decompress a damaged entry. Every valid record is smaller. */
 const RECORD_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
@@ -59,12 +59,12 @@ export async function newestEntries(
   isSelected: (key: string) => boolean = () => true,
 ): Promise<Map<string, StoredEntry>> {
   const store = join(dataFolder, 'store');
-  const listed = (await readdir(store, { withFileTypes: true }).catch(unlessMissing)) ?? [];
+  const listed = (await readdir(store, { withFileTypes: true }).catch(ignoreMissingFile)) ?? [];
   const names = listed.filter((one) => one.isFile() && /^\d+\.val$/.test(one.name)).map(({ name }) => name);
   const newest = new Map<string, StoredEntry>();
   for (const name of names.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))) {
     const path = join(store, name);
-    const content = (await readFile(path).catch(unlessMissing)) ?? Buffer.alloc(0);
+    const content = (await readFile(path).catch(ignoreMissingFile)) ?? Buffer.alloc(0);
     for (let offset = 0; offset + ENTRY_HEAD_BYTES < content.length;) {
       const entry = intactEntryAt(content, offset, path);
       if (entry !== undefined && isSelected(entry.key)) newest.set(entry.key, entry);
@@ -108,9 +108,12 @@ export async function* flipBitsIn(
   }
 }
 
-/** Returns false if the byte no longer exists, as after the node has collected the file. */
+/**
+ * Flips the bit in its file. Returns false if the byte no longer exists, for example because the node has
+ * garbage-collected the file.
+ */
 async function invert({ file, offset, bit }: FlippedBit): Promise<boolean> {
-  const handle = await open(file, constants.O_RDWR | constants.O_NOFOLLOW).catch(unlessMissing);
+  const handle = await open(file, constants.O_RDWR | constants.O_NOFOLLOW).catch(ignoreMissingFile);
   if (handle === undefined) return false;
   try {
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(1), 0, 1, offset);
@@ -121,6 +124,6 @@ async function invert({ file, offset, bit }: FlippedBit): Promise<boolean> {
   }
 }
 
-function unlessMissing(error: unknown): undefined {
+function ignoreMissingFile(error: unknown): undefined {
   if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
 }

@@ -6,7 +6,7 @@ import type { Fault } from './fault.js';
 /** Returns the fault of the named node, or one fault that affects all nodes of the named zone at the same time. */
 export function onNodeOrZone(nodes: readonly ZonedNode[], name: string, faultOf: (id: string) => Fault): Fault {
   const selected = nodesMatching(nodes, name);
-  // An unknown name is left to the node's fault, which may be created before that node joins.
+  // Treat an unknown name as a node ID, because a fault may be created before its node joins.
   if (selected.every(({ id }) => id === name)) return faultOf(name);
   const faults = selected.map(({ id }) => faultOf(id));
   return {

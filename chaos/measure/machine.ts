@@ -59,13 +59,13 @@ export function machineWarnings({ cores, loadAverage, dataInMemory }: MachineFac
 }
 
 /** Returns a warning if unrelated processes used significant CPU time during the run. */
-export function othersWarning(othersCores: number | null, cores: number): string | undefined {
+export function backgroundLoadWarning(othersCores: number | null, cores: number): string | undefined {
   if (othersCores === null || othersCores <= cores * BUSY_SHARE) return undefined;
   return `Other programs used ${othersCores.toFixed(1)} of ${cores} cores during the run, so the results are unreliable.`;
 }
 
 /** Returns the non-idle CPU time of all cores since boot, in milliseconds. */
-export function busyMs(): number {
+export function totalCpuBusyMs(): number {
   return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 }
 

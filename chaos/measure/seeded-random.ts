@@ -8,7 +8,7 @@ export class SeededRandom {
 
   /** Returns a uniform random number in [0, 1) with 53 bits of precision. */
   unit(): number {
-    return ((this.#word() >>> 5) * 2 ** 26 + (this.#word() >>> 6)) / 2 ** 53;
+    return ((this.#nextUint32() >>> 5) * 2 ** 26 + (this.#nextUint32() >>> 6)) / 2 ** 53;
   }
 
   /** Returns a random integer from 0 to `bound` - 1. */
@@ -16,7 +16,7 @@ export class SeededRandom {
     return Math.floor(this.unit() * bound);
   }
 
-  #word(): number {
+  #nextUint32(): number {
     this.#state = (this.#state + 0x6d2b79f5) | 0;
     let word = Math.imul(this.#state ^ (this.#state >>> 15), this.#state | 1);
     word ^= word + Math.imul(word ^ (word >>> 7), word | 61);

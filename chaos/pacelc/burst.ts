@@ -4,8 +4,8 @@ import type { Client } from '../../src/client/client.js';
 import { isConsensus } from '../../src/core/policy.js';
 import type { HistoryEvent } from '../history.js';
 import { Callers } from '../run/callers.js';
-import { keysOf, halfAndHalf } from '../workloads.js';
-import { isOnSide, type Phase } from './cells.js';
+import { makeWorkloadKeys, evenReadWriteWorkload } from '../workloads.js';
+import { isOnSide, type Phase } from './matrix-dimensions.js';
 
 interface BurstOptions {
   readonly clients: ReadonlyMap<string, Client>;
@@ -19,9 +19,9 @@ interface Burst {
   readonly history: HistoryEvent[];
 }
 
-const KEYS = 96;
+const KEY_COUNT = 96;
 /** Concurrent callers per node. */
-const CALLERS = 80;
+const CALLERS_PER_NODE = 80;
 const CALL_TIMEOUT_MS = 5_000;
 /** The burst stops after this time even if it has collected too few results. */
 const TIME_MAX_MS = 30_000;
@@ -32,15 +32,15 @@ export function claimsLinearizable({ engine, policy, level }: Phase): boolean {
   return isConsensus(policy, level) && (engine === 'fulcrum' || level === 'QUORUM');
 }
 
-export async function burst(phase: Phase, { clients, seed, wanted }: BurstOptions): Promise<Burst> {
-  const keys = keysOf(`burst-${phase.level}-${phase.condition}`, KEYS);
+export async function runBurst(phase: Phase, { clients, seed, wanted }: BurstOptions): Promise<Burst> {
+  const keys = makeWorkloadKeys(`burst-${phase.level}-${phase.condition}`, KEY_COUNT);
   const history: HistoryEvent[] = [];
   const callers = new Callers({
     // During a partition, skip the minority's clients: they get no linearizable results, and their writes with unknown
     // outcomes would make the linearizability check too slow.
     clients: new Map([...clients].filter(([name]) => phase.condition !== 'partition' || isOnSide('majority', name))),
-    workloads: Array.from({ length: wanted === 0 ? 0 : CALLERS }, (_, number) =>
-      halfAndHalf(phase.level, keys, String(number), CALL_TIMEOUT_MS),
+    workloads: Array.from({ length: wanted === 0 ? 0 : CALLERS_PER_NODE }, (_, number) =>
+      evenReadWriteWorkload(phase.level, keys, String(number), CALL_TIMEOUT_MS),
     ),
     seed,
     pauseMs: 0,

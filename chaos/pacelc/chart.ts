@@ -1,6 +1,6 @@
 /** Renders the PACELC matrix as an SVG bar chart, with one row per policy and level. */
 import { escapeHtml } from '../report/page-layout.js';
-import { SLOW_MS } from './cells.js';
+import { SLOW_LINK_LATENCY_MS } from './matrix-dimensions.js';
 import type { Cell } from './evaluate-cell.js';
 import { milliseconds, percent } from './tables.js';
 
@@ -17,19 +17,19 @@ interface Panel {
   readonly format: (value: number) => string;
 }
 
-const CONNECTED: readonly Series[] = [
+const CONNECTED_SERIES: readonly Series[] = [
   { label: 'healthy', color: '#56b4e9', includes: ({ condition }) => condition === 'healthy' },
-  { label: `${SLOW_MS} ms links`, color: '#005a92', includes: ({ condition }) => condition === 'slow' },
+  { label: `${SLOW_LINK_LATENCY_MS} ms links`, color: '#005a92', includes: ({ condition }) => condition === 'slow' },
 ];
-const PARTITIONED: readonly Series[] = [
+const PARTITIONED_SERIES: readonly Series[] = [
   { label: 'majority', color: '#e69f00', includes: ({ side }) => side === 'majority' },
   { label: 'minority', color: '#a33c00', includes: ({ side }) => side === 'minority' },
 ];
 const PANELS: readonly Panel[] = [
-  { title: 'Median latency', series: CONNECTED, value: (cell) => cell.p50Ms, format: milliseconds },
-  { title: 'Stale reads', series: CONNECTED, value: (cell) => cell.staleShare, format: percent },
-  { title: 'Partition: answered', series: PARTITIONED, value: (cell) => cell.availability, format: percent },
-  { title: 'Partition: stale reads', series: PARTITIONED, value: (cell) => cell.staleShare, format: percent },
+  { title: 'Median latency', series: CONNECTED_SERIES, value: (cell) => cell.p50Ms, format: milliseconds },
+  { title: 'Stale reads', series: CONNECTED_SERIES, value: (cell) => cell.staleShare, format: percent },
+  { title: 'Partition: answered', series: PARTITIONED_SERIES, value: (cell) => cell.availability, format: percent },
+  { title: 'Partition: stale reads', series: PARTITIONED_SERIES, value: (cell) => cell.staleShare, format: percent },
 ];
 
 // Sizes in pixels.
@@ -40,7 +40,7 @@ const HEADER_HEIGHT = 56;
 const ROW_HEIGHT = 38;
 const WIDTH = LABELS_WIDTH + PANELS.length * PANEL_WIDTH;
 
-/** The cells must all be of one store. */
+/** Returns the SVG chart of the measurements, which must all come from one store (Fulcrum or Cassandra). */
 export function chartOf(cells: readonly Cell[]): string {
   const rows = cells.filter(({ condition }) => condition === 'healthy');
   const height = rowTop(rows.length) + 4;

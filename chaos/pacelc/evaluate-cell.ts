@@ -9,10 +9,10 @@ import { checkLinearizability } from '../checkers/linearizability.js';
 import { byKey, isAcknowledged, isMutation, pairOperations, type Operation } from '../checkers/operation.js';
 import type { Outcome } from '../checkers/verdict.js';
 import type { HistoryEvent } from '../history.js';
-import { groupOf } from '../run/callers.js';
+import { clientGroupOf } from '../run/callers.js';
 import { isAnswered, latencyOf, stalenessOf } from '../run/run-metrics.js';
 import { readAges } from '../staleness.js';
-import { isOnSide, sidesOf, type Phase, type Side } from './cells.js';
+import { isOnSide, sidesOf, type Phase, type Side } from './matrix-dimensions.js';
 
 export interface Cell extends Phase {
   readonly side: Side;
@@ -45,20 +45,20 @@ export interface Cell extends Phase {
 }
 
 /** Returns whether the cluster reported this write as discarded in a conflict. `value` is formatted by `labelOf`. */
-export type IsListed = (key: string, value: string) => boolean;
+export type ConflictLedgerLookup = (key: string, value: string) => boolean;
 
 /** @param beforeHeal - each node's records at the end of a partition */
 export function evaluateCell(
   phase: Phase,
   history: readonly HistoryEvent[],
   result: CheckResult,
-  isListed: IsListed = () => false,
+  isListed: ConflictLedgerLookup = () => false,
   beforeHeal: readonly ReplicaDump[] = [],
 ): Cell[] {
   const operations = pairOperations(history);
   const ages = new Map(readAges(operations).map(({ read, staleMs }) => [read, staleMs]));
   return sidesOf(phase.condition).map((side) => {
-    const own = operations.filter(({ process, final }) => !final && isOnSide(side, groupOf(process)));
+    const own = operations.filter(({ process, final }) => !final && isOnSide(side, clientGroupOf(process)));
     const answered = own.filter(isAnswered);
     const latency = latencyOf(own);
     const { reads, staleReads, staleMaxMs } = stalenessOf(own, ages);
@@ -74,15 +74,15 @@ export function evaluateCell(
       staleShare: reads === 0 ? null : staleReads / reads,
       staleMaxMs,
       warnedShare: staleReads === 0 ? 0 : stalenessOf(warned, ages).staleReads / staleReads,
-      ...lostOf(operations, side, isListed, beforeHeal),
-      claimed: claimsOf(answered),
+      ...countLostKeys(operations, side, isListed, beforeHeal),
+      claimed: countClaimedGuarantees(answered),
       verdict: result.verdict,
       looksLinearizable: answered.length === 0 ? null : looksLinearizable(operations, side),
     };
   });
 }
 
-function claimsOf(answered: readonly Operation[]): Record<Guarantee, number> {
+function countClaimedGuarantees(answered: readonly Operation[]): Record<Guarantee, number> {
   const count = (guarantee: Guarantee): number =>
     answered.filter(({ receipt }) => receipt?.guarantee === guarantee).length;
   return Object.fromEntries(GUARANTEES.map((guarantee) => [guarantee, count(guarantee)])) as Record<Guarantee, number>;
@@ -95,17 +95,19 @@ function claimsOf(answered: readonly Operation[]): Record<Guarantee, number> {
  * Overlapping writes can be acknowledged in either order, so the one acknowledged last may already be overwritten on its
  * own side. The heal then discards the write that the side held, and the conflict ledger must list that one.
  */
-function lostOf(
+function countLostKeys(
   operations: readonly Operation[],
   side: Side,
-  isListed: IsListed,
+  isListed: ConflictLedgerLookup,
   beforeHeal: readonly ReplicaDump[],
 ): Pick<Cell, 'lostKeys' | 'writtenKeys' | 'listedKeys'> {
   let [lostKeys, writtenKeys, listedKeys] = [0, 0, 0];
   const replicas = beforeHeal.filter(({ node }) => isOnSide(side, node));
   for (const [key, ofKey] of byKey(operations)) {
     const last = ofKey
-      .filter((one) => isAcknowledged(one) && one.receipt?.superseded !== true && isOnSide(side, groupOf(one.process)))
+      .filter(
+        (one) => isAcknowledged(one) && one.receipt?.superseded !== true && isOnSide(side, clientGroupOf(one.process)),
+      )
       .reduce<Operation | undefined>(
         (latest, one) => (latest === undefined || one.endMs > latest.endMs ? one : latest),
         undefined,
@@ -114,7 +116,7 @@ function lostOf(
     if (last === undefined || final === undefined) continue;
     writtenKeys += 1;
     const mayBeLast = ofKey.filter(
-      (one) => isMutation(one) && isOnSide(side, groupOf(one.process)) && one.endMs >= last.startMs,
+      (one) => isMutation(one) && isOnSide(side, clientGroupOf(one.process)) && one.endMs >= last.startMs,
     );
     if (mayBeLast.some(({ value }) => value === final.value)) continue;
     lostKeys += 1;
@@ -131,7 +133,7 @@ function lostOf(
  */
 function looksLinearizable(operations: readonly Operation[], side: Side): boolean {
   const claimed = operations.map((one): Operation => {
-    const isOwn = !one.final && isOnSide(side, groupOf(one.process));
+    const isOwn = !one.final && isOnSide(side, clientGroupOf(one.process));
     return { ...one, receipt: { ...one.receipt, guarantee: isOwn ? 'linearizable' : 'eventual' } };
   });
   return checkLinearizability(claimed).verdict === 'valid';

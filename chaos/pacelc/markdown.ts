@@ -1,6 +1,6 @@
 /** Generates docs/experiments/pacelc.md. The prose repeats no measured figure, so it stays valid after a new measurement. */
 import type { Matrix } from './matrix.js';
-import { HEAD, machineText, rowOf, summaryOf } from './tables.js';
+import { COLUMN_HEADERS, machineText, rowOf, summaryOf } from './tables.js';
 
 /** The heading that starts the optional Cassandra results at the end of the page. */
 const COMPARISON_HEADING = '## Results with Cassandra';
@@ -32,7 +32,9 @@ ${tableOf(matrix)}`;
 
 function tableOf({ cells }: Matrix): string {
   const line = (texts: readonly string[]): string => `| ${texts.join(' | ')} |\n`;
-  return [HEAD, HEAD.map((_, at) => (at >= 3 && at <= 8 ? '--:' : '---')), ...cells.map(rowOf)].map(line).join('');
+  return [COLUMN_HEADERS, COLUMN_HEADERS.map((_, at) => (at >= 3 && at <= 8 ? '--:' : '---')), ...cells.map(rowOf)]
+    .map(line)
+    .join('');
 }
 
 function markdownOf(matrix: Matrix, command: string): string {

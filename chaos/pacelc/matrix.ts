@@ -2,13 +2,13 @@
 import { currentLoad, machineFacts, type MachineFacts } from '../measure/machine.js';
 import { tmpdir } from 'node:os';
 import type { Policy } from '../../src/core/policy.js';
-import { startSubject, type Engine, type SubjectOptions } from '../run/engines.js';
-import { pinnedClients } from '../run/run-scenario.js';
-import { phasesOf, type Phase } from './cells.js';
+import { startSystemUnderTest, type Engine, type EngineOptions } from '../run/engines.js';
+import { connectPinnedClients } from '../run/run-scenario.js';
+import { phasesOf, type Phase } from './matrix-dimensions.js';
 import type { Cell } from './evaluate-cell.js';
 import { runPhase, warmUp, type PhaseResult } from './run-phase.js';
 
-interface MatrixOptions extends Pick<SubjectOptions, 'toxiproxy'> {
+interface MatrixOptions extends Pick<EngineOptions, 'toxiproxy'> {
   /** The stores to measure. They run one at a time. */
   readonly engines: readonly Engine[];
   readonly policies: readonly Policy[];
@@ -48,10 +48,10 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
   let proxies = '';
   for (const phases of runs) {
     const { engine, policy } = phases[0]!;
-    const cluster = await startSubject({ engine, policy, toxiproxy });
+    const cluster = await startSystemUnderTest({ engine, policy, toxiproxy });
     proxies = cluster.toxiproxy.kind;
     try {
-      const clients = await pinnedClients(cluster);
+      const clients = await connectPinnedClients(cluster);
       await warmUp({ clients, seconds: WARM_UP_SECONDS, seed: options.seed });
       for (const [index, phase] of phases.entries()) {
         options.onPhase?.(phase, results.length, total, undefined);
@@ -65,7 +65,7 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
       await cluster.stop();
     }
   }
-  const cells = sideBySide(results.flatMap((result) => result.cells));
+  const cells = interleaveEngines(results.flatMap((result) => result.cells));
   const sum = (of: (result: PhaseResult) => number): number => results.reduce((total, one) => total + of(one), 0);
   return {
     engines,
@@ -82,7 +82,7 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
   };
 }
 
-function sideBySide(cells: readonly Cell[]): Cell[] {
+function interleaveEngines(cells: readonly Cell[]): Cell[] {
   const rowOf = ({ policy, level, condition, side }: Cell): string => [policy, level, condition, side].join();
   const rows = [...new Set(cells.map(rowOf))];
   return rows.flatMap((row) => cells.filter((cell) => rowOf(cell) === row));

@@ -1,12 +1,12 @@
 /** Renders the PACELC matrix as a self-contained HTML page with bar charts. */
-import { escapeHtml, htmlTable, pageOf } from '../report/page-layout.js';
-import { CONDITION_TITLES } from './cells.js';
+import { escapeHtml, htmlTable, renderHtmlPage } from '../report/page-layout.js';
+import { CONDITION_TITLES } from './matrix-dimensions.js';
 import type { Cell } from './evaluate-cell.js';
 import type { Matrix } from './matrix.js';
-import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
+import { COLUMN_HEADERS, machineText, policyText, rowOf, summaryOf } from './tables.js';
 
 /** The index range of the results table's numeric columns, which are right-aligned. */
-const FIGURES = { from: 3, to: 8 };
+const NUMERIC_COLUMNS = { from: 3, to: 8 };
 
 export function matrixPage(matrix: Matrix, command: string): string {
   const { cells, linearizabilityViolations, problems } = matrix;
@@ -20,10 +20,10 @@ export function matrixPage(matrix: Matrix, command: string): string {
 <h2>Stale reads</h2>
 <div class="grid">${panels(cells, staleBars)}</div>
 <h2>All figures</h2>
-<div class="scroll">${htmlTable(HEAD, cells.map(rowOf), FIGURES)}</div>
+<div class="scroll">${htmlTable(COLUMN_HEADERS, cells.map(rowOf), NUMERIC_COLUMNS)}</div>
 ${problems.length === 0 ? '' : `<ul class="bad">${problems.map((one) => `<li>${escapeHtml(one)}</li>`).join('')}</ul>`}
 <h2>Run again</h2><pre>${escapeHtml(command)}</pre>`;
-  return pageOf({ title: 'The PACELC matrix, measured', style: STYLE, body, data: {}, script: '' });
+  return renderHtmlPage({ title: 'The PACELC matrix, measured', style: STYLE, body, data: {}, script: '' });
 }
 
 /** Renders one bar chart per policy, with one bar per measurement. */
@@ -44,12 +44,12 @@ function nameOf({ level, condition, side }: Cell): string {
   return `${level}, ${side === 'all' ? network : side}`;
 }
 
-const MIN_MS = 0.1;
-const MAX_MS = 10_000;
+const AXIS_MIN_MS = 0.1;
+const AXIS_MAX_MS = 10_000;
 
 function latencyBars({ p50Ms, p99Ms }: Cell): string {
   if (p50Ms === null || p99Ms === null) return '<span class="none">no answer</span>';
-  return `${bar(logShare(p99Ms), 'light')}${bar(logShare(p50Ms), 'dark')}<span class="value">${p50Ms.toFixed(1)} / ${p99Ms.toFixed(0)} ms</span>`;
+  return `${bar(logScalePosition(p99Ms), 'light')}${bar(logScalePosition(p50Ms), 'dark')}<span class="value">${p50Ms.toFixed(1)} / ${p99Ms.toFixed(0)} ms</span>`;
 }
 
 function availabilityBars({ availability }: Cell): string {
@@ -62,8 +62,8 @@ function staleBars({ staleShare, staleMaxMs }: Cell): string {
   return `${bar(staleShare, 'dark')}<span class="value">${(staleShare * 100).toFixed(1)} %${oldest}</span>`;
 }
 
-function logShare(ms: number): number {
-  return Math.min(1, Math.max(0.01, Math.log(ms / MIN_MS) / Math.log(MAX_MS / MIN_MS)));
+function logScalePosition(ms: number): number {
+  return Math.min(1, Math.max(0.01, Math.log(ms / AXIS_MIN_MS) / Math.log(AXIS_MAX_MS / AXIS_MIN_MS)));
 }
 
 function bar(share: number, shade: 'light' | 'dark'): string {

@@ -9,15 +9,15 @@ import { ChaosCluster } from '../chaos-cluster.js';
 import type { CheckResult } from '../check.js';
 import type { ReplicaDump } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';
-import { labelOf } from '../history-writer.js';
+import { toHistoryValue } from '../history-writer.js';
 import { Callers } from '../run/callers.js';
-import { awaitConvergence, readFinals } from '../run/replica-convergence.js';
-import { judge } from '../run/run-scenario.js';
+import { awaitConvergence, recordFinalReads } from '../run/replica-convergence.js';
+import { runAllCheckers } from '../run/run-scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
-import { keysOf, halfAndHalf } from '../workloads.js';
-import { burst, claimsLinearizable } from './burst.js';
-import { isOnSide, PARTITION, sidesOf, SLOW_MS, type Phase } from './cells.js';
-import { evaluateCell, type Cell, type IsListed } from './evaluate-cell.js';
+import { makeWorkloadKeys, evenReadWriteWorkload } from '../workloads.js';
+import { runBurst, claimsLinearizable } from './burst.js';
+import { isOnSide, PARTITION, sidesOf, SLOW_LINK_LATENCY_MS, type Phase } from './matrix-dimensions.js';
+import { evaluateCell, type Cell, type ConflictLedgerLookup } from './evaluate-cell.js';
 
 interface PhaseOptions {
   readonly cluster: SystemUnderTest;
@@ -39,10 +39,13 @@ export interface PhaseResult {
   readonly problems: readonly string[];
 }
 
-const KEYS = 12;
+const KEY_COUNT = 12;
 /** Concurrent callers per node. */
-const CALLERS = 4;
-/** Leaves the processors partly idle. Otherwise latency measures the wait for them, which a partition shortens. */
+const CALLERS_PER_NODE = 4;
+/**
+ * Mean pause between calls, which keeps the CPUs partly idle. Otherwise the measured latency would be time spent
+ * waiting for a CPU, and a partition would seem to reduce it.
+ */
 const PAUSE_MS = 100;
 const CALL_TIMEOUT_MS = 2_000;
 const CONVERGENCE_TIMEOUT_MS = 60_000;
@@ -52,11 +55,13 @@ const CONFLICTS_MAX = 100_000;
 export async function runPhase(phase: Phase, options: PhaseOptions): Promise<PhaseResult> {
   const { cluster, clients, seconds, seed } = options;
   const history: HistoryEvent[] = [];
-  const keys = keysOf(`${phase.level}-${phase.condition}`, KEYS);
-  await enter(phase, cluster);
+  const keys = makeWorkloadKeys(`${phase.level}-${phase.condition}`, KEY_COUNT);
+  await applyNetworkCondition(phase, cluster);
   const callers = new Callers({
     clients,
-    workloads: Array.from({ length: CALLERS }, (_, at) => halfAndHalf(phase.level, keys, String(at), CALL_TIMEOUT_MS)),
+    workloads: Array.from({ length: CALLERS_PER_NODE }, (_, at) =>
+      evenReadWriteWorkload(phase.level, keys, String(at), CALL_TIMEOUT_MS),
+    ),
     seed,
     pauseMs: PAUSE_MS,
     failurePauseMs: PAUSE_MS,
@@ -64,34 +69,37 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
   });
   await sleep(seconds * 1_000);
   await callers.stop();
-  const more = claimsLinearizable(phase) ? await burst(phase, { clients, seed, wanted: options.burst }) : undefined;
-  const beforeHeal = await readSides(phase, options, keys);
+  const more = claimsLinearizable(phase) ? await runBurst(phase, { clients, seed, wanted: options.burst }) : undefined;
+  const beforeHeal = await dumpPartitionedReplicas(phase, options, keys);
   await cluster.heal();
   const all = [...keys, ...(more?.keys ?? [])];
   const reader = { clients, replicas: clients.size, keys: all };
   const converged = await awaitConvergence(reader, CONVERGENCE_TIMEOUT_MS);
   const last = [...clients.values()].at(-1)!;
-  await readFinals(keys, last, history);
-  const result = judge(history, clients.size, converged);
+  await recordFinalReads(keys, last, history);
+  const result = runAllCheckers(history, clients.size, converged);
   const results = [result];
   if (more !== undefined) {
-    await readFinals(more.keys, last, more.history);
-    results.push(judge(more.history, clients.size));
+    await recordFinalReads(more.keys, last, more.history);
+    results.push(runAllCheckers(more.history, clients.size));
   }
-  return { cells: evaluateCell(phase, history, result, await listedIn(cluster), beforeHeal), ...totalsOf(results) };
+  return {
+    cells: evaluateCell(phase, history, result, await loadConflictLookup(cluster), beforeHeal),
+    ...totalsOf(results),
+  };
 }
 
 /** Runs unmeasured calls at every level to warm up the JIT compilers, particularly the JVM's. */
 export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'cluster' | 'burst'>): Promise<void> {
-  const keys = keysOf('warm-up', KEYS);
-  const workloads = LEVELS.map((level) => halfAndHalf(level, keys, level, CALL_TIMEOUT_MS));
+  const keys = makeWorkloadKeys('warm-up', KEY_COUNT);
+  const workloads = LEVELS.map((level) => evenReadWriteWorkload(level, keys, level, CALL_TIMEOUT_MS));
   const callers = new Callers({ clients, workloads, seed, pauseMs: 0, into: [] });
   await sleep(seconds * 1_000);
   await callers.stop();
 }
 
 /** Reads the records on each side of a partition, for comparison with the conflict ledger, which only Fulcrum has. */
-async function readSides(
+async function dumpPartitionedReplicas(
   { engine, condition }: Phase,
   { clients }: PhaseOptions,
   keys: readonly string[],
@@ -108,10 +116,10 @@ async function readSides(
  * Returns a predicate that tests whether the cluster reported a write as discarded in a conflict. Cassandra does not
  * report conflicts, so its predicate is always false.
  */
-async function listedIn(cluster: SystemUnderTest): Promise<IsListed> {
+async function loadConflictLookup(cluster: SystemUnderTest): Promise<ConflictLedgerLookup> {
   if (!(cluster instanceof ChaosCluster)) return () => false;
   const { conflicts } = await cluster.conflicts({ limit: CONFLICTS_MAX });
-  const listed = new Set(conflicts.map(({ key, discarded }) => `${key} ${labelOf(discarded.value)}`));
+  const listed = new Set(conflicts.map(({ key, discarded }) => `${key} ${toHistoryValue(discarded.value)}`));
   return (key, value) => listed.has(`${key} ${value}`);
 }
 
@@ -129,7 +137,7 @@ function totalsOf(results: readonly CheckResult[]): Omit<PhaseResult, 'cells'> {
   };
 }
 
-async function enter({ condition }: Phase, cluster: SystemUnderTest): Promise<void> {
-  if (condition === 'slow') await cluster.latency('*', '*', SLOW_MS);
+async function applyNetworkCondition({ condition }: Phase, cluster: SystemUnderTest): Promise<void> {
+  if (condition === 'slow') await cluster.latency('*', '*', SLOW_LINK_LATENCY_MS);
   if (condition === 'partition') await cluster.partition(PARTITION);
 }

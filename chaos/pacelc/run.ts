@@ -5,14 +5,14 @@ import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
 import { FulcrumError } from '../../src/core/errors.js';
 import { POLICIES, isPolicy } from '../../src/core/policy.js';
-import { isEngine, policiesOn } from '../run/engines.js';
-import { CONDITION_TITLES } from './cells.js';
+import { isEngine, supportedPolicies } from '../run/engines.js';
+import { CONDITION_TITLES } from './matrix-dimensions.js';
 import { chartOf } from './chart.js';
 import { exitCodeOf } from './exit-code.js';
 import { withMatrix } from './markdown.js';
 import { measureMatrix, type Matrix } from './matrix.js';
 import { matrixPage } from './page.js';
-import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
+import { COLUMN_HEADERS, machineText, policyText, rowOf, summaryOf } from './tables.js';
 
 const DOCS_FOLDER = join('docs', 'experiments');
 
@@ -54,7 +54,7 @@ async function main(): Promise<number> {
   const isUsable = seconds >= 1 && seconds <= 600 && Number.isInteger(seed) && burst >= 0;
   if (!isUsable || !policy.every(isPolicy) || !isEngine(engine)) return printAndReturn(HELP, 2);
   const matrix = await measureMatrix({
-    policies: policiesOn(engine, policy),
+    policies: supportedPolicies(engine, policy),
     engines: engine === 'fulcrum' ? [engine] : ['fulcrum', engine],
     seconds,
     seed,
@@ -65,13 +65,13 @@ async function main(): Promise<number> {
       for (const problem of result?.problems ?? []) process.stderr.write(`      ${problem}\n`);
     },
   });
-  await write(matrix);
+  await writeResultFiles(matrix);
   if (values.json) process.stdout.write(`${JSON.stringify(matrix, null, 2)}\n`);
   else print(matrix);
   return exitCodeOf(matrix);
 }
 
-async function write(matrix: Matrix): Promise<void> {
+async function writeResultFiles(matrix: Matrix): Promise<void> {
   const { secondsPerPhase, seed, engines } = matrix;
   const engine = engines.find((one) => one !== 'fulcrum');
   const name = engine === undefined ? 'pacelc' : `pacelc-${engine}`;
@@ -80,7 +80,7 @@ async function write(matrix: Matrix): Promise<void> {
   await mkdir(values.out, { recursive: true });
   await writeFile(join(values.out, `${name}.html`), matrixPage(matrix, command));
   await writeFile(join(values.out, `${name}.md`), withMatrix('', matrix, command).trimStart());
-  const json = `${JSON.stringify(matrix, rounded, 1)}\n`;
+  const json = `${JSON.stringify(matrix, roundingReplacer, 1)}\n`;
   for (const folder of [values.out, ...(values.docs ? [DOCS_FOLDER] : [])]) {
     await writeFile(join(folder, `${name}.json`), json);
     if (engine === undefined) await writeFile(join(folder, `${name}.svg`), chartOf(matrix.cells));
@@ -91,13 +91,13 @@ async function write(matrix: Matrix): Promise<void> {
 }
 
 function print(matrix: Matrix): void {
-  const table = new Table({ head: [...HEAD], style: { head: [], border: [], compact: true } });
+  const table = new Table({ head: [...COLUMN_HEADERS], style: { head: [], border: [], compact: true } });
   table.push(...matrix.cells.map(rowOf));
   process.stdout.write(`${table.toString()}\n${summaryOf(matrix)}\n${machineText(matrix)}\n`);
   process.stdout.write(`Report: ${values.out}\n`);
 }
 
-function rounded(_name: string, value: unknown): unknown {
+function roundingReplacer(_name: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isInteger(value) ? Number(value.toFixed(4)) : value;
 }
 

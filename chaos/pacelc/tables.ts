@@ -1,10 +1,10 @@
 /** Formats the PACELC matrix for the terminal, Markdown and HTML. */
 import { GUARANTEES } from '../../src/core/receipt.js';
-import { CONDITION_TITLES, type Phase } from './cells.js';
+import { CONDITION_TITLES, type Phase } from './matrix-dimensions.js';
 import type { Cell } from './evaluate-cell.js';
 import type { Matrix } from './matrix.js';
 
-export const HEAD = [
+export const COLUMN_HEADERS = [
   'policy',
   'level',
   'network',
@@ -36,7 +36,7 @@ export function rowOf(cell: Cell): string[] {
     staleShare === null ? '–' : milliseconds(staleMaxMs),
     writtenKeys === 0 ? '–' : `${lostKeys} of ${writtenKeys} keys${lostKeys === 0 ? '' : `, ${listedKeys} listed`}`,
     claimText(cell),
-    heldText(cell),
+    verdictText(cell),
   ];
 }
 
@@ -53,7 +53,7 @@ export function claimText({ claimed }: Cell): string {
  * Formats the checkers' verdict. For weaker guarantees, adds whether the results were linearizable anyway. The checkers
  * let a read miss the other side's `eventual` writes, so a pass is qualified by the stale reads and lost writes.
  */
-export function heldText({ verdict, looksLinearizable, claimed, side, staleShare, lostKeys }: Cell): string {
+export function verdictText({ verdict, looksLinearizable, claimed, side, staleShare, lostKeys }: Cell): string {
   if (verdict !== 'invalid' && looksLinearizable === null) return 'nothing to check';
   const missedWrites = (staleShare ?? 0) > 0 || lostKeys > 0;
   const claimsOverlap = claimed.linearizable + claimed.quorum > 0;
@@ -71,7 +71,7 @@ function staleText({ staleShare, warnedShare }: Cell): string {
 
 export function summaryOf({ operations, checkedLinearizable, linearizabilityViolations }: Matrix): string {
   return (
-    `Measured ${count(operations)} operations. Checked ${count(checkedLinearizable)} linearizable operations, including untimed bursts: ` +
+    `Measured ${formatCount(operations)} operations. Checked ${formatCount(checkedLinearizable)} linearizable operations, including untimed bursts: ` +
     `${linearizabilityViolations === 0 ? 'no violation' : `${linearizabilityViolations} VIOLATIONS`}.`
   );
 }
@@ -95,6 +95,6 @@ export function percent(share: number): string {
   return `${hundredths > 0 && hundredths < 0.1 ? '<0.1' : hundredths.toFixed(1).replace(/\.0$/, '')} %`;
 }
 
-function count(number: number): string {
+function formatCount(number: number): string {
   return number.toLocaleString('en-US');
 }

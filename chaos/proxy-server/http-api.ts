@@ -1,9 +1,9 @@
 /** The HTTP API of Toxiproxy 2.12: paths, methods, statuses and bodies. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { text as textOf } from 'node:stream/consumers';
-import { hostNames, isForeign } from '../../src/edge/host-names.js';
+import { buildHostAllowlist, isDisallowedHost } from '../../src/edge/host-allowlist.js';
 import type { Proxies } from './proxies.js';
-import { viewOf } from './proxy.js';
+import { toxicToJson } from './proxy.js';
 import { ApiError, parseBody } from './requests.js';
 
 /** The Toxiproxy version that this server reports. Clients see it as 2.12.0, because semver ignores the `+` suffix. */
@@ -31,12 +31,12 @@ interface Route {
   readonly methods: Readonly<Record<string, Handler>>;
 }
 
-const HOSTS = hostNames('localhost', []);
+const ALLOWED_HOST_NAMES = buildHostAllowlist('localhost', []);
 const JSON_TYPE = 'application/json';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 
 const ok = (body: unknown, status = 200): ApiResponse => ({ status, body });
-const NOTHING: ApiResponse = { status: 204 };
+const NO_CONTENT: ApiResponse = { status: 204 };
 
 const showProxy: Handler = ({ proxies, proxy }) => ok(proxies.find(proxy).view);
 const updateProxy: Handler = async ({ proxies, proxy, body }) => {
@@ -44,11 +44,11 @@ const updateProxy: Handler = async ({ proxies, proxy, body }) => {
   return ok((await proxies.update(proxy, await body())).view);
 };
 const updateToxic: Handler = async ({ proxies, proxy, toxic, body }) =>
-  ok(viewOf(proxies.find(proxy).updateToxic(toxic, await body())));
+  ok(toxicToJson(proxies.find(proxy).updateToxic(toxic, await body())));
 
 const ROUTES: readonly Route[] = [
   { path: /^\/version$/, methods: { GET: showVersion } },
-  { path: /^\/reset$/, methods: { POST: async ({ proxies }) => proxies.reset().then(() => NOTHING) } },
+  { path: /^\/reset$/, methods: { POST: async ({ proxies }) => proxies.reset().then(() => NO_CONTENT) } },
   { path: /^\/populate$/, methods: { POST: populate } },
   {
     path: /^\/proxies$/,
@@ -63,28 +63,28 @@ const ROUTES: readonly Route[] = [
       GET: showProxy,
       POST: updateProxy,
       PATCH: updateProxy,
-      DELETE: async ({ proxies, proxy }) => proxies.remove(proxy).then(() => NOTHING),
+      DELETE: async ({ proxies, proxy }) => proxies.remove(proxy).then(() => NO_CONTENT),
     },
   },
   {
     path: /^\/proxies\/([^/]+)\/toxics$/,
     methods: {
-      GET: ({ proxies, proxy }) => ok(proxies.find(proxy).toxics.map(viewOf)),
+      GET: ({ proxies, proxy }) => ok(proxies.find(proxy).toxics.map(toxicToJson)),
       POST: async ({ proxies, proxy, body }) => {
         const found = proxies.find(proxy);
-        return ok(viewOf(found.addToxic(await body())));
+        return ok(toxicToJson(found.addToxic(await body())));
       },
     },
   },
   {
     path: /^\/proxies\/([^/]+)\/toxics\/([^/]+)$/,
     methods: {
-      GET: ({ proxies, proxy, toxic }) => ok(viewOf(proxies.find(proxy).toxic(toxic))),
+      GET: ({ proxies, proxy, toxic }) => ok(toxicToJson(proxies.find(proxy).toxic(toxic))),
       POST: updateToxic,
       PATCH: updateToxic,
       DELETE: ({ proxies, proxy, toxic }) => {
         proxies.find(proxy).removeToxic(toxic);
-        return NOTHING;
+        return NO_CONTENT;
       },
     },
   },
@@ -92,17 +92,18 @@ const ROUTES: readonly Route[] = [
 
 /** Handles one API request. */
 export async function serve(proxies: Proxies, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  send(response, await answerTo(proxies, request).catch(failure));
+  send(response, await routeRequest(proxies, request).catch(toErrorResponse));
 }
 
-async function answerTo(proxies: Proxies, request: IncomingMessage): Promise<ApiResponse> {
+async function routeRequest(proxies: Proxies, request: IncomingMessage): Promise<ApiResponse> {
   const path = (request.url ?? '').replace(/[?#].*$/, '');
   const route = ROUTES.find((one) => one.path.test(path));
   if (route === undefined) return { status: 404, body: '404 page not found\n', type: TEXT_TYPE };
   const handler = route.methods[request.method ?? ''];
   if (handler === undefined) return { status: 405 };
   // Prevent web pages from controlling the proxy, including through DNS rebinding.
-  if (isForeign(HOSTS, request.headers.host ?? '')) return { status: 421, body: 'Host not allowed\n', type: TEXT_TYPE };
+  if (isDisallowedHost(ALLOWED_HOST_NAMES, request.headers.host ?? ''))
+    return { status: 421, body: 'Host not allowed\n', type: TEXT_TYPE };
   if (request.headers['user-agent']?.startsWith('Mozilla/') === true) {
     return { status: 403, body: 'User agent not allowed\n', type: TEXT_TYPE };
   }
@@ -127,7 +128,7 @@ async function populate({ proxies, body }: ApiRequest): Promise<ApiResponse> {
   }
 }
 
-function failure(problem: unknown): ApiResponse {
+function toErrorResponse(problem: unknown): ApiResponse {
   const details = detailsOf(problem);
   return { status: details.status, body: `${JSON.stringify(details)}\n`, type: TEXT_TYPE };
 }

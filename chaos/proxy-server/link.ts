@@ -1,15 +1,15 @@
 /** One direction of a proxied connection. Passes each chunk through the toxics, in order, to the target socket. */
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Chunk, Flow, Toxic } from './toxics.js';
+import type { Chunk, ToxicStream, Toxic } from './toxics.js';
 
 export class Link {
-  readonly #waiting: Chunk[] = [];
+  readonly #queuedChunks: Chunk[] = [];
   readonly #stubs: ToxicStub[] = [];
-  #isAtEnd = false;
+  #hasSourceEnded = false;
   #isClosed = false;
-  #heard = (): void => undefined;
-  #drained = (): void => undefined;
+  #wakeForwarder = (): void => undefined;
+  #onTargetDrained = (): void => undefined;
 
   /** `end` is called to close the target socket after the last write. */
   constructor(
@@ -20,18 +20,18 @@ export class Link {
   ) {
     for (const toxic of toxics) this.add(toxic);
     source.on('data', (data: Buffer) => {
-      this.#waiting.push({ data, atMs: performance.now() });
-      if (this.#waiting.length > this.#capacity) source.pause();
-      this.#heard();
+      this.#queuedChunks.push({ data, atMs: performance.now() });
+      if (this.#queuedChunks.length > this.#capacity) source.pause();
+      this.#wakeForwarder();
     });
     for (const event of ['end', 'close']) {
       source.on(event, () => {
-        this.#isAtEnd = true;
-        this.#heard();
+        this.#hasSourceEnded = true;
+        this.#wakeForwarder();
       });
     }
-    for (const event of ['drain', 'close']) target.on(event, () => this.#drained());
-    void this.#carry(source);
+    for (const event of ['drain', 'close']) target.on(event, () => this.#onTargetDrained());
+    void this.#forwardChunks(source);
   }
 
   add(toxic: Toxic): void {
@@ -60,7 +60,7 @@ export class Link {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#heard();
+    this.#wakeForwarder();
     this.end(this.target);
   }
 
@@ -70,19 +70,19 @@ export class Link {
   async pass(chunk: Chunk, stub: ToxicStub | undefined): Promise<void> {
     if (this.#isClosed || this.target.destroyed) return;
     if (stub !== undefined) return stub.pass(chunk);
-    if (!this.target.write(chunk.data)) await new Promise<void>((resolve) => (this.#drained = resolve));
+    if (!this.target.write(chunk.data)) await new Promise<void>((resolve) => (this.#onTargetDrained = resolve));
   }
 
   get #capacity(): number {
     return Math.max(1, ...this.#stubs.map(({ toxic }) => toxic.kind.capacity ?? 1));
   }
 
-  async #carry(source: Socket): Promise<void> {
+  async #forwardChunks(source: Socket): Promise<void> {
     while (!this.#isClosed) {
-      const chunk = this.#waiting.shift();
-      if (this.#waiting.length < this.#capacity) source.resume();
+      const chunk = this.#queuedChunks.shift();
+      if (this.#queuedChunks.length < this.#capacity) source.resume();
       if (chunk !== undefined) await this.pass(chunk, this.#stubs[0]);
-      else if (!this.#isAtEnd) await new Promise<void>((resolve) => (this.#heard = resolve));
+      else if (!this.#hasSourceEnded) await new Promise<void>((resolve) => (this.#wakeForwarder = resolve));
       else {
         for (let stub = this.#stubs[0]; stub !== undefined; stub = stub.next) await stub.end();
         this.close();
@@ -92,12 +92,12 @@ export class Link {
 }
 
 /** The state of one fault (toxic) on one direction of a connection. The class name comes from Toxiproxy. */
-class ToxicStub implements Flow {
+class ToxicStub implements ToxicStream {
   readonly state: Record<string, number> = {};
   /** The next fault in the chain. A removed fault keeps this reference, to forward the data that it still holds. */
   next: ToxicStub | undefined;
   #isEffective = false;
-  #change = new AbortController();
+  #sleepAbortController = new AbortController();
 
   constructor(
     readonly toxic: Toxic,
@@ -106,15 +106,15 @@ class ToxicStub implements Flow {
 
   /** Activates the toxic on this connection with probability `toxicity`. */
   begin(): void {
-    this.#change.abort();
-    this.#change = new AbortController();
+    this.#sleepAbortController.abort();
+    this.#sleepAbortController = new AbortController();
     this.#isEffective = Math.random() < this.toxic.toxicity;
     if (this.#isEffective) void this.toxic.kind.watch?.(this, this.toxic.attributes);
   }
 
   leave(): void {
     this.#isEffective = false;
-    this.#change.abort();
+    this.#sleepAbortController.abort();
   }
 
   pass(chunk: Chunk): Promise<void> {
@@ -130,7 +130,7 @@ class ToxicStub implements Flow {
   }
 
   async sleep(ms: number): Promise<boolean> {
-    const { signal } = this.#change;
+    const { signal } = this.#sleepAbortController;
     if (ms <= 0) return !signal.aborted;
     return sleep(ms, true, { signal, ref: false }).catch(() => false);
   }

@@ -2,14 +2,14 @@
 import { Proxy, type ProxyAddresses } from './proxy.js';
 import { ApiError, badBody, fieldOf, fieldsOf } from './requests.js';
 
-interface WantedProxy {
+interface ProxySpec {
   readonly name: string;
   readonly addresses: ProxyAddresses;
   readonly enabled: boolean;
 }
 
 /** The result of `populate`: the proxies set up so far, and the error if it stopped early. */
-interface Populated {
+interface PopulateResult {
   readonly proxies: readonly Proxy[];
   readonly failure?: unknown;
 }
@@ -29,15 +29,15 @@ export class Proxies {
   }
 
   async create(body: unknown): Promise<Proxy> {
-    const { name, addresses, enabled } = wanted(body, '');
+    const { name, addresses, enabled } = parseProxySpec(body, '');
     if (this.#proxies.has(name)) throw new ApiError('proxy already exists', 409);
     return this.#add(new Proxy(name, addresses), enabled);
   }
 
   /** Creates or replaces the listed proxies. A proxy whose addresses are unchanged is kept, with its toxics. */
-  async populate(body: unknown): Promise<Populated> {
+  async populate(body: unknown): Promise<PopulateResult> {
     if (!Array.isArray(body)) throw badBody('expected a JSON array of proxies');
-    const list = body.map((one: unknown, index) => wanted(one, ` at proxy ${index + 1}`));
+    const list = body.map((one: unknown, index) => parseProxySpec(one, ` at proxy ${index + 1}`));
     const proxies: Proxy[] = [];
     try {
       for (const one of list) proxies.push(await this.#addOrReplace(one));
@@ -74,7 +74,7 @@ export class Proxies {
     await Promise.all(this.all.map((proxy) => proxy.stop()));
   }
 
-  async #addOrReplace({ name, addresses, enabled }: WantedProxy): Promise<Proxy> {
+  async #addOrReplace({ name, addresses, enabled }: ProxySpec): Promise<Proxy> {
     const existing = this.#proxies.get(name);
     if (existing?.differs(addresses) === false) return existing;
     await existing?.stop();
@@ -88,7 +88,7 @@ export class Proxies {
   }
 }
 
-function wanted(body: unknown, where: string): WantedProxy {
+function parseProxySpec(body: unknown, where: string): ProxySpec {
   const fields = fieldsOf(body);
   const name = fieldOf<string>(fields, 'name', '');
   const listen = fieldOf<string>(fields, 'listen', '');

@@ -35,7 +35,7 @@ export class Proxy {
   /** The proxy's JSON representation. Toxiproxy also includes an empty `Logger` field. */
   get view(): object {
     const { name, enabled, toxics } = this;
-    return { name, ...this.addresses, enabled, Logger: {}, toxics: toxics.map(viewOf) };
+    return { name, ...this.addresses, enabled, Logger: {}, toxics: toxics.map(toxicToJson) };
   }
 
   /** Returns whether these addresses differ from the current ones. Throws if `listen` is invalid. */
@@ -99,7 +99,7 @@ export class Proxy {
     const toxic = toxicOf(fieldsOf(body));
     if (this.#toxics.some(({ name }) => name === toxic.name)) throw new ApiError('toxic already exists', 409);
     this.#toxics.push(toxic);
-    return this.#changed(toxic, 'add');
+    return this.#applyToConnections(toxic, 'add');
   }
 
   /** Updates a toxic's attributes and toxicity. Omitted fields keep their values. */
@@ -109,23 +109,23 @@ export class Proxy {
     const attributes = attributesOf(fields, toxic.attributes);
     toxic.toxicity = fieldOf(fields, 'toxicity', toxic.toxicity);
     Object.assign(toxic.attributes, attributes);
-    return this.#changed(toxic, 'update');
+    return this.#applyToConnections(toxic, 'update');
   }
 
   removeToxic(name: string): void {
     const toxic = this.toxic(name);
     this.#toxics = this.#toxics.filter((one) => one !== toxic);
-    this.#changed(toxic, 'remove');
+    this.#applyToConnections(toxic, 'remove');
   }
 
-  #changed(toxic: Toxic, how: 'add' | 'update' | 'remove'): Toxic {
+  #applyToConnections(toxic: Toxic, how: 'add' | 'update' | 'remove'): Toxic {
     for (const connection of this.#connections) connection.change(toxic, how);
     return toxic;
   }
 }
 
 /** Returns a toxic's JSON representation. */
-export function viewOf({ attributes, name, type, stream, toxicity }: Toxic): object {
+export function toxicToJson({ attributes, name, type, stream, toxicity }: Toxic): object {
   return { attributes, name, type, stream, toxicity };
 }
 

@@ -12,7 +12,7 @@ export interface Chunk {
 }
 
 /** The operations that a fault (toxic) can perform on one direction of one connection. */
-export interface Flow {
+export interface ToxicStream {
   /** The toxic's per-connection state. */
   readonly state: Record<string, number>;
   /** Forwards a chunk, waiting if there is backpressure. */
@@ -30,10 +30,10 @@ interface ToxicKind {
   /** Number of data chunks that may queue for this fault before the source socket is paused. Default: 1. */
   readonly capacity?: number;
   /** A background task that starts whenever the toxic is added or updated. */
-  watch?(flow: Flow, attributes: Attributes): Promise<void>;
-  pass(flow: Flow, chunk: Chunk, attributes: Attributes): Promise<void>;
+  watch?(flow: ToxicStream, attributes: Attributes): Promise<void>;
+  pass(flow: ToxicStream, chunk: Chunk, attributes: Attributes): Promise<void>;
   /** Called at the end of the stream, before the target socket is closed. */
-  end?(flow: Flow, attributes: Attributes): Promise<unknown>;
+  end?(flow: ToxicStream, attributes: Attributes): Promise<unknown>;
   /** Whether removing the toxic closes the affected connections. */
   readonly closesWhenRemoved?: boolean;
   /** Whether connections opened while the toxic is active close with a TCP reset. */
@@ -68,18 +68,18 @@ const latency: ToxicKind = {
 };
 
 /** The bandwidth toxic splits large chunks into parts that each take this long. */
-const PART_MS = 100;
+const BANDWIDTH_SLICE_MS = 100;
 /** The longest delay that `setTimeout` supports, about 25 days. */
-const FOR_EVER_MS = 2 ** 31 - 1;
+const TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
 
 /** Limits a connection to `rate` KB/s, which are bytes per millisecond; 0 lets nothing through. */
 const bandwidth: ToxicKind = {
   defaults: { rate: 0 },
   async pass(flow, chunk, { rate = 0 }) {
     for (let rest = chunk.data; rest.length > 0;) {
-      const partMs = Math.min(rest.length / rate, PART_MS);
-      const slept = await (rate > 0 ? sleepCompensated(flow, partMs) : flow.sleep(FOR_EVER_MS));
-      const part = slept ? rest.subarray(0, rate * PART_MS) : rest;
+      const partMs = Math.min(rest.length / rate, BANDWIDTH_SLICE_MS);
+      const slept = await (rate > 0 ? sleepCompensated(flow, partMs) : flow.sleep(TIMER_DELAY_MAX_MS));
+      const part = slept ? rest.subarray(0, rate * BANDWIDTH_SLICE_MS) : rest;
       await flow.write({ ...chunk, data: part });
       rest = rest.subarray(part.length);
     }
@@ -87,7 +87,7 @@ const bandwidth: ToxicKind = {
 };
 
 /** Sleeps for `ms`, carrying the timing error over to the next call because timers have only 1 ms resolution. */
-async function sleepCompensated(flow: Flow, ms: number): Promise<boolean> {
+async function sleepCompensated(flow: ToxicStream, ms: number): Promise<boolean> {
   const owedMs = (flow.state['owedMs'] ?? 0) + ms;
   const startMs = performance.now();
   const slept = owedMs < 1 || (await flow.sleep(owedMs));
@@ -138,7 +138,7 @@ const slowClose: ToxicKind = {
 const slicer: ToxicKind = {
   defaults: { average_size: 0, size_variation: 0, delay: 0 },
   async pass(flow, chunk, attributes) {
-    for (const { from, to } of cuts(0, chunk.data.length, attributes, 0)) {
+    for (const { from, to } of splitIntoPieces(0, chunk.data.length, attributes, 0)) {
       await flow.write({ ...chunk, data: chunk.data.subarray(from, to) });
       if (await sleepCompensated(flow, attributes['delay']! / 1_000)) continue;
       if (to < chunk.data.length) await flow.write({ ...chunk, data: chunk.data.subarray(to) });
@@ -152,15 +152,18 @@ interface Piece {
   readonly to: number;
 }
 
-const DEPTH_MAX = 32;
+const SPLIT_DEPTH_MAX = 32;
 
 /** Recursively splits a range near its middle until the pieces are small enough, so that their sizes vary evenly. */
-export function cuts(from: number, to: number, attributes: Attributes, depth: number): Piece[] {
+export function splitIntoPieces(from: number, to: number, attributes: Attributes, depth: number): Piece[] {
   const { average_size: average = 0, size_variation: variation = 0 } = attributes;
-  if (to - from <= 1 || to - from - average <= variation || depth >= DEPTH_MAX) return [{ from, to }];
+  if (to - from <= 1 || to - from - average <= variation || depth >= SPLIT_DEPTH_MAX) return [{ from, to }];
   const shift = variation > 0 ? Math.floor(Math.random() * variation * 2) - variation : 0;
   const middle = Math.min(to - 1, Math.max(from + 1, from + Math.floor((to - from) / 2) + shift));
-  return [...cuts(from, middle, attributes, depth + 1), ...cuts(middle, to, attributes, depth + 1)];
+  return [
+    ...splitIntoPieces(from, middle, attributes, depth + 1),
+    ...splitIntoPieces(middle, to, attributes, depth + 1),
+  ];
 }
 
 /** Closes a connection `timeout` ms after its first data, with a TCP reset if it was opened under this toxic. */

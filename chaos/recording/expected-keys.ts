@@ -1,6 +1,9 @@
-/** Tracks the keys of a history whose absence from a scan tells the checkers something. */
+/**
+ * Tracks the keys that may have a value according to a history. If a scan omits such a key, the omission can be
+ * recorded as a read that found no value.
+ */
 import { mayBeLockQueue } from '../../src/core/requests/lock-queue.js';
-import { compareIn, isInRange, type KeyRange } from '../../src/core/scan/key-range.js';
+import { compareInScanOrder, isInRange, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { HistoryEvent } from '../history.js';
 import { isTransactional } from '../checkers/operation.js';
 
@@ -8,7 +11,7 @@ export class ExpectedKeys {
   /** The keys that may have a value, each with the time of the last event that suggested so. */
   readonly #seenAtMs = new Map<string, number>();
   /** Keys with a last-writer-wins write, after which a read may not be linearizable (docs/protocol.md rule 12). */
-  readonly #weak = new Set<string>();
+  readonly #keysWithLwwWrites = new Set<string>();
   #eventsRead = 0;
 
   constructor(private readonly history: readonly HistoryEvent[]) {}
@@ -18,12 +21,12 @@ export class ExpectedKeys {
     this.#readNewEvents();
     return [...this.#seenAtMs.keys()]
       .filter((key) => isInRange(key, range) && !mayBeLockQueue(key))
-      .sort((a, b) => compareIn(range, a, b));
+      .sort((a, b) => compareInScanOrder(range, a, b));
   }
 
   isLinearizable(key: string): boolean {
     this.#readNewEvents();
-    return !this.#weak.has(key);
+    return !this.#keysWithLwwWrites.has(key);
   }
 
   /**
@@ -41,7 +44,7 @@ export class ExpectedKeys {
         if (typeof item.value === 'string' || item.by !== undefined) this.#seenAtMs.set(item.key, time);
       if (isTransactional({ kind })) continue;
       if (kind !== 'get' || (type === 'ok' && value !== null)) this.#seenAtMs.set(key, time);
-      if (kind !== 'get' && type === 'ok' && receipt?.guarantee !== 'linearizable') this.#weak.add(key);
+      if (kind !== 'get' && type === 'ok' && receipt?.guarantee !== 'linearizable') this.#keysWithLwwWrites.add(key);
     }
   }
 }

@@ -4,11 +4,17 @@ import type { GetOptions, IncrementOptions, PutManyOptions } from '../../src/cli
 import type { Client } from '../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
-import { labelOf, type InvokeFields, type PendingOperation, type HistoryWriter } from '../history-writer.js';
+import { toHistoryValue, type InvokeFields, type PendingOperation, type HistoryWriter } from '../history-writer.js';
 import { PutEntries, type PutRow } from '../../src/client/calls/put-entry.js';
 
 /** Maps each single-key client method to the operation kind that is recorded in the history. */
-const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', delete: 'delete' } as const;
+const HISTORY_KIND_BY_METHOD = {
+  get: 'get',
+  put: 'put',
+  compareAndSet: 'cas',
+  create: 'create',
+  delete: 'delete',
+} as const;
 
 type KeyCall = (key: string, ...args: readonly unknown[]) => Promise<GetResult | MutateResult>;
 
@@ -16,7 +22,7 @@ export function recordedKeyCalls(
   target: Client | Session,
   writer: HistoryWriter,
 ): Record<string, KeyCall | Client['increment']> {
-  const calls = Object.entries(KINDS).map(([name, kind]): [string, KeyCall] => [
+  const calls = Object.entries(HISTORY_KIND_BY_METHOD).map(([name, kind]): [string, KeyCall] => [
     name,
     async (key, ...args) => {
       const hasValue = kind !== 'get' && kind !== 'delete';
@@ -29,7 +35,11 @@ export function recordedKeyCalls(
         : invokeFieldsOf({ expect: options.expect, opId: options.opId });
       const begun = writer.begin(key, kind, kind === 'get' ? {} : asked);
       try {
-        const result = await (target[name as keyof typeof KINDS] as KeyCall).call(target, key, ...args);
+        const result = await (target[name as keyof typeof HISTORY_KIND_BY_METHOD] as KeyCall).call(
+          target,
+          key,
+          ...args,
+        );
         begun.succeeded(result);
         return result;
       } catch (error) {
@@ -52,7 +62,7 @@ function recordedIncrement(target: Client | Session, writer: HistoryWriter): Cli
     const begun = writer.begin(key, 'put', { ...amounts, ...invokeFieldsOf({ opId, ttlMs }) });
     try {
       const result = await target.increment(key, by, options);
-      begun.succeeded({ ...result, existed: undefined }, { value: labelOf(result.value) });
+      begun.succeeded({ ...result, existed: undefined }, { value: toHistoryValue(result.value) });
       return result;
     } catch (error) {
       begun.failed(error);
@@ -117,7 +127,7 @@ export function invokeFieldsOf(
   ...value: readonly unknown[]
 ): InvokeFields {
   return {
-    ...(value.length === 0 ? {} : { value: labelOf(value[0]) }),
+    ...(value.length === 0 ? {} : { value: toHistoryValue(value[0]) }),
     ...(expect === undefined ? {} : { expect }),
     ...(ttlMs === Infinity ? {} : { ttlMs }),
     ...(keepExpiry === true ? { keepExpiry } : {}),

@@ -2,13 +2,18 @@
 import type { Client } from '../../src/client/client.js';
 import { rangeOf, type PageArguments, type ScanItem, type ScanArguments } from '../../src/client/scan/scan-options.js';
 import type { Level } from '../../src/core/level.js';
-import { decodeCursor, openCursor, type Cursor } from '../../src/core/scan/cursor.js';
-import { compareIn, restAfter, type KeyRange } from '../../src/core/scan/key-range.js';
+import { decodeCursor, splitCursorMac, type Cursor } from '../../src/core/scan/cursor.js';
+import { compareInScanOrder, rangeAfterKey, type KeyRange } from '../../src/core/scan/key-range.js';
 import { historyTimeMs, type HistoryWriter } from '../history-writer.js';
 import type { HistoryEvent } from '../history.js';
 import { ExpectedKeys } from './expected-keys.js';
 
-const ABSENT = { found: false, value: undefined, version: undefined, receipt: { guarantee: 'linearizable' } } as const;
+const ABSENT_READ_RESULT = {
+  found: false,
+  value: undefined,
+  version: undefined,
+  receipt: { guarantee: 'linearizable' },
+} as const;
 
 interface ScanRecordingDeps {
   readonly client: Client;
@@ -50,12 +55,15 @@ export function recordedScans(
   };
 }
 
-/** A scan reads ahead, so each read is recorded as lasting from the start of the scan until its result is known. */
+/**
+ * Records the reads of one scan or page. A scan prefetches keys, so each read is recorded as lasting from the start of
+ * the scan until its result is known.
+ */
 class ScanRecording {
-  readonly #sinceMs = historyTimeMs();
+  readonly #scanStartedAtMs = historyTimeMs();
   readonly #range: KeyRange;
   /** The expected keys that the scan has not passed yet, the next one last. */
-  #ahead: string[];
+  #remainingExpectedKeys: string[];
   /** True before the first item after an offset, where a key may have been skipped instead of omitted. */
   #isSkipping: boolean;
 
@@ -64,32 +72,37 @@ class ScanRecording {
     options: PageArguments,
   ) {
     const [range, cursor] = [rangeOf(options), cursorOf(options.cursor)];
-    this.#range = cursor === undefined ? range : restAfter(range, cursor.position);
-    this.#ahead = deps.client.cluster.policy === 'PC/EC' ? deps.expected.within(this.#range).reverse() : [];
+    this.#range = cursor === undefined ? range : rangeAfterKey(range, cursor.position);
+    this.#remainingExpectedKeys =
+      deps.client.cluster.policy === 'PC/EC' ? deps.expected.within(this.#range).reverse() : [];
     this.#isSkipping = (options.offset ?? 0) > 0;
   }
 
   get expectsMore(): boolean {
-    return this.#ahead.length > 0;
+    return this.#remainingExpectedKeys.length > 0;
   }
 
   returned(item: ScanItem): void {
-    if (item.receipt.policy !== 'PC/EC') this.#ahead = [];
+    if (item.receipt.policy !== 'PC/EC') this.#remainingExpectedKeys = [];
     this.passed(item.key, item.receipt.level, item.key);
     this.#isSkipping = false;
-    this.deps.writer.completedRead(item.key, { ...item, found: true }, this.#sinceMs);
+    this.deps.writer.completedRead(item.key, { ...item, found: true }, this.#scanStartedAtMs);
   }
 
   /** Records the expected keys up to `through` (null: the end of the range) as absent, except the `returned` key. */
   passed(through: string | null, level: Level | undefined, returned?: string): void {
     const { client, writer, expected } = this.deps;
-    // An omission has no receipt, so it is recorded only where a get could not have reported a weaker guarantee.
+    // An omitted key has no receipt that states its guarantee. Record the key as absent only if a get at this level and
+    // policy would have been linearizable.
     const isLinearizable = (level === 'QUORUM' || level === 'ALL') && client.cluster.policy === 'PC/EC';
-    while (this.expectsMore && (through === null || compareIn(this.#range, this.#ahead.at(-1)!, through) <= 0)) {
-      const key = this.#ahead.pop()!;
+    while (
+      this.expectsMore &&
+      (through === null || compareInScanOrder(this.#range, this.#remainingExpectedKeys.at(-1)!, through) <= 0)
+    ) {
+      const key = this.#remainingExpectedKeys.pop()!;
       if (key === returned || this.#isSkipping || !isLinearizable || !expected.isLinearizable(key)) continue;
-      writer.completedRead(key, ABSENT, this.#sinceMs);
-      expected.omitted(key, this.#sinceMs);
+      writer.completedRead(key, ABSENT_READ_RESULT, this.#scanStartedAtMs);
+      expected.omitted(key, this.#scanStartedAtMs);
     }
   }
 }
@@ -97,11 +110,14 @@ class ScanRecording {
 /** Decodes a cursor without verifying it, which the client does. */
 function cursorOf(text: unknown): Cursor | undefined {
   if (typeof text !== 'string') return undefined;
-  const sealed = openCursor(Buffer.from(text, 'base64url'));
+  const sealed = splitCursorMac(Buffer.from(text, 'base64url'));
   return typeof sealed === 'string' ? undefined : decodeCursor(sealed.encoded);
 }
 
-/** An empty scan does not report its level, but a page of an empty range does. Returns undefined if that page fails. */
+/**
+ * Finds the default consistency level by requesting an empty page, because a scan without results does not report its
+ * level. Returns undefined if the request fails.
+ */
 function defaultLevelOf(client: Client): Promise<Level | undefined> {
   return client.page({ from: 'a', to: 'a' }).then(
     ({ pagination }) => pagination.level,

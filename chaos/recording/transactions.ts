@@ -10,7 +10,7 @@ import type { MutateReply, Reply, SnapshotReply } from '../../src/core/requests/
 import { formatTransactionHandle } from '../../src/core/transaction/transaction-handle.js';
 import { sumsByKey } from '../../src/core/transaction/transaction-replies.js';
 import type { TransactionItem } from '../../src/core/register/transaction.js';
-import { labelOf, withoutVersion, type HistoryWriter } from '../history-writer.js';
+import { toHistoryValue, withoutVersion, type HistoryWriter } from '../history-writer.js';
 import type { HistoryItem, HistoryReceipt } from '../history.js';
 
 const codec = new MsgpackValueCodec();
@@ -37,7 +37,9 @@ function beginCommit(writer: HistoryWriter, { transaction, idempotencyKey }: Tra
       const receipt = receiptOf(reply as MutateReply);
       const sums = sumsByKey(transaction, reply as MutateReply);
       const summed = sums && {
-        items: recorded.map((item) => (item.by === undefined ? item : { ...item, value: labelOf(sums[item.key]) })),
+        items: recorded.map((item) =>
+          item.by === undefined ? item : { ...item, value: toHistoryValue(sums[item.key]) },
+        ),
       };
       begun.succeededWith({ receipt, ...summed, ...(receipt.replayed === true ? named : {}) });
     },
@@ -60,7 +62,7 @@ function beginSnapshot(writer: HistoryWriter, { transaction }: TransactionReques
       const read = found && toGetResult(key, found, codec);
       if (read instanceof FulcrumError) return begun.failed(read);
       items.push(
-        read === undefined ? { key, value: null } : { key, value: labelOf(read.value), version: read.version },
+        read === undefined ? { key, value: null } : { key, value: toHistoryValue(read.value), version: read.version },
       );
     }
     begun.succeededWith({ items, receipt: receiptOf(snapshot) });
@@ -86,7 +88,7 @@ function itemOf({ key, expect, write }: TransactionItem): HistoryItem {
   const { ttlMs } = write;
   const expiry = ttlMs === KEEP_EXPIRY ? { keepExpiry: true } : ttlMs > 0 ? { ttlMs } : {};
   if (!isAddition(write))
-    return { ...check, value: write.value && labelOf(codec.decode(write.value, write.encoding)), ...expiry };
+    return { ...check, value: write.value && toHistoryValue(codec.decode(write.value, write.encoding)), ...expiry };
   const { by, min, max } = write;
   const bounds = { ...(min > Number.MIN_SAFE_INTEGER && { min }), ...(max < Number.MAX_SAFE_INTEGER && { max }) };
   return { ...check, by, ...bounds, ...expiry };

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 const require = createRequire(import.meta.url);
 
 /** Reads a script or stylesheet of uPlot (Leon Sorokin, MIT) for inlining. */
-function uplot(file: string): string {
+function readUplotAsset(file: string): string {
   return readFileSync(require.resolve(`uplot/dist/${file}`), 'utf8');
 }
 
@@ -20,14 +20,14 @@ interface Page {
   readonly script: string;
 }
 
-export function pageOf({ title, style, body, data, script }: Page): string {
+export function renderHtmlPage({ title, style, body, data, script }: Page): string {
   const json = JSON.stringify(data).replaceAll('<', '\\u003c');
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title>
-<style>${uplot('uPlot.min.css')}${COMMON_STYLE}${style}</style></head>
+<style>${readUplotAsset('uPlot.min.css')}${COMMON_STYLE}${style}</style></head>
 <body>${body}
-<script>${uplot('uPlot.iife.min.js')}</script>
+<script>${readUplotAsset('uPlot.iife.min.js')}</script>
 <script>const data = ${json};
 ${CHART_SCRIPT}
 ${script}</script>

@@ -2,7 +2,7 @@
 import type { Outcome, Verdict } from '../checkers/verdict.js';
 import { describe } from '../checkers/operation.js';
 import type { Engine } from '../run/engines.js';
-import type { Measured } from '../run/run-metrics.js';
+import type { RunMetrics } from '../run/run-metrics.js';
 import type { RunResult } from '../run/run-scenario.js';
 import type { Scenario } from '../scenario/scenario.js';
 
@@ -28,7 +28,7 @@ interface ReportVerdict {
 }
 
 /** A run's settings, measurements and verdicts. */
-export interface ReportData extends Measured, Pick<Scenario, 'title' | 'about' | 'nodes' | 'replicas' | 'seconds'> {
+export interface ReportData extends RunMetrics, Pick<Scenario, 'title' | 'about' | 'nodes' | 'replicas' | 'seconds'> {
   readonly scenario: string;
   readonly engine: Engine;
   readonly policy: string;
@@ -73,7 +73,7 @@ export function reportOf(run: RunResult): ReportData {
     verdicts: result.verdicts.map(verdictOf),
     spans,
     unseenFaults: spans.filter(({ problem }) => problem !== null).length,
-    ...rounded(measured),
+    ...roundMetrics(measured),
   };
 }
 
@@ -105,7 +105,7 @@ function verdictOf({ checker, verdict, checkedOperations, violations, undecidedK
   };
 }
 
-function rounded({ totals, groups, moments }: Measured): Measured {
+function roundMetrics({ totals, groups, moments }: RunMetrics): RunMetrics {
   const round = <T>(value: T): T => (typeof value === 'number' ? ((Math.round(value * 1_000) / 1_000) as T) : value);
   const all = <T extends object>(record: T): T =>
     Object.fromEntries(Object.entries(record).map(([name, value]) => [name, round(value as unknown)])) as T;

@@ -1,5 +1,5 @@
 /** Renders a run as an HTML page: the fault timeline, client metrics and verdicts. */
-import { escapeHtml, htmlTable, pageOf } from './page-layout.js';
+import { escapeHtml, htmlTable, renderHtmlPage } from './page-layout.js';
 import type { ReportData, ReportSpan } from './report-data.js';
 
 const VERDICT_CLASS = { valid: 'good', invalid: 'bad', undecided: 'unsure' } as const;
@@ -22,7 +22,7 @@ ${listOf(report.spans.flatMap(({ effect }) => effect ?? []))}
 ${explanationsOf(report)}
 <h2>Run again</h2>
 <pre>npx fulcrum chaos run ${escapeHtml(report.scenario)} --policy ${policy} --seconds ${seconds} --seed ${report.seed}${on}</pre>`;
-  return pageOf({
+  return renderHtmlPage({
     title: `${title}, ${policy}: ${verdict}`,
     style: STYLE,
     body,

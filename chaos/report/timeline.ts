@@ -3,8 +3,8 @@ import { describe } from '../checkers/operation.js';
 import { escapeHtml } from './page-layout.js';
 import type { Counterexample, Role, WindowOperation } from '../checkers/verdict.js';
 
-const MARKS: { readonly [R in Role]: string } = { offending: '>', needed: '*', possible: '?', bystander: ' ' };
-const MEANINGS: { readonly [R in Role]: string } = {
+const ROLE_SYMBOLS: { readonly [R in Role]: string } = { offending: '>', needed: '*', possible: '?', bystander: ' ' };
+const ROLE_DESCRIPTIONS: { readonly [R in Role]: string } = {
   offending: 'cannot be explained',
   needed: 'conflicting operation',
   possible: 'may or may not apply',
@@ -19,14 +19,16 @@ export function timelineText(counterexample: Counterexample): string {
   const { at, ticks } = scaleOf(operations);
   const column = (moment: number): number => Math.round((at(moment) / Math.max(1, ticks - 1)) * (TEXT_COLUMNS - 1));
   const width = Math.max(...operations.map(({ operation }) => operation.process.length));
-  const lines = processRows(operations).flatMap(({ process, bars }) =>
+  const lines = groupRowsByProcess(operations).flatMap(({ process, bars }) =>
     bars.map(({ operation, role }) => {
       const [from, to] = [column(operation.start), column(operation.end)];
       const bar = `${' '.repeat(from)}├${'─'.repeat(Math.max(0, to - from - 1))}${operation.end === Infinity ? '→' : '┤'}`;
-      return `${MARKS[role]} ${process.padEnd(width)} ${bar.padEnd(TEXT_COLUMNS + 1)} ${describe(operation)}`;
+      return `${ROLE_SYMBOLS[role]} ${process.padEnd(width)} ${bar.padEnd(TEXT_COLUMNS + 1)} ${describe(operation)}`;
     }),
   );
-  const legend = ROLES.filter((role) => role !== 'bystander').map((role) => `${MARKS[role]} ${MEANINGS[role]}`);
+  const legend = ROLES.filter((role) => role !== 'bystander').map(
+    (role) => `${ROLE_SYMBOLS[role]} ${ROLE_DESCRIPTIONS[role]}`,
+  );
   return [
     `key ${JSON.stringify(key)}, beginning with ${before === 'absent' ? 'no value' : before}`,
     ...lines,
@@ -39,7 +41,7 @@ export function timelineText(counterexample: Counterexample): string {
 export function timelineHtml(counterexample: Counterexample): string {
   const { key, before } = counterexample;
   const title = `Key ${JSON.stringify(key)} is not linearizable`;
-  const legend = ROLES.map((role) => `<span class="${role}"><i></i>${MEANINGS[role]}</span>`).join('\n');
+  const legend = ROLES.map((role) => `<span class="${role}"><i></i>${ROLE_DESCRIPTIONS[role]}</span>`).join('\n');
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title><style>${STYLE}</style></head>
@@ -68,27 +70,27 @@ rect { fill: var(--bar); fill-opacity: .25; stroke: var(--bar); }
 .legend span { margin-right: 1.5rem; } .legend i { display: inline-block; width: 1em; height: .8em;
   margin-right: .4em; border: 1px solid var(--bar); background: color-mix(in srgb, var(--bar) 25%, transparent); }`;
 
-const LANE_PX = 120;
+const PROCESS_LABEL_WIDTH_PX = 120;
 const ROW_PX = 26;
 const TICK_PX = 64;
 const CHARACTER_PX = 7;
 
 function svgOf({ operations }: Counterexample): string {
   const { at, ticks } = scaleOf(operations);
-  const right = LANE_PX + ticks * TICK_PX;
+  const right = PROCESS_LABEL_WIDTH_PX + ticks * TICK_PX;
   const longest = Math.max(...operations.map(({ operation }) => describe(operation).length));
-  const width = Math.max(right, LANE_PX + longest * CHARACTER_PX) + 20;
+  const width = Math.max(right, PROCESS_LABEL_WIDTH_PX + longest * CHARACTER_PX) + 20;
   const rows: string[] = [];
   let y = 10;
-  for (const { process, bars } of processRows(operations)) {
+  for (const { process, bars } of groupRowsByProcess(operations)) {
     rows.push(`<text x="4" y="${y + 17}">${escapeHtml(process)}</text>`);
     for (const { operation, role } of bars) {
-      const x = LANE_PX + at(operation.start) * TICK_PX;
-      const end = operation.end === Infinity ? right : LANE_PX + at(operation.end) * TICK_PX;
+      const x = PROCESS_LABEL_WIDTH_PX + at(operation.start) * TICK_PX;
+      const end = operation.end === Infinity ? right : PROCESS_LABEL_WIDTH_PX + at(operation.end) * TICK_PX;
       const label = describe(operation);
-      const textX = Math.max(LANE_PX, Math.min(x + 6, width - 10 - label.length * CHARACTER_PX));
+      const textX = Math.max(PROCESS_LABEL_WIDTH_PX, Math.min(x + 6, width - 10 - label.length * CHARACTER_PX));
       rows.push(
-        `<g class="${role}"><title>${escapeHtml(`${label}: ${MEANINGS[role]}`)}</title>` +
+        `<g class="${role}"><title>${escapeHtml(`${label}: ${ROLE_DESCRIPTIONS[role]}`)}</title>` +
           `<rect x="${x}" y="${y}" width="${Math.max(8, end - x)}" height="${ROW_PX - 4}" rx="4"/>` +
           `<text x="${textX}" y="${y + 15}">${escapeHtml(label)}</text></g>`,
       );
@@ -105,7 +107,7 @@ interface ProcessRow {
   readonly bars: WindowOperation[];
 }
 
-function processRows(operations: readonly WindowOperation[]): ProcessRow[] {
+function groupRowsByProcess(operations: readonly WindowOperation[]): ProcessRow[] {
   const found = new Map<string, ProcessRow>();
   for (const bar of [...operations].sort((a, b) => a.operation.start - b.operation.start)) {
     const { process } = bar.operation;

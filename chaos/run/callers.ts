@@ -23,7 +23,7 @@ interface CallersOptions {
 const PAUSE_AFTER_FAILURE_MS = 25;
 
 export class Callers {
-  readonly #running: Promise<void>[] = [];
+  readonly #callerLoops: Promise<void>[] = [];
   readonly #failurePauseMs: number;
   #stopping = false;
 
@@ -38,7 +38,7 @@ export class Callers {
         const recorded = recordHistory(client, { into, process });
         let labels = 0;
         const label = (): string => `${process}.${(labels += 1)}`;
-        this.#running.push(this.#run(workload, { client: recorded, random, label }, pauseMs));
+        this.#callerLoops.push(this.#run(workload, { client: recorded, random, label }, pauseMs));
       }
     }
   }
@@ -46,7 +46,7 @@ export class Callers {
   /** Stops the callers and waits for the calls in flight. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    await Promise.all(this.#running);
+    await Promise.all(this.#callerLoops);
   }
 
   async #run(workload: Workload, caller: Parameters<Workload['step']>[0], pauseMs: number): Promise<void> {
@@ -63,6 +63,6 @@ export class Callers {
 }
 
 /** Returns the client group from a process name, such as `n1` from `n1.register`. */
-export function groupOf(process: string): string {
+export function clientGroupOf(process: string): string {
   return process.slice(0, process.indexOf('.'));
 }

@@ -15,7 +15,7 @@ export function isEngine(name: string): name is Engine {
   return (ENGINES as readonly string[]).includes(name);
 }
 
-export interface SubjectOptions {
+export interface EngineOptions {
   /** The store to test. Default: `fulcrum`. */
   readonly engine?: Engine | undefined;
   readonly policy: Policy;
@@ -24,8 +24,8 @@ export interface SubjectOptions {
 }
 
 /** Starts a cluster of the chosen store, with three nodes by default. */
-export function startSubject(
-  { engine, ...options }: SubjectOptions,
+export function startSystemUnderTest(
+  { engine, ...options }: EngineOptions,
   size: Pick<StartChaosClusterOptions, 'nodes' | 'replicas' | 'zones' | 'zoneLatency'> = {},
 ): Promise<SystemUnderTest> {
   return engine === 'cassandra' ? startChaosCassandra(options) : startChaosCluster({ ...options, ...size });
@@ -38,7 +38,7 @@ const CASSANDRA_ACTIONS: readonly Action['kind'][] = [
 ];
 
 /** Returns the wanted policies that the store supports. Throws INVALID_ARGUMENT if there are none. */
-export function policiesOn(engine: Engine | undefined, wanted: readonly Policy[] = POLICIES): readonly Policy[] {
+export function supportedPolicies(engine: Engine | undefined, wanted: readonly Policy[] = POLICIES): readonly Policy[] {
   const known = engine === 'cassandra' ? wanted.filter((policy) => KEYSPACE_POLICIES.includes(policy)) : wanted;
   if (known.length > 0) return known;
   throw invalidArgument(`Cassandra does not support ${wanted.join(' or ')}. Use ${KEYSPACE_POLICIES.join(' or ')}.`);

@@ -4,7 +4,7 @@ import { Ring } from '../../src/core/placement/ring.js';
 import type { Client } from '../../src/client/client.js';
 import { checkConvergence, type ReplicaDump, type ReplicaRecord } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';
-import { HistoryWriter, historyTimeMs, labelOf } from '../history-writer.js';
+import { HistoryWriter, historyTimeMs, toHistoryValue } from '../history-writer.js';
 import { latestReport } from '../../src/client/admin/members.js';
 import type { Admin } from '../../src/client/admin/admin.js';
 
@@ -19,7 +19,7 @@ interface ReplicaReader {
   readonly late?: readonly string[] | undefined;
 }
 
-export interface Converged {
+export interface ConvergenceResult {
   readonly dumps: readonly ReplicaDump[];
   readonly homes: (key: string) => readonly string[];
   /** Time until the replicas converged, or undefined on timeout. */
@@ -30,7 +30,7 @@ const POLL_MS = 250;
 const READ_TIMEOUT_MS = 5_000;
 
 /** Waits up to `timeoutMs` for all replicas of every key to be identical. */
-export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number): Promise<Converged> {
+export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number): Promise<ConvergenceResult> {
   const members = latestReport((await reader.admin?.status()) ?? [])?.members;
   const ring = new Ring(
     members?.placement ? members : { nodes: [...reader.clients.keys()], replicas: reader.replicas },
@@ -41,7 +41,7 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
   for (;;) {
     const dumps = await Promise.all(
       [...reader.clients].map(([node, client]) =>
-        dump(
+        dumpReplica(
           node,
           client,
           reader.keys.filter((key) => homes(key).includes(node)),
@@ -59,7 +59,7 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
  * Reads a node's own records at consistency level ONE, ignoring answers from other replicas. Cassandra does not report
  * which replica answered, so its answers are assumed to be local.
  */
-async function dump(node: string, client: Client, keys: readonly string[]): Promise<ReplicaDump> {
+async function dumpReplica(node: string, client: Client, keys: readonly string[]): Promise<ReplicaDump> {
   const options = { level: 'ONE', allowStale: true, timeoutMs: READ_TIMEOUT_MS } as const;
   const entries = await client.getMany(keys, options);
   const records = new Map<string, ReplicaRecord>();
@@ -68,7 +68,8 @@ async function dump(node: string, client: Client, keys: readonly string[]): Prom
     const { version, found, value } = result;
     // Use the version in place of the Paxos ballot, because repair can raise a record's ballot without changing its
     // value.
-    if (version !== undefined) records.set(key, { ballot: version, version, digest: found ? labelOf(value) : null });
+    if (version !== undefined)
+      records.set(key, { ballot: version, version, digest: found ? toHistoryValue(value) : null });
   }
   return { node, records };
 }
@@ -82,7 +83,11 @@ export async function repair(keys: readonly string[], client: Client): Promise<v
 }
 
 /** Records a `final` read of every key. Call this after healing. */
-export async function readFinals(keys: readonly string[], client: Client, history: HistoryEvent[]): Promise<void> {
+export async function recordFinalReads(
+  keys: readonly string[],
+  client: Client,
+  history: HistoryEvent[],
+): Promise<void> {
   const writer = new HistoryWriter(history, 'final.reader');
   for (const key of keys) {
     const begun = writer.begin(key, 'get', { final: true });

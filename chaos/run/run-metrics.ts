@@ -2,7 +2,7 @@
 import { Histogram } from '../measure/histogram.js';
 import type { Operation } from '../checkers/operation.js';
 import { readAges } from '../staleness.js';
-import { groupOf } from './callers.js';
+import { clientGroupOf } from './callers.js';
 
 /** Statistics for the calls that completed in one time bucket. */
 interface TimeBucket {
@@ -32,7 +32,7 @@ interface Totals {
   readonly staleMaxMs: number;
 }
 
-export interface Measured {
+export interface RunMetrics {
   readonly totals: Totals;
   readonly groups: readonly string[];
   readonly moments: readonly TimeBucket[];
@@ -41,17 +41,17 @@ export interface Measured {
 const BUCKET_MS = 500;
 
 /** Measures the operations that completed between `fromMs` and `toMs`, excluding final reads. */
-export function measure(operations: readonly Operation[], fromMs: number, toMs: number): Measured {
+export function measure(operations: readonly Operation[], fromMs: number, toMs: number): RunMetrics {
   const judged = operations.filter(({ endMs, final }) => !final && endMs >= fromMs && endMs < toMs);
   const ages = new Map(readAges(operations).map(({ read, staleMs }) => [read, staleMs]));
-  const groups = [...new Set(judged.map(({ process }) => groupOf(process)))].sort();
+  const groups = [...new Set(judged.map(({ process }) => clientGroupOf(process)))].sort();
   const buckets: Operation[][] = Array.from({ length: Math.ceil((toMs - fromMs) / BUCKET_MS) }, () => []);
   for (const one of judged) buckets[Math.floor((one.endMs - fromMs) / BUCKET_MS)]?.push(one);
-  const moments = buckets.map((ended, index) => momentOf((index + 0.5) * BUCKET_MS, ended, groups, ages));
+  const moments = buckets.map((ended, index) => summarizeBucket((index + 0.5) * BUCKET_MS, ended, groups, ages));
   return { totals: totalsOf(judged, ages, toMs - fromMs), groups, moments };
 }
 
-function momentOf(
+function summarizeBucket(
   atMs: number,
   ended: readonly Operation[],
   groups: readonly string[],
@@ -59,14 +59,20 @@ function momentOf(
 ): TimeBucket {
   const latency = latencyOf(ended);
   const stale = stalenessOf(ended, ages);
-  const availability = groups.map((group) => [group, share(ended.filter(({ process }) => groupOf(process) === group))]);
+  const availability = groups.map((group) => [
+    group,
+    answeredFraction(ended.filter(({ process }) => clientGroupOf(process) === group)),
+  ]);
   return {
     atS: atMs / 1_000,
     calls: ended.length,
     failed: ended.length - ended.filter(isAnswered).length,
     p50Ms: latency.count === 0 ? null : latency.percentileMs(50),
     p99Ms: latency.count === 0 ? null : latency.percentileMs(99),
-    availability: Object.fromEntries([['all', share(ended)], ...availability]) as Record<string, number | null>,
+    availability: Object.fromEntries([['all', answeredFraction(ended)], ...availability]) as Record<
+      string,
+      number | null
+    >,
     staleShare: stale.reads === 0 ? null : stale.staleReads / stale.reads,
     staleMaxMs: stale.reads === 0 ? null : stale.staleMaxMs,
   };
@@ -107,6 +113,6 @@ export function stalenessOf(
   };
 }
 
-function share(ended: readonly Operation[]): number | null {
+function answeredFraction(ended: readonly Operation[]): number | null {
   return ended.length === 0 ? null : ended.filter(isAnswered).length / ended.length;
 }

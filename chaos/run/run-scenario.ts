@@ -13,22 +13,28 @@ import type { Scenario } from '../scenario/scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
 import { COUNTER_PREFIX, WORKLOADS } from '../workloads.js';
 import { Callers } from './callers.js';
-import { policiesOn, assertScenarioSupported, startSubject, type Engine, type SubjectOptions } from './engines.js';
-import { measure, type Measured } from './run-metrics.js';
-import { awaitConvergence, readFinals, repair, type Converged } from './replica-convergence.js';
+import {
+  supportedPolicies,
+  assertScenarioSupported,
+  startSystemUnderTest,
+  type Engine,
+  type EngineOptions,
+} from './engines.js';
+import { measure, type RunMetrics } from './run-metrics.js';
+import { awaitConvergence, recordFinalReads, repair, type ConvergenceResult } from './replica-convergence.js';
 import { StepPlayer, type Span } from './step-player.js';
 import { ACCOUNTS, checkTotals } from '../bank/accounts.js';
 import { checkLocks } from '../bank/locks.js';
 import type { Verdict } from '../checkers/verdict.js';
 
-export interface RunOptions extends SubjectOptions {
+export interface RunOptions extends EngineOptions {
   readonly seed: number;
   /** Mean pause between a caller's calls, in milliseconds. Default: 8. */
   readonly pauseMs?: number | undefined;
   readonly watcher?: RunWatcher | undefined;
 }
 
-const RUN: OptionNames<RunOptions> = {
+const RUN_OPTION_NAMES: OptionNames<RunOptions> = {
   engine: true,
   policy: true,
   seed: true,
@@ -60,7 +66,7 @@ export interface RunResult {
   /** When the workload started, on the clock of the history's events. */
   readonly startMs: number;
   readonly spans: readonly Span[];
-  readonly measured: Measured;
+  readonly measured: RunMetrics;
   readonly settledMs: number | undefined;
   readonly result: CheckResult;
 }
@@ -88,23 +94,23 @@ const LEVELS: readonly (Level | undefined)[] = [undefined, undefined, undefined,
  * ```
  */
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<RunResult> {
-  checkOptions('runScenario', options, RUN);
+  checkOptions('runScenario', options, RUN_OPTION_NAMES);
   const { engine, policy, toxiproxy, watcher } = options;
   assertScenarioSupported(engine, scenario);
-  policiesOn(engine, [policy]);
+  supportedPolicies(engine, [policy]);
   watcher?.phase('starting', []);
   const { nodes, replicas, zones = [], zoneLatency } = scenario;
   const zoned = zones.length === 0 ? {} : { zones, zoneLatency };
-  const cluster = await startSubject({ engine, policy, toxiproxy }, { nodes, replicas, ...zoned });
+  const cluster = await startSystemUnderTest({ engine, policy, toxiproxy }, { nodes, replicas, ...zoned });
   try {
-    return await runOn(cluster, await pinnedClients(cluster), scenario, options);
+    return await runOnCluster(cluster, await connectPinnedClients(cluster), scenario, options);
   } finally {
     await cluster.stop();
   }
 }
 
 /** Returns one client per node, each in that node's zone and connected only to that node. */
-export async function pinnedClients(cluster: SystemUnderTest): Promise<Map<string, Client>> {
+export async function connectPinnedClients(cluster: SystemUnderTest): Promise<Map<string, Client>> {
   const clients = new Map<string, Client>();
   for (const { id, address, zone } of cluster.nodes) {
     clients.set(id, await cluster.connect({ nodes: [address], discover: false, name: `at-${id}`, zone }));
@@ -112,7 +118,7 @@ export async function pinnedClients(cluster: SystemUnderTest): Promise<Map<strin
   return clients;
 }
 
-async function runOn(
+async function runOnCluster(
   cluster: SystemUnderTest,
   pinned: ReadonlyMap<string, Client>,
   scenario: Scenario,
@@ -136,7 +142,8 @@ async function runOn(
   const callers = new Callers({ clients, workloads, seed, pauseMs, into: history });
   const hasBank = scenario.workloads.includes('bank');
   try {
-    // Calls after the last fault would release the locks that it left behind.
+    // With the bank workload, stop the callers before the final heal. Later calls would release leftover transaction
+    // locks, and the run checks that the nodes do that by themselves.
     await player.play(steps, seconds * 1_000, hasBank ? () => callers.stop() : undefined);
   } finally {
     await callers.stop();
@@ -148,14 +155,17 @@ async function runOn(
   const locks = hasBank ? await checkLocks(cluster, ACCOUNTS) : undefined;
   const late = scenario.late?.flatMap((name) => nodesMatching(cluster.nodes, name).map(({ id }) => id));
   // Connect to each node again, because nodes may have joined or left during the run.
-  const present = await pinnedClients(cluster);
+  const present = await connectPinnedClients(cluster);
   if (engine === 'cassandra') await repair(keys, any);
   const admin = await cluster.admin?.();
   const converged = await awaitConvergence({ clients: present, admin, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
-  await readFinals(keys, any, history);
+  await recordFinalReads(keys, any, history);
   watcher?.phase('checking', history);
   const operations = pairOperations(history);
-  const judged = undecidedIf(judge(history, replicas, converged), runProblem(player.spans, operations));
+  const judged = undecidedIf(
+    runAllCheckers(history, replicas, converged),
+    inconclusiveRunReason(player.spans, operations),
+  );
   return {
     scenario,
     engine,
@@ -172,7 +182,11 @@ async function runOn(
 }
 
 /** Runs all checkers on a history and, if `converged` is provided, on the replicas' final records. */
-export function judge(history: readonly HistoryEvent[], replicas: number, converged?: Converged): CheckResult {
+export function runAllCheckers(
+  history: readonly HistoryEvent[],
+  replicas: number,
+  converged?: ConvergenceResult,
+): CheckResult {
   const result = check(history, { replicas, dumps: converged?.dumps, homes: converged?.homes });
   return withVerdict(
     result,
@@ -189,7 +203,7 @@ function withBankVerdicts(result: CheckResult, locks: Verdict, operations: reado
 }
 
 /** Returns why a run proves nothing about behaviour under faults, or undefined. */
-export function runProblem(spans: readonly Span[], operations: readonly Operation[]): string | undefined {
+export function inconclusiveRunReason(spans: readonly Span[], operations: readonly Operation[]): string | undefined {
   if (spans.every(({ title, problem }) => title === 'heal' || problem !== undefined)) return 'No fault took effect.';
   return workloadProblem(operations);
 }

@@ -3,9 +3,9 @@ import { historyTimeMs } from '../history-writer.js';
 
 /** The times at which a scenario's steps begin and end, in milliseconds after the construction of the schedule. */
 export class Schedule {
-  readonly #reached = new Map<number, Promise<void>>();
+  readonly #promiseByTime = new Map<number, Promise<void>>();
   #startMs = historyTimeMs();
-  #reachedMs = -Infinity;
+  #lastReachedTimeMs = -Infinity;
 
   /** @param beforeAdvance - awaited before each time is reached. The wait postpones all later times. */
   constructor(timesMs: readonly number[], beforeAdvance?: () => Promise<void>) {
@@ -14,17 +14,17 @@ export class Schedule {
       previous = previous.then(() => this.#advance(atMs, beforeAdvance));
       // If `beforeAdvance` rejects, every later time rejects, including those that nobody waits for.
       previous.catch(() => undefined);
-      this.#reached.set(atMs, previous);
+      this.#promiseByTime.set(atMs, previous);
     }
   }
 
   /** Resolves at `atMs`, which must be one of the schedule's times. */
   reach(atMs: number): Promise<void> {
-    return this.#reached.get(atMs)!;
+    return this.#promiseByTime.get(atMs)!;
   }
 
   hasReached(atMs: number): boolean {
-    return this.#reachedMs >= atMs;
+    return this.#lastReachedTimeMs >= atMs;
   }
 
   async #advance(atMs: number, beforeAdvance?: () => Promise<void>): Promise<void> {
@@ -32,6 +32,6 @@ export class Schedule {
     const dueMs = historyTimeMs();
     await beforeAdvance?.();
     this.#startMs += historyTimeMs() - dueMs;
-    this.#reachedMs = atMs;
+    this.#lastReachedTimeMs = atMs;
   }
 }

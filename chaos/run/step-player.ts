@@ -33,23 +33,26 @@ export interface Span {
 type OnSpan = (span: Span, what: 'begins' | 'confirmed' | 'ends') => void;
 
 /** Faults that last at least this long must be confirmed. Shorter ones may end before the probe finishes. */
-const CONFIRM_FROM_MS = 3_000;
+const CONFIRMABLE_FAULT_MIN_MS = 3_000;
 const PROBE_PAUSE_MS = 100;
 /**
  * A long timeout for policy and membership changes, which may need every node and so have to wait for a fault to heal.
  */
-const IN_TIME = { timeoutMs: 60_000 };
+const CLUSTER_CHANGE_OPTIONS = { timeoutMs: 60_000 };
 
-interface Active {
+interface ActiveFault {
   readonly span: Span;
   readonly fault: Fault;
-  /** Healing waits for this, because an injection can outlast the start of a `heal` step. */
+  /**
+   * Resolves once the fault is injected. Healing waits for this promise, because a `heal` step can start during the
+   * injection.
+   */
   readonly injected: Promise<void>;
 }
 
 export class StepPlayer {
   readonly spans: Span[] = [];
-  #active: Active[] = [];
+  #activeFaults: ActiveFault[] = [];
 
   constructor(
     private readonly cluster: SystemUnderTest,
@@ -86,9 +89,9 @@ export class StepPlayer {
         throw error;
       });
     }
-    const span = this.#begin(fault.description);
+    const span = this.#beginSpan(fault.description);
     const active = { span, fault, injected: (async () => fault.inject())() };
-    this.#active.push(active);
+    this.#activeFaults.push(active);
     try {
       await active.injected;
       span.effect = fault.effect?.();
@@ -112,22 +115,22 @@ export class StepPlayer {
       default:
         // Only Fulcrum supports policy and membership changes. For Cassandra, such scenarios are rejected before the
         // run.
-        return cluster instanceof ChaosCluster ? change(cluster, action) : undefined;
+        return cluster instanceof ChaosCluster ? applyClusterChange(cluster, action) : undefined;
     }
   }
 
   /** Runs a one-off action and records its duration and any error. */
   async #recordAction(title: string, run: () => Promise<unknown>): Promise<void> {
-    const span = this.#begin(title);
+    const span = this.#beginSpan(title);
     try {
       await run();
     } catch (error) {
       span.problem = messageOf(error);
     }
-    this.#end(span);
+    this.#endSpan(span);
   }
 
-  async #confirm({ span, fault }: Active, isOver: () => boolean, lastsMs: number): Promise<void> {
+  async #confirm({ span, fault }: ActiveFault, isOver: () => boolean, lastsMs: number): Promise<void> {
     let missing: string | undefined;
     while (span.toMs === undefined && !isOver()) {
       missing = await fault.probe().catch(messageOf);
@@ -138,19 +141,19 @@ export class StepPlayer {
       }
       await sleep(PROBE_PAUSE_MS);
     }
-    if (lastsMs >= CONFIRM_FROM_MS && span.toMs === undefined)
+    if (lastsMs >= CONFIRMABLE_FAULT_MIN_MS && span.toMs === undefined)
       span.problem = `the fault was not seen to take effect: ${missing ?? 'no time to probe'}`;
   }
 
   async #healAll(): Promise<void> {
-    const newestFirst = [...this.#active].reverse();
+    const newestFirst = [...this.#activeFaults].reverse();
     for (const active of newestFirst) if (active.fault.healsLast !== true) await this.#heal(active);
     for (const active of newestFirst) await this.#heal(active);
   }
 
-  async #heal(active: Active): Promise<void> {
-    if (!this.#active.includes(active)) return;
-    this.#active = this.#active.filter((one) => one !== active);
+  async #heal(active: ActiveFault): Promise<void> {
+    if (!this.#activeFaults.includes(active)) return;
+    this.#activeFaults = this.#activeFaults.filter((one) => one !== active);
     try {
       await Promise.allSettled([active.injected]);
       await active.fault.heal();
@@ -160,35 +163,35 @@ export class StepPlayer {
       span.problem = span.problem === undefined ? problem : `${span.problem}; ${problem}`;
     } finally {
       active.span.effect = active.fault.effect?.();
-      this.#end(active.span);
+      this.#endSpan(active.span);
     }
   }
 
-  #begin(title: string): Span {
+  #beginSpan(title: string): Span {
     const span = { title, fromMs: historyTimeMs(), confirmedMs: undefined, toMs: undefined, problem: undefined };
     this.spans.push(span);
     this.onSpan?.(span, 'begins');
     return span;
   }
 
-  #end(span: Span): void {
+  #endSpan(span: Span): void {
     span.toMs = historyTimeMs();
     this.onSpan?.(span, 'ends');
   }
 }
 
 /** Changes the cluster's policy or membership. */
-async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
+async function applyClusterChange(cluster: ChaosCluster, action: Action): Promise<unknown> {
   switch (action.kind) {
     case 'policy': {
-      const { waitingFor } = await cluster.changePolicy(action.policy, IN_TIME);
+      const { waitingFor } = await cluster.changePolicy(action.policy, CLUSTER_CHANGE_OPTIONS);
       if (waitingFor.length > 0) throw new Error(unreachedText(waitingFor));
       return undefined;
     }
     case 'add':
-      return cluster.add({ ...IN_TIME, zone: action.zone });
+      return cluster.add({ ...CLUSTER_CHANGE_OPTIONS, zone: action.zone });
     case 'remove':
-      for (const { id } of selectNodes(cluster.nodes, action.node)) await cluster.remove(id, IN_TIME);
+      for (const { id } of selectNodes(cluster.nodes, action.node)) await cluster.remove(id, CLUSTER_CHANGE_OPTIONS);
       return undefined;
     case 'replace':
       // Erase the disk unconditionally, skipping the safety checks of the `replace` command.

@@ -1,6 +1,6 @@
 /** The actions of the scenario language and their syntax. */
 import { NAME_PATTERN } from '../../src/core/cluster-file/schema.js';
-import { capAdvice, POLICIES, policyNamed, type Policy } from '../../src/core/policy.js';
+import { explainCapTerm, POLICIES, policyNamed, type Policy } from '../../src/core/policy.js';
 import { BITS_MAX } from '../faults/bit-flips.js';
 
 export type Action =
@@ -30,37 +30,40 @@ export type Action =
   | { readonly kind: 'heal' };
 
 /** Parses one argument. Returns undefined if it is invalid. */
-type Field = (word: string) => string | number | undefined;
+type ArgumentParser = (word: string) => string | number | undefined;
 
 /** Parses the name of a node or zone. Whether it exists is checked once the whole file has been read. */
-const node: Field = (word) => (new RegExp(NAME_PATTERN).test(word) ? word : undefined);
+const node: ArgumentParser = (word) => (new RegExp(NAME_PATTERN).test(word) ? word : undefined);
 /** Parses one end of a network link: a node, a zone, a client, `clients`, or `*` for every node. */
-const party: Field = (word) => (word === '*' ? word : node(word));
-const time: Field = (word) => durationMs(word);
-const offset: Field = (word) => {
+const parseLinkEndpoint: ArgumentParser = (word) => (word === '*' ? word : node(word));
+const parseDuration: ArgumentParser = (word) => durationMs(word);
+const parseClockOffset: ArgumentParser = (word) => {
   const ms = /^[+-]/.test(word) ? durationMs(word.slice(1)) : undefined;
   return ms === undefined ? undefined : ms * (word.startsWith('-') ? -1 : 1);
 };
-const bits: Field = (word) => (/^[1-9]\d*$/.test(word) && Number(word) <= BITS_MAX ? Number(word) : undefined);
-const amount =
-  (pattern: RegExp, unit: number): Field =>
+const bits: ArgumentParser = (word) => (/^[1-9]\d*$/.test(word) && Number(word) <= BITS_MAX ? Number(word) : undefined);
+const scaledNumberParser =
+  (pattern: RegExp, unit: number): ArgumentParser =>
   (word) =>
     pattern.test(word) && Number.isFinite(parseFloat(word) * unit) ? parseFloat(word) * unit : undefined;
 
-interface Word {
+interface ActionSyntax {
   readonly usage: string;
   /** The argument parsers in order, by the name of the action's field. */
-  readonly fields: Readonly<Record<string, Field>>;
+  readonly fields: Readonly<Record<string, ArgumentParser>>;
 }
 
-const WORDS: Readonly<Record<Action['kind'], Word>> = {
+const ACTION_SYNTAX: Readonly<Record<Action['kind'], ActionSyntax>> = {
   partition: { usage: 'partition n1 | n2 n3', fields: { expression: (word) => word || undefined } },
-  latency: { usage: 'latency n1 n2 100ms [jitter 20ms]', fields: { from: party, to: party, ms: time, jitterMs: time } },
+  latency: {
+    usage: 'latency n1 n2 100ms [jitter 20ms]',
+    fields: { from: parseLinkEndpoint, to: parseLinkEndpoint, ms: parseDuration, jitterMs: parseDuration },
+  },
   bandwidth: {
     usage: 'bandwidth n1 n2 50KB/s',
-    fields: { from: party, to: party, kbPerSecond: amount(/^[1-9]\d*KB\/s$/, 1) },
+    fields: { from: parseLinkEndpoint, to: parseLinkEndpoint, kbPerSecond: scaledNumberParser(/^[1-9]\d*KB\/s$/, 1) },
   },
-  resets: { usage: 'resets n1 n2', fields: { from: party, to: party } },
+  resets: { usage: 'resets n1 n2', fields: { from: parseLinkEndpoint, to: parseLinkEndpoint } },
   kill: { usage: 'kill n1', fields: { node } },
   pause: { usage: 'pause n1', fields: { node } },
   restart: { usage: 'restart n1', fields: { node } },
@@ -71,67 +74,67 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   'power-cut': { usage: 'power-cut n1', fields: { node } },
   'lose-disk': { usage: 'lose-disk n1', fields: { node } },
   'rollback-disk': { usage: 'rollback-disk n1', fields: { node } },
-  'slow-disk': { usage: 'slow-disk n1 200ms', fields: { node, ms: time } },
+  'slow-disk': { usage: 'slow-disk n1 200ms', fields: { node, ms: parseDuration } },
   'full-disk': { usage: 'full-disk n1', fields: { node } },
   'flip-bits': { usage: 'flip-bits n1 20', fields: { node, bits } },
-  skew: { usage: 'skew n1 +1h', fields: { node, offsetMs: offset } },
-  drift: { usage: 'drift n1 +5%', fields: { node, ppm: amount(/^[+-]\d+(?:\.\d+)?%$/, 10_000) } },
+  skew: { usage: 'skew n1 +1h', fields: { node, offsetMs: parseClockOffset } },
+  drift: { usage: 'drift n1 +5%', fields: { node, ppm: scaledNumberParser(/^[+-]\d+(?:\.\d+)?%$/, 10_000) } },
   policy: { usage: 'policy PA/EC', fields: { policy: policyNamed } },
   heal: { usage: 'heal', fields: {} },
 };
 
 /** The allowed arguments, where the usage example does not show them. */
-const ALLOWED: Partial<Record<Action['kind'], string>> = {
+const ALLOWED_VALUE_HINTS: Partial<Record<Action['kind'], string>> = {
   policy: `, one of ${POLICIES.join(', ')}`,
   'flip-bits': `, with 1 to ${BITS_MAX} bits`,
 };
 
 /** A usage example for each action. */
-export const ACTION_USAGES: readonly string[] = Object.values(WORDS).map(({ usage }) => usage);
+export const ACTION_USAGES: readonly string[] = Object.values(ACTION_SYNTAX).map(({ usage }) => usage);
 
 /**
  * Normalizes an action's arguments to one string each: joins the words of a partition expression, and adds the default
  * jitter of 0 to a latency action.
  */
-function fieldWords(kind: Action['kind'], words: readonly string[]): readonly string[] {
+function normalizeArguments(kind: Action['kind'], words: readonly string[]): readonly string[] {
   if (kind === 'partition') return [words.join(' ')];
   if (kind !== 'latency') return words;
   const [from = '', to = '', ms = '', jitter = 'jitter', jitterMs = '0ms', ...rest] = words;
   return jitter === 'jitter' ? [from, to, ms, jitterMs, ...rest] : words;
 }
 
-const INSTANT: readonly Action['kind'][] = ['restart', 'add', 'remove', 'replace', 'policy', 'heal'];
+const INSTANT_ACTION_KINDS: readonly Action['kind'][] = ['restart', 'add', 'remove', 'replace', 'policy', 'heal'];
 
 /** Returns whether this is a one-off action, which cannot have a `for` duration. */
 export function isInstant({ kind }: Action): boolean {
-  return INSTANT.includes(kind);
+  return INSTANT_ACTION_KINDS.includes(kind);
 }
 
 /** Parses an action. Returns an error message if it is invalid. */
-export function readAction(words: readonly string[]): Action | string {
+export function parseAction(words: readonly string[]): Action | string {
   const [first = '', ...rest] = words;
-  const word = Object.hasOwn(WORDS, first) ? WORDS[first as Action['kind']] : undefined;
+  const word = Object.hasOwn(ACTION_SYNTAX, first) ? ACTION_SYNTAX[first as Action['kind']] : undefined;
   if (word === undefined) {
-    return `there is no action ${JSON.stringify(first)}. The actions are ${Object.keys(WORDS).join(', ')}`;
+    return `there is no action ${JSON.stringify(first)}. The actions are ${Object.keys(ACTION_SYNTAX).join(', ')}`;
   }
   const kind = first as Action['kind'];
   if (kind === 'add' && rest.length === 0) return { kind };
   const fields = Object.entries(word.fields);
-  const given = fieldWords(kind, rest);
+  const given = normalizeArguments(kind, rest);
   const values = fields.map(([name, read], index) => [name, read(given[index] ?? '')] as const);
   const action = { kind, ...Object.fromEntries(values) } as Action;
   const fits = given.length === fields.length && values.every(([, value]) => value !== undefined);
   if (fits && !(action.kind === 'latency' && action.jitterMs > action.ms)) return action;
-  const advice = first === 'policy' ? capAdvice(rest.join(' ')) : undefined;
+  const advice = first === 'policy' ? explainCapTerm(rest.join(' ')) : undefined;
   if (advice !== undefined) return advice;
-  return `invalid action "${words.join(' ')}". Usage: ${word.usage}${ALLOWED[kind] ?? ''}`;
+  return `invalid action "${words.join(' ')}". Usage: ${word.usage}${ALLOWED_VALUE_HINTS[kind] ?? ''}`;
 }
 
-const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
 /** Parses a duration such as `500ms`, `10s`, `2m` or `1h`. Returns undefined if it is invalid. */
 export function durationMs(text: string | undefined): number | undefined {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text ?? '') ?? [];
-  const ms = unit === undefined ? undefined : Math.round(Number(amount) * MS_OF[unit]!);
+  const ms = unit === undefined ? undefined : Math.round(Number(amount) * MS_PER_UNIT[unit]!);
   return Number.isSafeInteger(ms) ? ms : undefined;
 }

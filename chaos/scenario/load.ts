@@ -8,13 +8,13 @@ import { parseScenario } from './parse.js';
 import type { Scenario } from './scenario.js';
 
 /** The directory of the built-in scenarios, relative to the compiled file. */
-const FOLDER = fileURLToPath(new URL('../../../chaos/scenarios/', import.meta.url));
-const ENDING = '.scenario';
+const SCENARIOS_FOLDER = fileURLToPath(new URL('../../../chaos/scenarios/', import.meta.url));
+const SCENARIO_EXTENSION = '.scenario';
 
 /** Returns the built-in scenarios, sorted by name. */
 export async function shippedScenarios(): Promise<Required<Scenario>[]> {
-  const files = (await readdir(FOLDER)).filter((file) => file.endsWith(ENDING)).sort();
-  return Promise.all(files.map((file) => readScenario(join(FOLDER, file))));
+  const files = (await readdir(SCENARIOS_FOLDER)).filter((file) => file.endsWith(SCENARIO_EXTENSION)).sort();
+  return Promise.all(files.map((file) => readScenario(join(SCENARIOS_FOLDER, file))));
 }
 
 /**
@@ -23,7 +23,7 @@ export async function shippedScenarios(): Promise<Required<Scenario>[]> {
  * @throws INVALID_ARGUMENT if the scenario is unknown, unreadable or malformed.
  */
 export async function findScenario(nameOrPath: string): Promise<Required<Scenario>> {
-  if (nameOrPath.includes('/') || nameOrPath.endsWith(ENDING)) return readScenario(nameOrPath);
+  if (nameOrPath.includes('/') || nameOrPath.endsWith(SCENARIO_EXTENSION)) return readScenario(nameOrPath);
   const shipped = await shippedScenarios();
   const found = shipped.find(({ name }) => name === nameOrPath);
   if (found !== undefined) return found;
@@ -41,5 +41,5 @@ async function readScenario(path: string): Promise<Required<Scenario>> {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw invalidArgument(`The scenario cannot be read: ${reason}`, cause);
   }
-  return parseScenario(basename(path, ENDING), text, path);
+  return parseScenario(basename(path, SCENARIO_EXTENSION), text, path);
 }

@@ -2,19 +2,19 @@
 import { plannedNodes } from '../../cluster/planned-topology.js';
 import { checkZones } from '../../cluster/planned-zones.js';
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
-import { capAdvice, POLICIES, POLICY_DEFAULT, policyNamed, type Policy } from '../../src/core/policy.js';
-import { Parties, type NamedClient } from '../parties.js';
+import { explainCapTerm, POLICIES, POLICY_DEFAULT, policyNamed, type Policy } from '../../src/core/policy.js';
+import { LinkEndpoints, type NamedClient } from '../link-endpoints.js';
 import { isWorkload, WORKLOADS, type WorkloadName } from '../workloads.js';
 import { parseZoneLatency } from '../zone-latency.js';
-import { durationMs, isInstant, readAction } from './actions.js';
-import { actionProblem, clientProblem, nodeProblem, nodesOfRun, problemOf } from './names.js';
+import { durationMs, isInstant, parseAction } from './actions.js';
+import { actionProblem, clientProblem, nodeProblem, nodesOfRun, catchErrorMessage } from './validate-names.js';
 import type { Scenario, Step } from './scenario.js';
 
 const NODES_MAX = 9;
 const SECONDS_MAX = 3_600;
 const REPEATS_MAX = 1_000;
 const STEPS_MAX = 100_000;
-const ADDED_MAX = 100;
+const ADDED_NODES_MAX = 100;
 const CLIENTS_MAX = 20;
 const LINE_LENGTH_MAX = 4_096;
 
@@ -34,10 +34,10 @@ interface Draft {
 }
 
 /** Applies one line of a scenario file to the scenario being built. Returns an error message if the line is invalid. */
-type Read = (draft: Draft, words: readonly string[], line: number) => string | undefined;
+type DirectiveParser = (draft: Draft, words: readonly string[], line: number) => string | undefined;
 
-const number =
-  (name: 'nodes' | 'replicas' | 'seconds', max: number): Read =>
+const integerDirective =
+  (name: 'nodes' | 'replicas' | 'seconds', max: number): DirectiveParser =>
   (draft, words) => {
     const given = Number(words[0]);
     const fits = words.length === 1 && Number.isInteger(given) && given >= 1 && given <= max;
@@ -45,7 +45,7 @@ const number =
     return fits ? undefined : `"${name}" takes a number from 1 to ${max}`;
   };
 
-const HEADS: Readonly<Record<string, Read>> = {
+const DIRECTIVE_PARSERS: Readonly<Record<string, DirectiveParser>> = {
   title: (draft, words) => {
     draft.title = words.join(' ');
     return draft.title === '' ? 'the title is missing' : undefined;
@@ -54,13 +54,13 @@ const HEADS: Readonly<Record<string, Read>> = {
     draft.about.push(words.join(' '));
     return undefined;
   },
-  nodes: number('nodes', NODES_MAX),
+  nodes: integerDirective('nodes', NODES_MAX),
   zones: (draft, words, line) => {
     const names = words.join(' ').match(/[^ ,]+/g) ?? [];
     draft.zones = { names, line };
     if (names.length === 0 || names.length > NODES_MAX)
       return `"zones" takes 1 to ${NODES_MAX} names, such as eu us ap`;
-    return problemOf(() => checkZones(names));
+    return catchErrorMessage(() => checkZones(names));
   },
   'zone-latency': (draft, words, line) => {
     if (draft.zoneLatency !== undefined) return '"zone-latency" is set twice: put all times on one line';
@@ -74,11 +74,11 @@ const HEADS: Readonly<Record<string, Read>> = {
     draft.clients.push({ name, zone, line });
     return draft.clients.length > CLIENTS_MAX ? `the scenario has more than ${CLIENTS_MAX} clients` : undefined;
   },
-  replicas: number('replicas', NODES_MAX),
-  seconds: number('seconds', SECONDS_MAX),
+  replicas: integerDirective('replicas', NODES_MAX),
+  seconds: integerDirective('seconds', SECONDS_MAX),
   policy: (draft, words) => {
     draft.policies = words.includes('each') ? [...POLICIES] : words.flatMap((word) => policyNamed(word) ?? []);
-    const advice = words.map(capAdvice).find((one) => one !== undefined);
+    const advice = words.map(explainCapTerm).find((one) => one !== undefined);
     if (advice !== undefined) return advice;
     const fits = words.length > 0 && (words.join() === 'each' || draft.policies.length === words.length);
     return fits ? undefined : `"policy" takes one or more of ${POLICIES.join(', ')}, or "each"`;
@@ -120,7 +120,7 @@ function addStep(draft: Draft, line: number, times: readonly number[], words: re
     if (forMs === undefined) return `"for" takes a time such as 10s, not ${JSON.stringify(rest[1] ?? '')}`;
     rest = rest.slice(2);
   }
-  const action = readAction(rest);
+  const action = parseAction(rest);
   if (typeof action === 'string') return action;
   if (forMs !== undefined && isInstant(action)) return `"${action.kind}" has no duration: remove "for"`;
   if (draft.steps.length + times.length > STEPS_MAX) return `the scenario has more than ${STEPS_MAX} steps`;
@@ -155,42 +155,46 @@ export function parseScenario(name: string, text: string, file = name): Required
   };
   text.split(/\r\n?|\n/).forEach((written, index) => {
     if (written.length > LINE_LENGTH_MAX)
-      throw refusal(file, index + 1, `the line is longer than ${LINE_LENGTH_MAX} characters`);
+      throw invalidLineError(file, index + 1, `the line is longer than ${LINE_LENGTH_MAX} characters`);
     const [word, ...rest] = written
       .replace(/(^|\s)#.*$/, '')
       .split(/\s+/)
       .filter((part) => part !== '');
     if (word === undefined) return;
-    const read = Object.hasOwn(HEADS, word) ? HEADS[word]! : undefined;
+    const read = Object.hasOwn(DIRECTIVE_PARSERS, word) ? DIRECTIVE_PARSERS[word]! : undefined;
     const problem =
       read === undefined
-        ? `unknown directive ${JSON.stringify(word)}. A line begins with ${Object.keys(HEADS).join(', ')}`
+        ? `unknown directive ${JSON.stringify(word)}. A line begins with ${Object.keys(DIRECTIVE_PARSERS).join(', ')}`
         : read(draft, rest, index + 1);
-    if (problem !== undefined) throw refusal(file, index + 1, problem);
+    if (problem !== undefined) throw invalidLineError(file, index + 1, problem);
   });
-  return finished(name, draft, file);
+  return finalizeScenario(name, draft, file);
 }
 
-function finished(name: string, draft: Draft, file: string): Required<Scenario> {
+function finalizeScenario(name: string, draft: Draft, file: string): Required<Scenario> {
   const { title, about, policies, workloads, seconds, steps } = draft;
   const nodes = plannedNodes(undefined, { nodes: draft.nodes, zones: draft.zones?.names });
   const { replicas = Math.min(3, nodes) } = draft;
-  if (title === '') throw refusal(file, 1, 'the scenario has no title');
-  if (workloads.length === 0) throw refusal(file, 1, 'the scenario has no workload');
-  if (steps.length === 0) throw refusal(file, 1, 'the scenario has no steps: add an "at" or "from" line');
+  if (title === '') throw invalidLineError(file, 1, 'the scenario has no title');
+  if (workloads.length === 0) throw invalidLineError(file, 1, 'the scenario has no workload');
+  if (steps.length === 0) throw invalidLineError(file, 1, 'the scenario has no steps: add an "at" or "from" line');
   const flip = steps.find(({ action }) => action.kind === 'flip-bits');
   if (flip !== undefined && !workloads.includes('large-values'))
-    throw refusal(file, flip.line, '"flip-bits" damages only large values: add large-values to the "workload" line');
+    throw invalidLineError(
+      file,
+      flip.line,
+      '"flip-bits" damages only large values: add large-values to the "workload" line',
+    );
   if (replicas > nodes)
-    throw refusal(file, 1, `the scenario asks for ${replicas} replicas but has only ${nodes} nodes`);
+    throw invalidLineError(file, 1, `the scenario asks for ${replicas} replicas but has only ${nodes} nodes`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;
-  if (added > ADDED_MAX) throw refusal(file, 1, `the scenario adds more than ${ADDED_MAX} nodes`);
+  if (added > ADDED_NODES_MAX) throw invalidLineError(file, 1, `the scenario adds more than ${ADDED_NODES_MAX} nodes`);
   const ordered = [...steps].sort((a, b) => a.atMs - b.atMs);
   const zones = draft.zones?.names ?? [];
   const clients = draft.clients.map(({ line: _line, ...client }) => client);
-  const parties = new Parties(nodesOfRun(nodes, zones, ordered), clients);
+  const parties = new LinkEndpoints(nodesOfRun(nodes, zones, ordered), clients);
   for (const [line, problem] of lineProblems(draft, nodes, parties)) {
-    if (problem !== undefined) throw refusal(file, line, problem);
+    if (problem !== undefined) throw invalidLineError(file, line, problem);
   }
   const cluster = { nodes, replicas, zones, zoneLatency: draft.zoneLatency?.setting ?? '0', clients };
   const late = draft.late.nodes;
@@ -198,11 +202,11 @@ function finished(name: string, draft: Draft, file: string): Required<Scenario> 
 }
 
 /** Checks the lines that depend on other lines. Yields each line's number with its problem, if it has one. */
-function* lineProblems(draft: Draft, nodes: number, parties: Parties): Generator<[number, string | undefined]> {
+function* lineProblems(draft: Draft, nodes: number, parties: LinkEndpoints): Generator<[number, string | undefined]> {
   const { zones, zoneLatency, clients, late, steps, seconds } = draft;
-  if (zones !== undefined) yield [zones.line, problemOf(() => checkZones(zones.names, nodes))];
+  if (zones !== undefined) yield [zones.line, catchErrorMessage(() => checkZones(zones.names, nodes))];
   if (zoneLatency !== undefined)
-    yield [zoneLatency.line, problemOf(() => parseZoneLatency(zoneLatency.setting, parties.zones))];
+    yield [zoneLatency.line, catchErrorMessage(() => parseZoneLatency(zoneLatency.setting, parties.zones))];
   for (const client of clients) yield [client.line, clientProblem(client, parties)];
   for (const name of late.nodes) yield [late.line, nodeProblem(name, parties)];
   for (const [index, { line, atMs, action }] of steps.entries()) {
@@ -215,6 +219,6 @@ function timeProblem(atMs: number, seconds: number): string | undefined {
   return atMs > seconds * 1_000 ? `the step begins after the end of the run, which is at ${seconds}s` : undefined;
 }
 
-function refusal(file: string, line: number, problem: string): FulcrumError {
+function invalidLineError(file: string, line: number, problem: string): FulcrumError {
   return invalidArgument(`${file}:${line}: ${problem}.`);
 }

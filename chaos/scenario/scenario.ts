@@ -1,6 +1,6 @@
 /** The types of a parsed scenario. */
 import type { Policy } from '../../src/core/policy.js';
-import type { NamedClient } from '../parties.js';
+import type { NamedClient } from '../link-endpoints.js';
 import type { WorkloadName } from '../workloads.js';
 import type { Action } from './actions.js';
 
@@ -38,7 +38,7 @@ export interface Step {
 }
 
 /** Returns the scenario with its step times scaled to a run of `seconds`. */
-export function stretched(scenario: Scenario, seconds: number): Scenario {
+export function scaleToDuration(scenario: Scenario, seconds: number): Scenario {
   const factor = seconds / scenario.seconds;
   const steps = scenario.steps.map((step) => ({
     ...step,

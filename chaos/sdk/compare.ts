@@ -9,13 +9,13 @@ import { startChaosCluster, type ChaosCluster } from '../chaos-cluster.js';
 import { undecidedIf, type CheckResult } from '../check.js';
 import { pairOperations, type Operation } from '../checkers/operation.js';
 import type { HistoryEvent } from '../history.js';
-import { halfAndHalf, keysOf } from '../workloads.js';
-import { Callers, groupOf } from '../run/callers.js';
+import { evenReadWriteWorkload, makeWorkloadKeys } from '../workloads.js';
+import { Callers, clientGroupOf } from '../run/callers.js';
 import { isAnswered, latencyOf } from '../run/run-metrics.js';
-import { judge, workloadProblem } from '../run/run-scenario.js';
-import { ATTEMPT_TIMEOUT_MS, SITUATIONS, type Situation } from './node-failure-cases.js';
+import { runAllCheckers, workloadProblem } from '../run/run-scenario.js';
+import { ATTEMPT_TIMEOUT_MS, FAILURE_CASES, type FailureCase } from './node-failure-cases.js';
 
-export interface Side {
+export interface ClientVariantResult {
   readonly situation: string;
   readonly about: string;
   /** `off` only retries, `breakers` adds circuit breakers, and `on` also hedges reads and writes. */
@@ -33,7 +33,7 @@ export interface Side {
 }
 
 interface Comparison {
-  readonly sides: readonly Side[];
+  readonly sides: readonly ClientVariantResult[];
   /** Descriptions of guarantee violations. This must be empty under any fault. */
   readonly broken: readonly string[];
   /** The failure scenarios for which the consistency check was inconclusive, each with the reason. */
@@ -43,19 +43,22 @@ interface Comparison {
 interface CompareOptions {
   readonly seed: number;
   readonly toxiproxy?: 'installed' | 'embedded' | undefined;
-  readonly onSituation?: ((situation: Situation) => void) | undefined;
+  readonly onSituation?: ((situation: FailureCase) => void) | undefined;
 }
 
 export const CALL_TIMEOUT_MS = 2_000;
 /** Enough keys that each node is the preferred replica for about a third of them. */
-const KEYS = 60;
-const CALLERS = 12;
-/** Keeps the load light, so that the fault sets the latency and the processor does not. */
+const KEY_COUNT = 60;
+const CALLERS_PER_CLIENT = 12;
+/**
+ * Mean pause between calls. The load must be light, so that the measured latency comes from the fault and not from CPU
+ * contention.
+ */
 const PAUSE_MS = 60;
 /** A fixed hedge delay, because a run is too short to learn the p99 latency that the SDK uses by default. */
 const HEDGE_MS = 100;
 
-const SIDES: ReadonlyMap<Side['resilience'], ClientOptions> = new Map([
+const CLIENT_VARIANTS: ReadonlyMap<ClientVariantResult['resilience'], ClientOptions> = new Map([
   ['off', { breaker: false, hedge: false }],
   ['breakers', { hedge: false }],
   ['on', { hedge: { writes: true, samplesMin: 1, minMs: HEDGE_MS, maxMs: HEDGE_MS } }],
@@ -64,13 +67,13 @@ const SIDES: ReadonlyMap<Side['resilience'], ClientOptions> = new Map([
 export async function compareClients(options: CompareOptions): Promise<Comparison> {
   const cluster = await startChaosCluster({ toxiproxy: options.toxiproxy });
   try {
-    const sides: Side[] = [];
+    const sides: ClientVariantResult[] = [];
     const broken: string[] = [];
     const undecided: string[] = [];
-    for (const situation of SITUATIONS) {
+    for (const situation of FAILURE_CASES) {
       options.onSituation?.(situation);
-      const { rows, result } = await runSituation(cluster, situation, options.seed);
-      if (situation.inject !== undefined && situation !== SITUATIONS.at(-1)) await cluster.heal();
+      const { rows, result } = await runFailureCase(cluster, situation, options.seed);
+      if (situation.inject !== undefined && situation !== FAILURE_CASES.at(-1)) await cluster.heal();
       sides.push(...rows);
       if (result.verdict === 'undecided')
         undecided.push(`${situation.name}: ${result.reason ?? 'The search budget ran out.'}`);
@@ -86,23 +89,27 @@ export async function compareClients(options: CompareOptions): Promise<Compariso
   }
 }
 
-interface Counted {
-  readonly resilience: Side['resilience'];
+interface InstrumentedClient {
+  readonly resilience: ClientVariantResult['resilience'];
   readonly client: Client;
   readonly counts: { retries: number; hedges: number; breakersOpened: number };
 }
 
-async function runSituation(
+async function runFailureCase(
   cluster: ChaosCluster,
-  situation: Situation,
+  situation: FailureCase,
   seed: number,
-): Promise<{ readonly rows: Side[]; readonly result: CheckResult }> {
+): Promise<{ readonly rows: ClientVariantResult[]; readonly result: CheckResult }> {
   const history: HistoryEvent[] = [];
-  const keys = keysOf(situation.name.replace(' ', '-'), KEYS);
-  const clients = await Promise.all([...SIDES.keys()].map((resilience) => countedClient(cluster, resilience)));
+  const keys = makeWorkloadKeys(situation.name.replace(' ', '-'), KEY_COUNT);
+  const clients = await Promise.all(
+    [...CLIENT_VARIANTS.keys()].map((resilience) => connectInstrumented(cluster, resilience)),
+  );
   const callers = new Callers({
     clients: new Map(clients.map(({ resilience, client }) => [resilience, client])),
-    workloads: Array.from({ length: CALLERS }, (_, at) => halfAndHalf('QUORUM', keys, String(at), CALL_TIMEOUT_MS)),
+    workloads: Array.from({ length: CALLERS_PER_CLIENT }, (_, at) =>
+      evenReadWriteWorkload('QUORUM', keys, String(at), CALL_TIMEOUT_MS),
+    ),
     seed,
     pauseMs: PAUSE_MS,
     into: history,
@@ -116,13 +123,17 @@ async function runSituation(
   await Promise.all(clients.map(({ client }) => client.close()));
   const operations = pairOperations(history);
   return {
-    rows: clients.map((client) => sideOf(situation, client, operations)),
-    result: undecidedIf(judge(history, cluster.nodes.length), workloadProblem(operations)),
+    rows: clients.map((client) => summarizeVariant(situation, client, operations)),
+    result: undecidedIf(runAllCheckers(history, cluster.nodes.length), workloadProblem(operations)),
   };
 }
 
-function sideOf({ name, about }: Situation, { resilience, counts }: Counted, operations: readonly Operation[]): Side {
-  const own = operations.filter(({ process }) => groupOf(process) === resilience);
+function summarizeVariant(
+  { name, about }: FailureCase,
+  { resilience, counts }: InstrumentedClient,
+  operations: readonly Operation[],
+): ClientVariantResult {
+  const own = operations.filter(({ process }) => clientGroupOf(process) === resilience);
   const answered = own.filter(isAnswered);
   const onTime = answered.filter(({ startMs, endMs }) => endMs - startMs < ATTEMPT_TIMEOUT_MS);
   const latency = latencyOf(own);
@@ -139,9 +150,12 @@ function sideOf({ name, about }: Situation, { resilience, counts }: Counted, ope
   };
 }
 
-async function countedClient(cluster: ChaosCluster, resilience: Side['resilience']): Promise<Counted> {
+async function connectInstrumented(
+  cluster: ChaosCluster,
+  resilience: ClientVariantResult['resilience'],
+): Promise<InstrumentedClient> {
   const client = await cluster.connect({
-    ...SIDES.get(resilience),
+    ...CLIENT_VARIANTS.get(resilience),
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     name: resilience,
   });

@@ -4,7 +4,7 @@ import type { ChaosCluster } from '../chaos-cluster.js';
 import { confirmed } from '../faults/fault.js';
 import { partition } from '../faults/partition.js';
 
-export interface Situation {
+export interface FailureCase {
   readonly name: string;
   readonly about: string;
   /** Injects the fault, and rejects unless it is seen to take effect. The control run has none. */
@@ -15,14 +15,15 @@ export interface Situation {
 
 export const ATTEMPT_TIMEOUT_MS = 400;
 /**
- * Longer than the attempt timeout, so every attempt at the node fails. Shorter than SUSPECT_AFTER_MS, so the client's
- * heartbeat still finds the node alive. Only a circuit breaker then stops a client from sending calls to the node.
+ * The delay of the slow node's replies. It exceeds the attempt timeout, so every attempt at the node fails, but is
+ * below SUSPECT_AFTER_MS, so the client's heartbeat still finds the node alive. Only a circuit breaker then stops a
+ * client from sending calls to the node.
  */
 const SLOW_REPLY_MS = 700;
 const FLAPS = 2;
 const FLAP_PAUSE_MS = 500;
 
-export const SLOW_NODE: Situation = {
+export const SLOW_NODE: FailureCase = {
   name: 'slow node',
   about: `n1's replies reach clients ${SLOW_REPLY_MS} ms late`,
   inject: (cluster) => cluster.latency('n1', 'clients', SLOW_REPLY_MS),
@@ -30,7 +31,7 @@ export const SLOW_NODE: Situation = {
 };
 
 /** The killed node is last, so that no later run has to wait for its restart. */
-export const SITUATIONS: readonly Situation[] = [
+export const FAILURE_CASES: readonly FailureCase[] = [
   { name: 'healthy', about: 'no faults', seconds: 2 },
   SLOW_NODE,
   {

@@ -13,7 +13,7 @@ import { retryableRefusal } from '../../src/core/errors.js';
 
 const TOXIPROXY_PROGRAM = 'toxiproxy-server';
 
-const EMBEDDED = fileURLToPath(new URL('../proxy-server/main.js', import.meta.url));
+const EMBEDDED_SERVER_SCRIPT = fileURLToPath(new URL('../proxy-server/main.js', import.meta.url));
 const START_TIMEOUT_MS = 30_000;
 const PORT_ATTEMPTS = 3;
 
@@ -30,10 +30,14 @@ export interface ProcessOptions {
 }
 
 export async function startEmbedded({ withParent }: ProcessOptions): Promise<ToxiproxyProcess> {
-  const child = spawn(process.execPath, withParent ? [EMBEDDED, '--with-parent'] : [EMBEDDED], {
-    detached: true,
-    stdio: [withParent ? 'pipe' : 'ignore', 'pipe', 'ignore'],
-  });
+  const child = spawn(
+    process.execPath,
+    withParent ? [EMBEDDED_SERVER_SCRIPT, '--with-parent'] : [EMBEDDED_SERVER_SCRIPT],
+    {
+      detached: true,
+      stdio: [withParent ? 'pipe' : 'ignore', 'pipe', 'ignore'],
+    },
+  );
   const started = childHandle(child);
   const line = await firstLine(child);
   child.stdout?.destroy();

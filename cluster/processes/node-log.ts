@@ -26,7 +26,7 @@ function open(folder: string): number {
 
 /** Returns the last log lines, formatted for display, or an empty array if there is no log. */
 export function logTail(folder: string, lines = 8): string[] {
-  return readEnd(logFileOf(folder)).split('\n').filter(Boolean).slice(-lines).map(readable);
+  return readEnd(logFileOf(folder)).split('\n').filter(Boolean).slice(-lines).map(formatLogLine);
 }
 
 function readEnd(file: string): string {
@@ -54,7 +54,7 @@ interface LogLine {
 }
 
 /** Formats a JSON log line as `time level message: error`. Returns other lines unchanged. */
-function readable(line: string): string {
+function formatLogLine(line: string): string {
   try {
     const { level, time, msg, error } = JSON.parse(line) as LogLine;
     if (msg === undefined) return line;

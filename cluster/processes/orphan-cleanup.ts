@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
 /** A child process that must be killed when this process exits. */
-interface Watched {
+interface WatchedProcess {
   readonly pid: number;
   onExit(run: () => void): void;
 }
@@ -36,7 +36,7 @@ export class OrphanCleanup {
   }
 
   /** Registers a child process to be killed when this process exits. */
-  watch(child: Watched): void {
+  watch(child: WatchedProcess): void {
     this.#pids.add(child.pid);
     this.#sendPids();
     child.onExit(() => {

@@ -15,11 +15,11 @@ import type { NodeTopology, Topology } from '../../src/core/cluster-file/topolog
  * Random ports stay below the ephemeral range (from 32768 on Linux, 49152 on macOS). Otherwise a client that reconnects
  * to a killed node could be assigned the node's port, which would prevent the node from restarting.
  */
-const RANDOM_FIRST = 20_000;
-const RANDOM_LAST = 32_000;
+const RANDOM_PORT_MIN = 20_000;
+const RANDOM_PORT_MAX = 32_000;
 const PORT_LAST = 65_535;
 /** After this many random picks that are already reserved, the search for a free port ignores reservations. */
-const CLAIMED_MAX = 1_000;
+const RESERVED_PICKS_MAX = 1_000;
 
 /**
  * Returns distinct random free ports and reserves them for the lifetime of this process, so that a concurrent cluster
@@ -34,10 +34,10 @@ export async function randomFreePorts(count: number, host = '127.0.0.1'): Promis
 /** Reserves `length` consecutive free ports at a random position and returns the first. */
 export async function randomPortRange(length: number, host = '127.0.0.1'): Promise<number> {
   for (let claimed = 0; ;) {
-    const first = randomInt(RANDOM_FIRST, RANDOM_LAST - length);
+    const first = randomInt(RANDOM_PORT_MIN, RANDOM_PORT_MAX - length);
     const ports = Array.from({ length }, (_, index) => first + index);
     // Skip a reserved port without test-binding it, because the process that reserved it may be about to bind it.
-    if (claimed < CLAIMED_MAX && !ports.every((port) => claimPort(port))) {
+    if (claimed < RESERVED_PICKS_MAX && !ports.every((port) => claimPort(port))) {
       claimed += 1;
       continue;
     }
@@ -48,7 +48,7 @@ export async function randomPortRange(length: number, host = '127.0.0.1'): Promi
 }
 
 export function isInRandomRange(port: number): boolean {
-  return port >= RANDOM_FIRST && port <= RANDOM_LAST;
+  return port >= RANDOM_PORT_MIN && port <= RANDOM_PORT_MAX;
 }
 
 /** Returns the first free port at or above `from` that is not in `except`. */
@@ -110,32 +110,32 @@ async function close(server: Server): Promise<void> {
  * Folder of port reservations shared by all processes on this machine: one file per port, containing the owner's pid. A
  * reservation protects the port of a killed node until the node restarts.
  */
-export const CLAIMS = join(tmpdir(), 'fulcrum-ports');
+export const PORT_RESERVATIONS_FOLDER = join(tmpdir(), 'fulcrum-ports');
 
 /**
  * Reserves a port for the lifetime of this process. Returns false if a live process (possibly this one) has already
  * reserved it. Returns true if reservations cannot be written, for example because another user owns the folder.
  */
-export function claimPort(port: number, folder = CLAIMS): boolean {
+export function claimPort(port: number, folder = PORT_RESERVATIONS_FOLDER): boolean {
   const file = join(folder, String(port));
   try {
     mkdirSync(folder, { recursive: true });
-    write(file);
+    writeReservation(file);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') return true;
   }
-  return takeOver(file);
+  return takeOverReservation(file);
 }
 
 /**
  * Takes over a port reservation if its owner has exited. If two processes both do so, the first to bind the port wins.
  */
-function takeOver(file: string): boolean {
+function takeOverReservation(file: string): boolean {
   try {
     if (processState(Number(readFileSync(file, 'utf8'))) !== 'gone') return false;
     rmSync(file);
-    write(file);
+    writeReservation(file);
   } catch {
     // The reservation was deleted or is not writable. Treat the port as available.
   }
@@ -143,7 +143,7 @@ function takeOver(file: string): boolean {
 }
 
 /** Writes this pid to a new reservation file. Fails if the path exists, because it could be another user's symlink. */
-function write(file: string): void {
+function writeReservation(file: string): void {
   writeFileSync(file, String(process.pid), { flag: 'wx' });
 }
 

@@ -103,8 +103,9 @@ interface AwaitLinksOptions {
 }
 
 /**
- * Waits until all responding nodes are connected to each other, so that requests at level ALL can succeed. Readiness
- * covers only a node's own links after its start, and before 0.4.0 only a majority. Returns false on timeout.
+ * Waits until all responding nodes are connected to each other, so that requests at level ALL can succeed. Returns
+ * false on timeout. Readiness is not enough: a started node waits only for its own links and, before 0.4.0, only for a
+ * majority.
  */
 export async function awaitLinks(
   nodes: readonly LinkedNode[],

@@ -1,4 +1,7 @@
-/** Requests to a foreground `fulcrum up` to start a node. They are files in the node's data folder, and a signal. */
+/**
+ * Lets another process ask a foreground `fulcrum up` to start a node, by writing a request file to the node's data
+ * folder and sending a signal.
+ */
 import { mkdir, rm, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readIfExists, writeFileAtomic } from '../../src/adapters/disk/private-files.js';
@@ -6,7 +9,7 @@ import type { ProcessIdentity } from './run-file.js';
 
 /** The signal that makes a foreground `fulcrum up` check for requests to restart a node. */
 export const RESTART_SIGNAL = 'SIGUSR2';
-export const RESTART_MARK = 'restart';
+export const RESTART_REQUEST_FILE = 'restart';
 const FAILURE_FILE = 'restart.failed';
 
 export interface RestartRequest {
@@ -23,13 +26,13 @@ export async function requestRestart(
   // A new node has no data folder yet.
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await rm(join(folder, FAILURE_FILE), { force: true });
-  await writeFileAtomic(join(folder, RESTART_MARK), JSON.stringify(request));
+  await writeFileAtomic(join(folder, RESTART_REQUEST_FILE), JSON.stringify(request));
   process.kill(supervisor.pid, RESTART_SIGNAL);
 }
 
 /** Consumes the node's pending restart request. Returns undefined if there is none. */
 export async function takeRestartRequest(folder: string): Promise<RestartRequest | undefined> {
-  const file = join(folder, RESTART_MARK);
+  const file = join(folder, RESTART_REQUEST_FILE);
   const content = await readIfExists(file);
   if (content === undefined) return undefined;
   try {

@@ -28,7 +28,7 @@ interface SupervisorFile extends ProcessIdentity {
   readonly nodeProgram?: string;
 }
 
-const FILE = 'run.json';
+const RUN_FILE_NAME = 'run.json';
 
 /** Returns the identity of the running process with this pid. */
 export function processIdentity(pid: number): ProcessIdentity {
@@ -37,16 +37,16 @@ export function processIdentity(pid: number): ProcessIdentity {
 
 export async function writeRunFile(folder: string, run: Omit<RunFile, keyof ProcessIdentity>): Promise<void> {
   const contents: RunFile = { ...run, ...processIdentity(process.pid) };
-  await writeFileAtomic(join(folder, FILE), `${JSON.stringify(contents, null, 2)}\n`);
+  await writeFileAtomic(join(folder, RUN_FILE_NAME), `${JSON.stringify(contents, null, 2)}\n`);
 }
 
 export async function removeRunFile(folder: string): Promise<void> {
-  await rm(join(folder, FILE), { force: true });
+  await rm(join(folder, RUN_FILE_NAME), { force: true });
 }
 
 /** Returns the process that serves this data folder, or undefined if its run file is missing or stale. */
 export function runningNode(folder: string): RunFile | undefined {
-  return running(join(folder, FILE)) as RunFile | undefined;
+  return readLivePidFile(join(folder, RUN_FILE_NAME)) as RunFile | undefined;
 }
 
 /** Whether a process with this pid and start time is still running. */
@@ -55,7 +55,7 @@ export function isAlive({ pid, start }: ProcessIdentity): boolean {
 }
 
 /** Returns the process that wrote this pid file, if it is still running. */
-function running(file: string): ProcessIdentity | undefined {
+function readLivePidFile(file: string): ProcessIdentity | undefined {
   try {
     const found = JSON.parse(readFileSync(file, 'utf8')) as Partial<ProcessIdentity> | null;
     if (!Number.isInteger(found?.pid) || typeof found?.start !== 'string') return undefined;
@@ -76,7 +76,7 @@ export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> 
 
 /** Returns the foreground `fulcrum up` process that supervises this cluster, if any. */
 export function runningSupervisor(cluster: ClusterFile): SupervisorFile | undefined {
-  return running(supervisorFile(cluster));
+  return readLivePidFile(supervisorFile(cluster));
 }
 
 function supervisorFile(cluster: ClusterFile): string {

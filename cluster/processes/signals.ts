@@ -7,14 +7,14 @@ import { waitUntil } from './wait.js';
 
 /** Grace period between SIGTERM and SIGKILL. Acknowledged writes survive either signal. */
 const STOP_TIMEOUT_MS = 15_000;
-const GONE_TIMEOUT_MS = 10_000;
+const KILL_TIMEOUT_MS = 10_000;
 const PAUSE_TIMEOUT_MS = 5_000;
 
 /** A process to signal: either a child of this process, or one identified by a pid file. */
-type Running = ChildHandle | ProcessIdentity;
+type SignalTarget = ChildHandle | ProcessIdentity;
 
 /** Sends SIGTERM and waits for the process to exit. Returns false if it had to be killed. */
-export async function stopProcess(running: Running): Promise<boolean> {
+export async function stopProcess(running: SignalTarget): Promise<boolean> {
   send(running, 'SIGTERM');
   // A paused process cannot handle SIGTERM until it is resumed.
   send(running, 'SIGCONT');
@@ -24,22 +24,22 @@ export async function stopProcess(running: Running): Promise<boolean> {
 }
 
 /** Sends SIGKILL and waits for the process to exit. */
-export async function killAndWait(running: Running): Promise<void> {
+export async function killAndWait(running: SignalTarget): Promise<void> {
   const { pid } = running;
   send(running, 'SIGKILL');
-  await confirm(
+  await waitOrThrow(
     () => isGone(running),
-    GONE_TIMEOUT_MS,
-    () => `is still ${processState(pid)} ${GONE_TIMEOUT_MS} ms after SIGKILL. Kill it manually: kill -9 ${pid}`,
+    KILL_TIMEOUT_MS,
+    () => `is still ${processState(pid)} ${KILL_TIMEOUT_MS} ms after SIGKILL. Kill it manually: kill -9 ${pid}`,
     pid,
   );
 }
 
-function isGone(running: Running): boolean {
+function isGone(running: SignalTarget): boolean {
   return 'kill' in running ? running.exit !== undefined : !isAlive(running);
 }
 
-function send(running: Running, signal: EndSignal): void {
+function send(running: SignalTarget, signal: EndSignal): void {
   if ('kill' in running) return running.kill(signal);
   if (!isAlive(running)) return;
   try {
@@ -63,10 +63,10 @@ export function resumeProcess(pid: number): Promise<void> {
 async function signalAndWait(pid: number, signal: 'SIGSTOP' | 'SIGCONT', state: ProcessState): Promise<void> {
   process.kill(pid, signal);
   const problem = (): string => `is ${processState(pid)} ${PAUSE_TIMEOUT_MS} ms after ${signal}, not ${state}.`;
-  await confirm(() => processState(pid) === state, PAUSE_TIMEOUT_MS, problem, pid);
+  await waitOrThrow(() => processState(pid) === state, PAUSE_TIMEOUT_MS, problem, pid);
 }
 
-async function confirm(holds: () => boolean, timeoutMs: number, problem: () => string, pid: number): Promise<void> {
+async function waitOrThrow(holds: () => boolean, timeoutMs: number, problem: () => string, pid: number): Promise<void> {
   if (await waitUntil(holds, timeoutMs)) return;
   throw retryableRefusal('TIMEOUT', `Process ${pid} ${problem()}`);
 }

@@ -31,7 +31,7 @@ export async function startAll(write: () => Promise<ClusterFile>, options: Start
     const started = await startNodes(cluster, options, cluster.topology.nodes);
     if (started.problem === undefined) return { cluster, children: started.children };
     const clash = started.problem.exit?.code === NODE_EXIT.portTaken;
-    if (!clash || attempt === PORT_ATTEMPTS) throw startFailure(started.problem.message);
+    if (!clash || attempt === PORT_ATTEMPTS) throw startupError(started.problem.message);
   }
 }
 
@@ -40,14 +40,14 @@ export async function startMissing(cluster: ClusterFile): Promise<void> {
   const missing = cluster.topology.nodes.filter((node) => runningNode(folderOf(cluster, node)) === undefined);
   if (missing.length === 0) return;
   const { problem } = await startNodes(cluster, { withParent: false }, missing);
-  if (problem !== undefined) throw startFailure(problem.message);
+  if (problem !== undefined) throw startupError(problem.message);
 }
 
-export function startFailure(message: string): FulcrumError {
+export function startupError(message: string): FulcrumError {
   return permanentRefusal('UNAVAILABLE', message);
 }
 
-interface Started {
+interface StartNodesResult {
   readonly children: readonly NodeChild[];
   /** The first startup failure. If set, all children have been killed. */
   readonly problem?: StartProblem | undefined;
@@ -57,7 +57,7 @@ async function startNodes(
   cluster: ClusterFile,
   options: StartOptions,
   nodes: readonly NodeTopology[],
-): Promise<Started> {
+): Promise<StartNodesResult> {
   const children: NodeChild[] = [];
   try {
     for (const node of nodes) {
@@ -89,7 +89,10 @@ async function firstProblem(children: readonly NodeChild[]): Promise<StartProble
   });
 }
 
-/** Adds the reasons of the nodes that are still opening their stores, for which a timed-out node may have waited. */
+/**
+ * Extends a startup timeout's message with the status of the other nodes that are still opening their stores. The node
+ * that timed out may have been waiting for them.
+ */
 export async function withStartingNodes(
   problem: StartProblem,
   nodes: readonly { readonly id: string; readonly http: string }[],

@@ -3,7 +3,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { parseAddress } from '../core/cluster-file/address.js';
 import type { ClientLimit } from '../core/limits/token-bucket.js';
 import { LEVELS, type Level } from '../core/level.js';
-import { capAdvice, POLICIES, policyNamed, type Policy } from '../core/policy.js';
+import { explainCapTerm, POLICIES, policyNamed, type Policy } from '../core/policy.js';
 
 /** Options of commands that use a cluster file. */
 export interface ClusterOptions {
@@ -25,12 +25,12 @@ export interface ClientFlags extends NodesOptions {
 }
 
 /** Adds `--json`, which every command accepts. */
-export function addJson(command: Command): Command {
+export function addJsonOption(command: Command): Command {
   return command.option('--json', 'print results and errors as JSON on standard output');
 }
 
-export function addCluster(command: Command): Command {
-  return addJson(
+export function addClusterOptions(command: Command): Command {
+  return addJsonOption(
     command.addOption(
       new Option('--cluster <file>', 'cluster file, or the folder that holds cluster.json (default: .fulcrum)').env(
         'FULCRUM_CLUSTER',
@@ -54,28 +54,28 @@ const TLS_FLAGS = [
  * Adds the cluster and TLS options to a command that starts nodes, and so needs the cluster file. Only flags override
  * the file's credentials, because the environment may hold those of an application or of another cluster.
  */
-export function addClusterWithTls(command: Command): Command {
-  addCluster(command);
+export function addClusterTlsOptions(command: Command): Command {
+  addClusterOptions(command);
   for (const [flag, help] of TLS_FLAGS) command.option(flag, help);
   return command;
 }
 
 /** Adds `--nodes` and the cluster and TLS options. `what` completes the help text of `--nodes`. */
-export function addNodes(command: Command, what = 'to use instead of a cluster file'): Command {
-  addCluster(command).option('--nodes <addresses>', `gRPC addresses host:port,… ${what}`, parseAddresses);
+export function addConnectionOptions(command: Command, what = 'to use instead of a cluster file'): Command {
+  addClusterOptions(command).option('--nodes <addresses>', `gRPC addresses host:port,… ${what}`, parseAddresses);
   for (const [flag, help, variable] of TLS_FLAGS) command.addOption(new Option(flag, help).env(variable));
   return command;
 }
 
-export function addClient(command: Command): Command {
-  return addNodes(command).option(
+export function addClientOptions(command: Command): Command {
+  return addConnectionOptions(command).option(
     '--level <level>',
     `consistency level: ${LEVELS.join(', ')} (default: set by the policy)`,
     oneOf(LEVELS),
   );
 }
 
-export function wholeNumber(min: number, max: number): (text: string) => number {
+export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     const number = Number(text);
     if (/^[0-9]+$/.test(text) && number >= min && number <= max) return number;
@@ -83,15 +83,15 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   };
 }
 
-const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-const DURATIONS = 'a duration such as 500ms, 30s, 15m, 2h or 7d';
+const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const DURATION_HINT = 'a duration such as 500ms, 30s, 15m, 2h or 7d';
 
 /** Parses a duration such as `500ms`, `30s`, `15m`, `2h` or `7d` into milliseconds. */
 export function parseDuration(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
-  const ms = Math.round(Number(amount) * (MS_OF[unit ?? ''] ?? NaN));
+  const ms = Math.round(Number(amount) * (MS_PER_UNIT[unit ?? ''] ?? NaN));
   if (Number.isSafeInteger(ms) && ms > 0) return ms;
-  throw new InvalidArgumentError(`The value must be ${DURATIONS}.`);
+  throw new InvalidArgumentError(`The value must be ${DURATION_HINT}.`);
 }
 
 /** Like {@link parseDuration}, but also accepts zero. */
@@ -100,21 +100,21 @@ export function parseDurationOrZero(text: string): number {
   try {
     return parseDuration(text);
   } catch {
-    throw new InvalidArgumentError(`The value must be 0, or ${DURATIONS}.`);
+    throw new InvalidArgumentError(`The value must be 0, or ${DURATION_HINT}.`);
   }
 }
 
-const BYTES_OF: Readonly<Record<string, number>> = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
+const BYTES_PER_UNIT: Readonly<Record<string, number>> = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
 
 /** Parses a size such as `500k`, `10M` or `1G` into bytes. */
 export function parseBytes(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)([kMG]?)$/.exec(text) ?? [];
-  const bytes = Math.round(Number(amount) * BYTES_OF[unit ?? '']!);
+  const bytes = Math.round(Number(amount) * BYTES_PER_UNIT[unit ?? '']!);
   if (Number.isSafeInteger(bytes) && bytes > 0) return bytes;
   throw new InvalidArgumentError('The size must be a number of bytes such as 500k, 10M or 1G.');
 }
 
-export function parseShare(text: string): number {
+export function parseFraction(text: string): number {
   const number = Number(text);
   if (/^[0-9.]+$/.test(text) && number >= 0 && number <= 1) return number;
   throw new InvalidArgumentError('The value must be a fraction from 0 to 1, such as 0.01.');
@@ -141,7 +141,7 @@ export function oneOf<Word extends string>(words: readonly Word[]): (text: strin
 export function parsePolicy(text: string): Policy {
   const policy = policyNamed(text);
   if (policy !== undefined) return policy;
-  throw new InvalidArgumentError(`${capAdvice(text) ?? `The value must be one of ${POLICIES.join(', ')}`}.`);
+  throw new InvalidArgumentError(`${explainCapTerm(text) ?? `The value must be one of ${POLICIES.join(', ')}`}.`);
 }
 
 export function parseAddresses(text: string): readonly string[] {

@@ -11,7 +11,7 @@ export function addClientZone(command: Command): Command {
   return command.option('--zone <zone>', 'read from the replicas in this zone when possible');
 }
 
-/** An unknown zone is not an error, because its nodes may join later. */
+/** Warns if no node is in the zone given with --zone. This is not an error, because the zone's nodes may join later. */
 export function warnOfUnknownZone({ cluster }: Client, { zone }: ZoneFlag, output: Output): void {
   const zones = [...new Set(cluster.nodes.flatMap((node) => node.zone ?? []))];
   if (zone === undefined || zones.includes(zone)) return;

@@ -1,7 +1,7 @@
 /** Lists every command by task, in the order of `fulcrum --help`. */
-import type { ListedCommand } from './program.js';
+import type { CommandEntry } from './program.js';
 
-export const COMMANDS: readonly ListedCommand[] = [
+export const COMMANDS: readonly CommandEntry[] = [
   ...group('Run a local cluster:', [
     ['up [options]', 'start a new or existing cluster on this machine', () => import('./commands/up.js')],
     ['down [options]', 'stop all nodes and keep their data', () => import('./commands/down.js')],
@@ -99,6 +99,6 @@ export const COMMANDS: readonly ListedCommand[] = [
   ]),
 ];
 
-function group(heading: string, commands: readonly ListedCommand[]): ListedCommand[] {
+function group(heading: string, commands: readonly CommandEntry[]): CommandEntry[] {
   return commands.map(([line, about, file]) => [line, about, file, heading]);
 }

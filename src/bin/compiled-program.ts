@@ -16,11 +16,11 @@ type Program = (require: NodeJS.Require, filename: string) => void;
 export function runCompiled(file: string, exitCodeMax: number): void {
   const source = readFileSync(file, 'utf8');
   const cache = `${file}.${createHash('sha1').update(source).digest('hex').slice(0, 16)}.cache`;
-  const cachedData = readIntact(cache);
+  const cachedData = readCodeCache(cache);
   const script = new Script(`(function (require, __filename) {${source}\n})`, { filename: file, cachedData });
   if (cachedData === undefined || script.cachedDataRejected === true)
     process.once('exit', (code) => {
-      if (code <= exitCodeMax) keep(cache, script);
+      if (code <= exitCodeMax) saveCodeCache(cache, script);
     });
   (script.runInThisContext() as Program)(createRequire(file), file);
 }
@@ -31,8 +31,11 @@ function digestOf(data: Uint8Array): Buffer {
   return createHash('sha1').update(data).digest();
 }
 
-/** Reads a cache file: a digest, then V8's data. V8 verifies only its own header, and crashes on damage behind it. */
-function readIntact(file: string): Buffer | undefined {
+/**
+ * Returns the cached code, or undefined if the file is unreadable or its leading digest does not match. The digest is
+ * needed because V8 verifies only its own header, and crashes if the rest is corrupt.
+ */
+function readCodeCache(file: string): Buffer | undefined {
   try {
     const bytes = readFileSync(file);
     const data = bytes.subarray(DIGEST_BYTES);
@@ -43,7 +46,7 @@ function readIntact(file: string): Buffer | undefined {
 }
 
 /** Saves the code cache. Errors such as a read-only folder are ignored, because they only cost startup time. */
-function keep(file: string, script: Script): void {
+function saveCodeCache(file: string, script: Script): void {
   const own = `${file}.${process.pid}`;
   try {
     accessSync(dirname(file), constants.W_OK);

@@ -4,18 +4,20 @@ import { stat } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { parseHistory, parseHistoryLine, type HistoryEvent } from '../../chaos/history.js';
 import { parseJepsenRegisterLog } from '../../chaos/jepsen-log.js';
-import { utf16In } from '../adapters/disk/text-files.js';
+import { detectUtf16 } from '../adapters/disk/text-files.js';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { linesOf } from './ndjson.js';
 
-/** The parsed events and the checkers take several times the size of the text. */
-const HEAP_SHARE = 1 / 4;
+/**
+ * Maximum size of a history file, as a fraction of the heap. Parsing and checking need several times the file's size.
+ */
+const HEAP_FRACTION_MAX = 1 / 4;
 const MEBIBYTE = 1024 * 1024;
 
 /** Reads a file, or standard input for `-`. Throws INVALID_ARGUMENT if it is malformed, empty or too large. */
 export async function readHistoryFile(
   file: string,
-  bytesMax = getHeapStatistics().heap_size_limit * HEAP_SHARE,
+  bytesMax = getHeapStatistics().heap_size_limit * HEAP_FRACTION_MAX,
 ): Promise<HistoryEvent[]> {
   const name = file === '-' ? 'Standard input' : file;
   if (file !== '-' && (await stat(file)).size > bytesMax) throw tooLarge(name, bytesMax);
@@ -55,7 +57,7 @@ async function* asUtf8(input: AsyncIterable<Uint8Array>, name: string): AsyncGen
   for await (const chunk of input) {
     if (isFirst && chunk[0] === 0x1f && chunk[1] === 0x8b)
       throw invalidArgument(`${name} is compressed with gzip. Pipe it in: gzip -dc FILE | npx fulcrum check -`);
-    const encoding = isFirst ? utf16In(chunk) : undefined;
+    const encoding = isFirst ? detectUtf16(chunk) : undefined;
     if (encoding !== undefined) decoder = new TextDecoder(encoding, { fatal: true });
     isFirst = false;
     yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));

@@ -58,7 +58,7 @@ function tooLong(number: number): FulcrumError {
   return invalidArgument(`Line ${number} is longer than ${max}. Check that the file has one record per line.`);
 }
 
-export interface Pair {
+export interface KeyValuePair {
   readonly key: string;
   readonly value: unknown;
   /** Expiry time in milliseconds since 1970. */
@@ -68,7 +68,7 @@ export interface Pair {
 }
 
 /** Formats a pair as an NDJSON line. Throws INVALID_ARGUMENT, naming the key, if the value is too large. */
-export function formatLine({ key, value, expiresAtMs, ttlMs }: Pair): string {
+export function formatLine({ key, value, expiresAtMs, ttlMs }: KeyValuePair): string {
   try {
     return `${JSON.stringify({ key, value: toJson(value), expiresAtMs, ttlMs })}\n`;
   } catch (cause) {

@@ -6,9 +6,9 @@ import { EXIT, EXIT_CODES_HELP, exitCodeOf, type ExitCode } from './terminal/exi
 import { Output } from './terminal/output.js';
 
 /** A command's entry in `fulcrum --help`, and a function that loads its module on demand. */
-export type ListedCommand = readonly [line: string, about: string, file: () => Promise<CommandFile>, group?: string];
+export type CommandEntry = readonly [line: string, about: string, file: () => Promise<CommandModule>, group?: string];
 
-interface CommandFile {
+interface CommandModule {
   /** Defines the command's arguments, options and action. */
   readonly setup: (command: Command) => void;
 }
@@ -17,12 +17,12 @@ interface CommandFile {
 const ALIASES = new Map([['set', 'put']]);
 
 /** Loads and runs only the requested command, and sets the exit code. Prints the help if `argv` is empty. */
-export async function runProgram(commands: readonly ListedCommand[], argv: readonly string[]): Promise<void> {
+export async function runProgram(commands: readonly CommandEntry[], argv: readonly string[]): Promise<void> {
   // A reader such as `head` may close the pipe early, which is not an error.
   process.stdout.on('error', (error: NodeJS.ErrnoException) =>
     process.exit(error.code === 'EPIPE' ? EXIT.done : EXIT.failed),
   );
-  const program = createProgram(commands).hook('preSubcommand', (_, command) => complete(command, commands));
+  const program = createProgram(commands).hook('preSubcommand', (_, command) => loadCommand(command, commands));
   const [name = '--help', ...rest] = argv;
   try {
     await program.parseAsync([ALIASES.get(name) ?? name, ...rest], { from: 'user' });
@@ -36,13 +36,13 @@ export async function runProgram(commands: readonly ListedCommand[], argv: reado
 }
 
 /** Builds the CLI with every command's module loaded, for shell completion and tests. */
-export async function wholeProgram(commands: readonly ListedCommand[]): Promise<Command> {
+export async function buildFullProgram(commands: readonly CommandEntry[]): Promise<Command> {
   const program = createProgram(commands);
-  await Promise.all(program.commands.map((command) => complete(command, commands)));
+  await Promise.all(program.commands.map((command) => loadCommand(command, commands)));
   return program;
 }
 
-function createProgram(commands: readonly ListedCommand[]): Command {
+function createProgram(commands: readonly CommandEntry[]): Command {
   const program = new Command('fulcrum')
     .description('A distributed key-value store that reports the consistency guarantee of every response.')
     .version(packageVersion(), '--version', 'print the version')
@@ -53,33 +53,33 @@ function createProgram(commands: readonly ListedCommand[]): Command {
     .addHelpText('after', '\nRun "fulcrum COMMAND --help" for the options and examples of a command.')
     .addHelpText('after', EXIT_CODES_HELP);
   for (const [line, about, , group = 'Commands:'] of commands)
-    program.command(nameIn(line)).description(about).helpGroup(group);
+    program.command(commandNameOf(line)).description(about).helpGroup(group);
   // Set the help formatter after adding the subcommands, so that they do not inherit it.
-  return program.configureHelp({ subcommandTerm: (command) => listed(command, commands)[0] });
+  return program.configureHelp({ subcommandTerm: (command) => findCommandEntry(command, commands)[0] });
 }
 
-async function complete(command: Command, commands: readonly ListedCommand[]): Promise<void> {
-  const { setup } = await listed(command, commands)[2]();
+async function loadCommand(command: Command, commands: readonly CommandEntry[]): Promise<void> {
+  const { setup } = await findCommandEntry(command, commands)[2]();
   setup(command);
   for (const one of [command, ...command.commands]) one.addHelpText('after', EXIT_CODES_HELP);
 }
 
-function listed(command: Command, commands: readonly ListedCommand[]): ListedCommand {
-  return commands.find(([line]) => nameIn(line) === command.name())!;
+function findCommandEntry(command: Command, commands: readonly CommandEntry[]): CommandEntry {
+  return commands.find(([line]) => commandNameOf(line) === command.name())!;
 }
 
-function nameIn(line: string): string {
+function commandNameOf(line: string): string {
   return line.split(' ', 1)[0]!;
 }
 
 /** Wraps a function as a Commander action that prints errors and sets the exit code (0 if none is returned). */
-export function perform<Given extends readonly unknown[]>(
+export function commandAction<Given extends readonly unknown[]>(
   run: (...given: [...Given, Output]) => Promise<ExitCode> | Promise<void>,
 ): (...given: [...Given, Command]) => Promise<void> {
   return async (...given) => {
     const command = given.at(-1) as Command;
     const output = new Output(command.opts<{ readonly json?: boolean }>().json === true);
-    warnOfTwoTargets(command, output);
+    warnOfConflictingEnv(command, output);
     try {
       process.exitCode = (await run(...(given.slice(0, -1) as unknown as Given), output)) ?? EXIT.done;
     } catch (error) {
@@ -89,8 +89,11 @@ export function perform<Given extends readonly unknown[]>(
   };
 }
 
-/** The CLI and the SDK give the two variables opposite precedence, and released programs rely on both orders. */
-function warnOfTwoTargets(command: Command, output: Output): void {
+/**
+ * Warns if both FULCRUM_URL and FULCRUM_CLUSTER are set. The CLI prefers FULCRUM_CLUSTER and the SDK prefers
+ * FULCRUM_URL, and existing programs rely on both behaviours.
+ */
+function warnOfConflictingEnv(command: Command, output: Output): void {
   const hasAddresses = Array.isArray(command.getOptionValue('nodes'));
   if (!process.env['FULCRUM_URL'] || command.getOptionValueSource('cluster') !== 'env' || hasAddresses) return;
   output.warning(

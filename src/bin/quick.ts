@@ -6,9 +6,9 @@ import * as del from './commands/del.js';
 import * as get from './commands/get.js';
 import * as put from './commands/put.js';
 import * as scan from './commands/scan.js';
-import { runProgram, type ListedCommand } from './program.js';
+import { runProgram, type CommandEntry } from './program.js';
 
-const commands = Object.entries({ put, get, del, scan }).map(([name, file]): ListedCommand => [
+const commands = Object.entries({ put, get, del, scan }).map(([name, file]): CommandEntry => [
   name,
   '',
   () => Promise.resolve(file),

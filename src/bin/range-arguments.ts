@@ -8,7 +8,7 @@ export interface RangeFlags {
   readonly to?: string | undefined;
 }
 
-export function addRange(command: Command, verb: string): Command {
+export function addKeyRangeOptions(command: Command, verb: string): Command {
   return command
     .argument('[prefix]', `${verb} only keys with this prefix`)
     .option('--prefix <text>', 'the same as the prefix argument')

@@ -2,9 +2,13 @@
 import { makeOutputLossy } from '../adapters/system/standard-streams.js';
 import { ignoreHangups } from './stop-signals.js';
 
-/** Makes the process outlive the readers of its output and, under `nohup`, its terminal. Call it before any output. */
+/**
+ * Keeps the process running if its output pipes close or, under `nohup`, if its terminal closes. Call this before
+ * printing anything.
+ */
 export function runAsServer(): void {
-  // Node.js resets the SIGHUP disposition that `nohup` sets. What remains of `nohup` is that no output is a terminal.
+  // `nohup` makes a process ignore SIGHUP, but Node.js undoes that. So assume `nohup` if neither output stream is a
+  // terminal, and ignore the signal again.
   if (!process.stdout.isTTY && !process.stderr.isTTY) ignoreHangups();
   makeOutputLossy();
 }

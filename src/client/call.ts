@@ -51,7 +51,7 @@ export interface AttemptChannel {
   readonly isSilent: boolean;
   /** When the node last sent a large value, which may delay its other replies. */
   readonly largeMs: number;
-  /** When part of a slow frame last arrived at either end of the connection. */
+  /** When a slow transfer to or from this node last made progress. */
   readonly progressMs: number;
   /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
   readonly coordinatesScans: boolean;
@@ -103,7 +103,7 @@ export interface PageUsage {
 }
 
 /** The estimated memory overhead of a call, excluding its key and value. */
-const CALL_BYTES = 512;
+const CALL_OVERHEAD_BYTES = 512;
 
 export abstract class Call extends ListEntry {
   phase: Phase = 'new';
@@ -118,7 +118,10 @@ export abstract class Call extends ListEntry {
   /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
   last: CallAttempt | null = null;
-  /** Whether a node has counted an error of this call since the last attempt was sent. */
+  /**
+   * Whether a node has recorded an error for this call since the last attempt was sent. If so, the next request is
+   * flagged as a retry.
+   */
   hasCountedError = false;
   /** How far a slow transfer may extend the deadline. 0 if the deadline is fixed. */
   deadlineMaxMs = 0;
@@ -221,7 +224,7 @@ export abstract class Call extends ListEntry {
     return this.key;
   }
 
-  /** The call with which the application learns an unknown outcome, if not `resolve`. */
+  /** The code that error messages suggest for looking up an unknown outcome. Undefined means `client.resolve`. */
   get resolveCall(): string | undefined {
     return undefined;
   }
@@ -233,7 +236,7 @@ export abstract class Call extends ListEntry {
 
   /** The approximate memory used by this call. */
   get bytes(): number {
-    return CALL_BYTES + this.payloadBytes;
+    return CALL_OVERHEAD_BYTES + this.payloadBytes;
   }
 
   abstract request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request;
@@ -325,7 +328,7 @@ export function oldestSentMs(call: Call): number {
 }
 
 /** The callbacks through which a connection reports the progress of attempts. */
-export interface AttemptSink {
+export interface AttemptListener {
   /** Called when the attempt is written to the stream, in a batch of `calls` requests. */
   sent(attempt: CallAttempt, calls: number): void;
   /** Called when the attempt is discarded unsent because its call's deadline has passed. */

@@ -9,18 +9,18 @@ import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ValueCodec } from '../ports/value-codec.js';
 import { NearCache } from './cache/near-cache.js';
 import { deleteMany, getMany, putMany, type Entry } from './calls/batch.js';
-import { fromDeprecatedTap, type DeprecatedTap } from './calls/deprecated-tap.js';
-import { type CallTap, Dispatch } from './calls/dispatch.js';
+import { adaptLegacyInterceptor, type LegacyCallInterceptor } from './calls/legacy-call-interceptor.js';
+import { type CallInterceptor, Dispatch } from './calls/dispatch.js';
 import { Engine, type EngineDeps } from './calls/engine.js';
 import type { KeyReader } from './calls/key-reader.js';
 import {
-  SESSION,
+  SESSION_OPTION_NAMES,
   type SessionOptions,
-  COMPARE_AND_SET,
-  DELETE,
-  GET,
-  PUT,
-  RESOLVE,
+  COMPARE_AND_SET_OPTION_NAMES,
+  DELETE_OPTION_NAMES,
+  GET_OPTION_NAMES,
+  PUT_OPTION_NAMES,
+  RESOLVE_OPTION_NAMES,
   type CallOptions,
   type CompareAndSetOptions,
   type CreateOptions,
@@ -35,7 +35,7 @@ import {
 import type { PutRow } from './calls/put-entry.js';
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { type Settings, checkKey } from './calls/settings.js';
-import { UNCONDITIONAL, expectationOf, optionalExpectation } from './calls/writes.js';
+import { UNCONDITIONAL, parseExpectOption, optionalExpectation } from './calls/writes.js';
 import { Collection } from './collections/collection.js';
 import type { StandardSchema } from './collections/standard-schema.js';
 import type { ClientListener } from './events.js';
@@ -59,9 +59,9 @@ import {
 import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './scan/delete-prefix.js';
 import { listKeys, type ListKeysOptions } from './scan/key-pages.js';
 import {
-  COUNT,
-  PAGE,
-  SCAN,
+  COUNT_OPTION_NAMES,
+  PAGE_OPTION_NAMES,
+  SCAN_OPTION_NAMES,
   type CountOptions,
   type KeysPage,
   type Page,
@@ -71,7 +71,7 @@ import {
 } from './scan/scan-options.js';
 import { Scanner } from './scan/scan.js';
 import { Session } from './session/session.js';
-import { changesIn, clockIn } from './shared-context.js';
+import { bindTransportToContext, bindClockToContext } from './shared-context.js';
 import { AtomicBuffer } from './transaction/atomic-buffer.js';
 import { AtomicOperation } from './transaction/atomic.js';
 import { FunctionRunner } from './transaction/function-runner.js';
@@ -145,7 +145,7 @@ export class Client {
   readonly #scanner: Scanner;
   readonly #watches: Watches;
   readonly #locks: Locks;
-  readonly #tapped: Client[] = [];
+  readonly #interceptedClients: Client[] = [];
 
   /** The in-process cache, or undefined unless `connect` was given `nearCache`. This client's writes update it. */
   readonly nearCache: NearCache | undefined;
@@ -177,7 +177,7 @@ export class Client {
     this.#scanner = new Scanner(settings, { ...deps, engine });
     const { cursorSecret } = settings;
     const { shared } = deps.contexts ?? NO_CONTEXTS;
-    const transport = changesIn(shared, deps.changes);
+    const transport = bindTransportToContext(shared, deps.changes);
     this.#watches = new Watches({ ...deps, transport, shared, engine, dispatch: this.dispatch, cursorSecret });
     if (settings.nearCache?.watch === true) this.#watches.follow(cacheInvalidator(this.nearCache!));
   }
@@ -186,7 +186,12 @@ export class Client {
   static async open(settings: Settings, deps: ClientDeps): Promise<Client> {
     const client = { node: settings.name, incarnation: deps.random.hex64() };
     const { contexts = NO_CONTEXTS } = deps;
-    const engine = new Engine(settings, { ...deps, client, contexts, clock: clockIn(contexts.shared, deps.clock) });
+    const engine = new Engine(settings, {
+      ...deps,
+      client,
+      contexts,
+      clock: bindClockToContext(contexts.shared, deps.clock),
+    });
     try {
       await contexts.shared.run(() => engine.nodes.connect());
     } catch (error) {
@@ -226,7 +231,7 @@ export class Client {
   static {
     function get(this: Client, key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult> {
       return new Promise((resolve, reject) => {
-        checkOptions('get', options, GET, this.dispatch.warn);
+        checkOptions('get', options, GET_OPTION_NAMES, this.dispatch.warn);
         this.dispatch.get(key, options, this.dispatch.deadline(options), { resolve, reject });
       });
     }
@@ -247,7 +252,7 @@ export class Client {
    */
   put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('put', options, PUT, this.dispatch.warn);
+      checkOptions('put', options, PUT_OPTION_NAMES, this.dispatch.warn);
       this.dispatch.put(key, value, UNCONDITIONAL, options, this.dispatch.deadline(options), { resolve, reject });
     });
   }
@@ -264,8 +269,8 @@ export class Client {
    */
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      const expect = expectationOf((options as CompareAndSetOptions | undefined)?.expect);
-      checkOptions('compareAndSet', options, COMPARE_AND_SET, this.dispatch.warn);
+      const expect = parseExpectOption((options as CompareAndSetOptions | undefined)?.expect);
+      checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES, this.dispatch.warn);
       const terms = { expect, keepExpiry: options.keepExpiry };
       this.dispatch.put(key, value, terms, options, this.dispatch.deadline(options), { resolve, reject });
     });
@@ -280,7 +285,7 @@ export class Client {
    */
   create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('create', options, PUT, this.dispatch.warn);
+      checkOptions('create', options, PUT_OPTION_NAMES, this.dispatch.warn);
       this.dispatch.put(key, value, { expect: 'absent' }, options, this.dispatch.deadline(options), {
         resolve,
         reject,
@@ -297,7 +302,7 @@ export class Client {
    */
   delete(key: string, options: DeleteOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('delete', options, DELETE, this.dispatch.warn);
+      checkOptions('delete', options, DELETE_OPTION_NAMES, this.dispatch.warn);
       const expect = optionalExpectation('delete', options, this.dispatch.warn);
       const deadlineMs = this.dispatch.deadline(options);
       this.dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, { resolve, reject });
@@ -402,7 +407,7 @@ export class Client {
    * if (outcome === 'notApplied') await client.put('order/7', order);
    */
   async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
-    checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE, this.dispatch.warn);
+    checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE_OPTION_NAMES, this.dispatch.warn);
     checkKey(key);
     const writeRef = parseWriteRef(key, operation);
     const deadlineMs = this.dispatch.deadline(options);
@@ -509,7 +514,7 @@ export class Client {
    * for await (const { key, value } of client.scan({ prefix: 'user/' })) console.log(key, value);
    */
   scan<T = unknown>(options: ScanArguments = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
-    checkOptions('scan', options, SCAN, this.dispatch.warn);
+    checkOptions('scan', options, SCAN_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.scan(options) as AsyncGenerator<ScanItem<T>, void, undefined>;
   }
 
@@ -530,7 +535,7 @@ export class Client {
    * if (pagination.hasMore) await client.page({ prefix: 'user/', limit: 20, cursor: pagination.nextCursor });
    */
   async page<T = unknown>(options: PageArguments = {}): Promise<Page<T>> {
-    checkOptions('page', options, PAGE, this.dispatch.warn);
+    checkOptions('page', options, PAGE_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.page(options) as Promise<Page<T>>;
   }
 
@@ -541,7 +546,7 @@ export class Client {
    * for await (const key of client.scanKeys({ prefix: 'user/' })) console.log(key);
    */
   scanKeys(options: ScanArguments = {}): AsyncGenerator<string, void, undefined> {
-    checkOptions('scanKeys', options, SCAN, this.dispatch.warn);
+    checkOptions('scanKeys', options, SCAN_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.scanKeys(options);
   }
 
@@ -552,7 +557,7 @@ export class Client {
    * const { keys, pagination } = await client.pageKeys({ prefix: 'user/', limit: 20 });
    */
   async pageKeys(options: PageArguments = {}): Promise<KeysPage> {
-    checkOptions('pageKeys', options, PAGE, this.dispatch.warn);
+    checkOptions('pageKeys', options, PAGE_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.pageKeys(options);
   }
 
@@ -564,7 +569,7 @@ export class Client {
    * const users = await client.count({ prefix: 'user/' });
    */
   async count(options: CountOptions = {}): Promise<number> {
-    checkOptions('count', options, COUNT, this.dispatch.warn);
+    checkOptions('count', options, COUNT_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.count(options);
   }
 
@@ -623,7 +628,7 @@ export class Client {
    */
   session(options: string | SessionOptions = {}): Session {
     const asked: SessionOptions = typeof options === 'string' ? { token: options } : options;
-    checkOptions('session', asked, SESSION);
+    checkOptions('session', asked, SESSION_OPTION_NAMES);
     const { cursorSecret } = this.#settings;
     return new Session(asked, {
       ...this.#deps,
@@ -649,8 +654,8 @@ export class Client {
 
   /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
   close(): Promise<void> {
-    for (const client of [this, ...this.#tapped]) client.#watches.close();
-    const cleanup = [this, ...this.#tapped].flatMap((client) => [
+    for (const client of [this, ...this.#interceptedClients]) client.#watches.close();
+    const cleanup = [this, ...this.#interceptedClients].flatMap((client) => [
       ...client.#locks.close(),
       ...client.updater.close(),
       ...client.transactionRunner.close(),
@@ -667,12 +672,12 @@ export class Client {
    * to `tap`. They share this client's connections and stop when it closes.
    */
   [INTERNAL.withTap](
-    tap: CallTap,
+    tap: CallInterceptor,
   ): Pick<Client, 'update' | 'lock' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;
-    this.#tapped.push(client);
+    this.#interceptedClients.push(client);
     return client;
   }
 
@@ -706,8 +711,8 @@ export class Client {
   }
 
   /** @deprecated Internal. Use `recordHistory` from `fulcrum-kv/chaos` to record calls. */
-  [INTERNAL.tapped](tap: DeprecatedTap): Pick<Client, 'update' | 'lock'> {
-    return this.withTap(fromDeprecatedTap(tap));
+  [INTERNAL.tapped](tap: LegacyCallInterceptor): Pick<Client, 'update' | 'lock'> {
+    return this.withTap(adaptLegacyInterceptor(tap));
   }
 
   /** @deprecated Internal. Always undefined for a client from `connect`. */

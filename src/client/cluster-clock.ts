@@ -6,24 +6,24 @@ import { BALLOT_TIME_MAX, type Ballot, type Micros, type ProcessId } from '../co
 import { CLOCK_BOUND_MS } from '../core/defaults.js';
 
 const MICROS_PER_MS = 1_000;
-const CLOCK_BOUND = CLOCK_BOUND_MS * MICROS_PER_MS;
+const MAX_SKEW_MICROS = CLOCK_BOUND_MS * MICROS_PER_MS;
 /** The assumed maximum drift between two clocks, in microseconds per millisecond (200 ppm). */
-const DRIFT = 0.2;
+const MAX_DRIFT_MICROS_PER_MS = 0.2;
 
 /** A node's clock minus our monotonic clock, in microseconds. */
-interface Sample {
+interface OffsetSample {
   /** The best estimate. */
   readonly offset: number;
-  /** The bounds that the replies prove, as of `takenMs`. */
+  /** The lower and upper bounds of the clock offset at `takenMs`, derived from round trips to the node. */
   readonly low: number;
   readonly high: number;
   readonly takenMs: number;
-  /** The narrowest that the bounds have been. */
+  /** The smallest uncertainty (`high - low`) measured so far. */
   readonly narrowest: number;
 }
 
 /** One round trip to a node, timed on the monotonic clock. `clock` is the time that the node reported. */
-export interface ClockExchange {
+export interface ClockRoundTrip {
   readonly sentMs: number;
   readonly receivedMs: number;
   readonly clock: Micros;
@@ -32,13 +32,13 @@ export interface ClockExchange {
 }
 
 export class ClusterClock {
-  readonly #samples = new Map<string, Sample>();
+  readonly #samples = new Map<string, OffsetSample>();
   #offset = 0;
   /** An upper bound on how far any node's clock is ahead of the local monotonic clock, capped at the allowed skew. */
-  #latestOffset = 0;
+  #maxOffsetMicros = 0;
   /** The largest valid timestamp seen from the cluster. New operation IDs must exceed it. */
-  #seen: Micros = 0;
-  #minted: Micros = 0;
+  #maxSeenTimestamp: Micros = 0;
+  #lastIssuedTimestamp: Micros = 0;
 
   constructor(
     private client: ProcessId,
@@ -46,16 +46,16 @@ export class ClusterClock {
   ) {}
 
   /** Updates the estimate from a node's reported time. Ignores times that are out of range. */
-  learn(node: string, exchange: ClockExchange): void {
+  learn(node: string, exchange: ClockRoundTrip): void {
     const { clock, receivedMs } = exchange;
     if (!Number.isSafeInteger(clock) || clock <= 0 || clock > BALLOT_TIME_MAX) return;
     const known = this.#samples.get(node);
-    const sample = refined(known, exchange);
+    const sample = refineOffset(known, exchange);
     this.#samples.set(node, sample);
     const samples = [...this.#samples.values()];
     if (sample.offset !== known?.offset) this.#offset = lowerMedian(samples.map(({ offset }) => offset));
-    const limit = this.#offset + CLOCK_BOUND;
-    this.#latestOffset = Math.max(...samples.map(({ offset, high }) => Math.min(offset, limit) + (high - offset)));
+    const limit = this.#offset + MAX_SKEW_MICROS;
+    this.#maxOffsetMicros = Math.max(...samples.map(({ offset, high }) => Math.min(offset, limit) + (high - offset)));
     this.advancePast(clock, receivedMs);
   }
 
@@ -66,7 +66,7 @@ export class ClusterClock {
 
   /** Returns the latest time that a node's clock may show, in whole milliseconds since 1970. */
   latestMs(nowMs: number): number {
-    return Math.ceil(nowMs + this.#latestOffset / MICROS_PER_MS);
+    return Math.ceil(nowMs + this.#maxOffsetMicros / MICROS_PER_MS);
   }
 
   /**
@@ -74,18 +74,18 @@ export class ClusterClock {
    * skew (docs/protocol.md rule 1), because replicas would then refuse all of this client's writes.
    */
   advancePast(time: Micros, nowMs: number): boolean {
-    if (!(time > this.#seen)) return true;
-    if (time > this.#estimate(nowMs) + CLOCK_BOUND) return false;
-    this.#seen = time;
+    if (!(time > this.#maxSeenTimestamp)) return true;
+    if (time > this.#estimate(nowMs) + MAX_SKEW_MICROS) return false;
+    this.#maxSeenTimestamp = time;
     return true;
   }
 
   /** Returns a new operation ID. IDs increase strictly, unless the cluster's clocks are set back. */
   mint(nowMs: number): Ballot {
     const now = Math.ceil(this.#estimate(nowMs));
-    if (Math.max(this.#minted, this.#seen) > now + 2 * CLOCK_BOUND) this.#reset();
-    const time = Math.max(now, this.#minted + 1, this.#seen + 1);
-    this.#minted = time;
+    if (Math.max(this.#lastIssuedTimestamp, this.#maxSeenTimestamp) > now + 2 * MAX_SKEW_MICROS) this.#reset();
+    const time = Math.max(now, this.#lastIssuedTimestamp + 1, this.#maxSeenTimestamp + 1);
+    this.#lastIssuedTimestamp = time;
     return { time, node: this.client.node, incarnation: this.client.incarnation, sub: 0 };
   }
 
@@ -95,8 +95,8 @@ export class ClusterClock {
    */
   #reset(): void {
     this.client = { node: this.client.node, incarnation: this.newIncarnation() };
-    this.#minted = 0;
-    this.#seen = 0;
+    this.#lastIssuedTimestamp = 0;
+    this.#maxSeenTimestamp = 0;
   }
 
   #estimate(nowMs: number): number {
@@ -109,13 +109,13 @@ export class ClusterClock {
  * time during the round trip. A slow round trip moves the estimate no further than that requires. Otherwise a delayed
  * reply would set the time back, and the client's next last-writer-wins write would lose to an earlier one.
  */
-function refined(known: Sample | undefined, exchange: ClockExchange): Sample {
+function refineOffset(known: OffsetSample | undefined, exchange: ClockRoundTrip): OffsetSample {
   const { sentMs, receivedMs: takenMs, clock, wallClock = NaN } = exchange;
   let low = clock - takenMs * MICROS_PER_MS;
   let high = clock - sentMs * MICROS_PER_MS;
-  let kept: Sample | undefined;
+  let kept: OffsetSample | undefined;
   if (known !== undefined) {
-    const drift = (takenMs - known.takenMs) * DRIFT;
+    const drift = (takenMs - known.takenMs) * MAX_DRIFT_MICROS_PER_MS;
     const hasJumped = !overlaps(known.low - drift, known.high + drift, low, high);
     if (!hasJumped) {
       low = clamp(known.low - drift, low, high);

@@ -8,7 +8,7 @@ import {
   withoutFinalPeriod,
   type ErrorCode,
 } from '../core/errors.js';
-import { causeOnly, withoutNestedClaim } from '../core/requests/nested-failure.js';
+import { extractCause, removeNoEffectClaim } from '../core/requests/error-cause-extraction.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
 import type { ErrorReply } from '../core/requests/request.js';
 
@@ -20,13 +20,13 @@ export interface CallSummary {
   readonly isSafeToRepeat: boolean;
   /** The number of attempts that may have been applied: they were sent, and no node confirmed rejecting them. */
   readonly unresolved: number;
-  /** The call with which the application learns an unknown outcome, if not `resolve`. */
+  /** The code that error messages suggest for looking up an unknown outcome. Undefined means `client.resolve`. */
   readonly resolveCall?: string | undefined;
 }
 
-const RESOLVE_CALL = 'client.resolve(key, error.operation)';
-/** A node's advice after an unknown outcome, which suits only single keys. */
-const NODE_REMEDY = /\. Retry with the same operation id.*$/;
+const RESOLVE_CALL_HINT = 'client.resolve(key, error.operation)';
+/** Matches the retry advice in a node's OUTCOME_UNKNOWN message. That advice applies only to single-key writes. */
+const RETRY_ADVICE_PATTERN = /\. Retry with the same operation id.*$/;
 
 /**
  * Error codes that are the final outcome of an operation. Replicas remember the outcomes of a key's recent operations
@@ -40,10 +40,10 @@ const NODE_REMEDY = /\. Retry with the same operation id.*$/;
  *
  * The same holds across processes that share an idempotency key, because they all send the same operation.
  */
-const ANSWERS: readonly ErrorCode[] = ['CONDITION_FAILED', 'OP_MISMATCH', 'LEVEL_NOT_MET'];
+const FINAL_ERROR_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'OP_MISMATCH', 'LEVEL_NOT_MET'];
 
-export function isAnswer(code: ErrorCode): boolean {
-  return ANSWERS.includes(code);
+export function isFinalErrorCode(code: ErrorCode): boolean {
+  return FINAL_ERROR_CODES.includes(code);
 }
 
 /**
@@ -51,18 +51,18 @@ export function isAnswer(code: ErrorCode): boolean {
  * if every attempt was rejected or never sent. Any unanswered attempt makes the outcome unknown (docs/protocol.md rule
  * 21).
  */
-export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumError {
-  if (isAnswer(failure.code)) return failure;
-  if (failure.code === 'OUTCOME_UNKNOWN') return reportedUnknown(call, failure);
+export function finalCallError(call: CallSummary, failure: FulcrumError): FulcrumError {
+  if (isFinalErrorCode(failure.code)) return failure;
+  if (failure.code === 'OUTCOME_UNKNOWN') return adaptUnknownOutcome(call, failure);
   if (!call.mutates || call.unresolved === 0) return asDefinite(failure);
-  const last = causeOnly(failure.message);
+  const last = extractCause(failure.message);
   const why = failure.definite ? `one attempt got no reply, and the last attempt failed (${last})` : last;
   const message =
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
     (call.isSafeToRepeat
       ? 'send it again with the same opId, which applies it at most once' +
         (call.resolveCall === undefined ? '' : `, or call ${call.resolveCall}`)
-      : `call ${call.resolveCall ?? RESOLVE_CALL} before you decide to send it again`);
+      : `call ${call.resolveCall ?? RESOLVE_CALL_HINT} before you decide to send it again`);
   return new FulcrumError(
     { code: 'OUTCOME_UNKNOWN', message, definite: false, missing: failure.missing, retryable: call.isSafeToRepeat },
     { cause: failure },
@@ -82,10 +82,10 @@ function asDefinite(failure: FulcrumError): FulcrumError {
  * Adapts a node's OUTCOME_UNKNOWN for the caller. The client's own retries reuse the operation ID and are always safe,
  * but the caller may retry only a write that has an idempotency key.
  */
-function reportedUnknown({ isSafeToRepeat, resolveCall }: CallSummary, failure: FulcrumError): FulcrumError {
-  const reported = withoutNestedClaim(failure.message);
+function adaptUnknownOutcome({ isSafeToRepeat, resolveCall }: CallSummary, failure: FulcrumError): FulcrumError {
+  const reported = removeNoEffectClaim(failure.message);
   const remedy = `${isSafeToRepeat ? 'Send it again with the same opId, or call' : 'Call'} ${resolveCall} to find out`;
-  const message = resolveCall === undefined ? reported : `${reported.replace(NODE_REMEDY, '')}. ${remedy}`;
+  const message = resolveCall === undefined ? reported : `${reported.replace(RETRY_ADVICE_PATTERN, '')}. ${remedy}`;
   if (failure.retryable === isSafeToRepeat && message === failure.message) return failure;
   return new FulcrumError({ ...failure.toJSON(), message, retryable: isSafeToRepeat }, { cause: failure.cause });
 }
@@ -99,12 +99,12 @@ export function pauseBefore(nextTry: number, failure: FulcrumError, unit: number
   return (failure.retryAfterMs ?? 0) + unit * bound;
 }
 
-export function unanswered(call: CallSummary, node: string, waitedMs: number): FulcrumError {
+export function attemptTimeoutError(call: CallSummary, node: string, waitedMs: number): FulcrumError {
   const message = `node ${node} did not answer the ${call.title} within ${Math.round(waitedMs)} ms`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: !call.mutates, retryable: true });
 }
 
-export function sharedReadIsLate(call: CallSummary): FulcrumError {
+export function sharedReadTimeoutError(call: CallSummary): FulcrumError {
   const message = `the ${call.title} ran out of time while it waited for a shared read. Try again, or raise timeoutMs`;
   return retryableRefusal('TIMEOUT', message);
 }
@@ -117,7 +117,7 @@ export function connectionLost(call: CallSummary, node: string, sent: boolean, c
 
 export function noNodeAvailable(call: CallSummary, nodes: string, cause: Error | undefined): FulcrumError {
   const message = `no node is available for the ${call.title}: ${nodes}`;
-  return unreached(message, cause);
+  return unreachableError(message, cause);
 }
 
 /** Returns whether a node closed the connection because authentication failed. */
@@ -126,7 +126,7 @@ export function isAuthFailure(reason: Error | undefined): reason is FulcrumError
 }
 
 /** Returns the error for a call with no usable node: UNAUTHENTICATED if that was the cause, otherwise UNAVAILABLE. */
-export function unreached(message: string, cause: Error | undefined): FulcrumError {
+export function unreachableError(message: string, cause: Error | undefined): FulcrumError {
   const isUnknown = isAuthFailure(cause);
   const code = isUnknown ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
   return new FulcrumError({ code, message, definite: true, retryable: !isUnknown }, { cause });
@@ -134,10 +134,10 @@ export function unreached(message: string, cause: Error | undefined): FulcrumErr
 
 /** Returns the error for a scan or an increment that only an older node could receive. */
 export function unsupported(call: CallSummary & { unsupported(): ErrorReply }): FulcrumError {
-  return outcomeOf(call, new FulcrumError(call.unsupported().error));
+  return finalCallError(call, new FulcrumError(call.unsupported().error));
 }
 
-export function wrongAnswer(call: CallSummary, node: string, kind: string): FulcrumError {
+export function unexpectedReplyError(call: CallSummary, node: string, kind: string): FulcrumError {
   const message = `node ${node} answered the ${call.title} with an unexpected reply of kind ${JSON.stringify(kind)}`;
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite: !call.mutates, retryable: true });
 }
@@ -146,7 +146,7 @@ export function wrongAnswer(call: CallSummary, node: string, kind: string): Fulc
  * The call ran out of time inside the client. A burst can fail 100,000 calls at once, so the error has no stack trace:
  * it would show only the client's timer, and capturing it would delay the replies to the calls in flight.
  */
-export function outOfTime(call: CallSummary): FulcrumError {
+export function queueTimeoutError(call: CallSummary): FulcrumError {
   const message =
     `the ${call.title} ran out of time while it was queued in this client; nothing was sent. ` +
     'Send it again, with fewer calls at once or a longer timeoutMs';
@@ -214,7 +214,7 @@ export function aborted(call: CallSummary, reason: unknown): FulcrumError {
   const definite = !call.mutates || call.unresolved === 0;
   const outcome = definite
     ? 'Nothing was changed'
-    : `It was sent and may have been applied, or may still be; call ${call.resolveCall ?? RESOLVE_CALL} to find out`;
+    : `It was sent and may have been applied, or may still be; call ${call.resolveCall ?? RESOLVE_CALL_HINT} to find out`;
   const message = `the ${call.title} was aborted by its caller. ${outcome}`;
   return new FulcrumError({ code: 'ABORTED', message, definite, retryable: false }, { cause: reason });
 }
@@ -236,7 +236,7 @@ export function throttledTooLong(call: CallSummary): FulcrumError {
   return new FulcrumError({ code: 'THROTTLED', message, definite: true, retryable: true, retryAfterMs: 1 });
 }
 
-export function aboveBurst(call: CallSummary, cost: number, burst: number): FulcrumError {
+export function burstExceededError(call: CallSummary, cost: number, burst: number): FulcrumError {
   const message =
     `the ${call.title} was not sent: it costs ${cost} tokens, but the burst size of this client's throttle is ` +
     `${burst}. Raise the burst size, or send a smaller request`;

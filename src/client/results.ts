@@ -70,7 +70,7 @@ export function toGetResult(key: string, reply: ValueReply, codec: ValueCodec): 
     const decoded = codec.decode(value, reply.encoding);
     return { key, found: true, value: decoded, version: text, unchanged, expiresAtMs, receipt };
   } catch (cause) {
-    return unreadable(key, cause);
+    return undecodableValueError(key, cause);
   }
 }
 
@@ -104,7 +104,7 @@ export function toMutateResult(key: string, reply: MutateReply): MutateResult {
 }
 
 /** Converts a final error reply. For CONDITION_FAILED, adds the key's current version and the receipt. */
-export function toAnswerError(reply: ErrorReply, key?: string, expectsAbsent = false): FulcrumError {
+export function errorFromReply(reply: ErrorReply, key?: string, expectsAbsent = false): FulcrumError {
   const { version, existed, receipt, serverMicros = 0 } = reply;
   const error = callerError(reply, expectsAbsent ? key : undefined);
   if (error.code !== 'CONDITION_FAILED')
@@ -122,7 +122,10 @@ export function toAnswerError(reply: ErrorReply, key?: string, expectsAbsent = f
   });
 }
 
-/** Copies the fields one by one, because this runs for every reply and a spread is several times slower. */
+/**
+ * Converts a wire receipt to the public type. Copies the fields one by one, because this runs for every reply and a
+ * spread is several times slower.
+ */
 export function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicros: number): Receipt {
   const receipt = {
     operation: shape.operation,
@@ -148,7 +151,7 @@ export function toReceipt(shape: ReceiptShape, version: string | undefined, serv
   return shape.local === undefined ? receipt : { ...receipt, local: shape.local };
 }
 
-function unreadable(key: string, cause: unknown): FulcrumError {
+function undecodableValueError(key: string, cause: unknown): FulcrumError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   const message =
     `the value of ${JSON.stringify(key)} was read but cannot be decoded as MessagePack: ${reason}. ` +
@@ -159,7 +162,7 @@ function unreadable(key: string, cause: unknown): FulcrumError {
 /**
  * Returns the consistency report (receipt) for a cache hit. No replica was contacted, so its guarantee is `eventual`.
  */
-export function hitReceipt(level: Level, policy: Policy, version: string | undefined): Receipt {
+export function cacheHitReceipt(level: Level, policy: Policy, version: string | undefined): Receipt {
   return {
     operation: 'get',
     level,

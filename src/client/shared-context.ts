@@ -3,7 +3,7 @@ import type { AsyncContext } from '../ports/async-contexts.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { Clock } from '../ports/clock.js';
 
-export function clockIn(context: AsyncContext, clock: Clock): Clock {
+export function bindClockToContext(context: AsyncContext, clock: Clock): Clock {
   return {
     physicalMicros: () => clock.physicalMicros(),
     monotonicMs: () => clock.monotonicMs(),
@@ -13,6 +13,6 @@ export function clockIn(context: AsyncContext, clock: Clock): Clock {
   };
 }
 
-export function changesIn(context: AsyncContext, changes: ChangeTransport): ChangeTransport {
+export function bindTransportToContext(context: AsyncContext, changes: ChangeTransport): ChangeTransport {
   return { follow: (...args) => context.run(() => changes.follow(...args)) };
 }

@@ -18,7 +18,7 @@ export class ListEntry {
 
 export class TimerWheel<T extends ListEntry> {
   /** Each slot is a circular list with a sentinel head. */
-  readonly #slots = Array.from({ length: SLOTS }, emptyRing);
+  readonly #slots = Array.from({ length: SLOTS }, createCircularList);
   /** Every entry due up to this tick has expired. */
   #tick = 0;
   #count = 0;
@@ -54,13 +54,13 @@ export class TimerWheel<T extends ListEntry> {
   }
 
   #arm(): void {
-    if (!this.#isStopped) this.#timer ??= this.clock.setTimer(TICK_MS, this.#awake);
+    if (!this.#isStopped) this.#timer ??= this.clock.setTimer(TICK_MS, this.#deferSweep);
   }
 
   /**
    * Defers expiring timers, so that replies that arrived while the process was busy are handled before their timeouts.
    */
-  readonly #awake = (): void => {
+  readonly #deferSweep = (): void => {
     this.clock.defer(this.#sweep);
   };
 
@@ -70,14 +70,14 @@ export class TimerWheel<T extends ListEntry> {
     const target = Math.floor(this.clock.monotonicMs() / TICK_MS);
     const late: T[] = [];
     for (let tick = Math.max(this.#tick + 1, target - SLOTS + 1); tick <= target; tick += 1) {
-      this.#collect(this.#slots[tick % SLOTS]!, target, late);
+      this.#collectExpired(this.#slots[tick % SLOTS]!, target, late);
     }
     this.#tick = Math.max(this.#tick, target);
     for (const entry of late) this.expired(entry);
     if (this.#count > 0) this.#arm();
   };
 
-  #collect(head: ListEntry, target: number, late: T[]): void {
+  #collectExpired(head: ListEntry, target: number, late: T[]): void {
     for (let entry = head.after!; entry !== head;) {
       const next = entry.after!;
       if (entry.dueTick <= target) {
@@ -90,7 +90,7 @@ export class TimerWheel<T extends ListEntry> {
 }
 
 /** Returns the sentinel head of an empty circular list. */
-export function emptyRing(): ListEntry {
+export function createCircularList(): ListEntry {
   const head = new ListEntry();
   head.before = head;
   head.after = head;

@@ -12,14 +12,14 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ConsoleView } from './api.js';
 import { tokenIn } from '../edge/http-authorization.js';
-import { isForeign, type HostNames } from '../edge/host-names.js';
+import { isDisallowedHost, type HostAllowlist } from '../edge/host-allowlist.js';
 
 export const TOKEN_HEADER = 'x-fulcrum-token';
 
 export interface AccessRules {
   readonly token: string;
   /** Accepted names in the Host header. The port is not checked, because a tunnel or container may change it. */
-  readonly hosts: HostNames;
+  readonly hosts: HostAllowlist;
   /** Whether the console accepts connections from other machines. */
   readonly isOpen: boolean;
   /** Whether the console also serves HTTPS. */
@@ -41,7 +41,8 @@ export interface HttpRefusal {
 /** Checks read access, which every request needs. Returns undefined if access is allowed. */
 export function checkReadAccess(rules: AccessRules, { headers, remoteAddress }: Requester): HttpRefusal | undefined {
   if (!rules.isOpen && !isLoopback(remoteAddress)) return NOT_LOOPBACK;
-  if (headers.host && !isForeign(rules.hosts, headers.host)) return checkRemoteToken(rules, headers, remoteAddress);
+  if (headers.host && !isDisallowedHost(rules.hosts, headers.host))
+    return checkRemoteToken(rules, headers, remoteAddress);
   return {
     status: 421,
     code: 'wrong_host',
@@ -100,7 +101,7 @@ export function hasToken({ token }: AccessRules, headers: IncomingHttpHeaders): 
 }
 
 /** Hides the application's keys and values, for a request without the token. */
-export function withoutData(view: ConsoleView): ConsoleView {
+export function redactKeysAndValues(view: ConsoleView): ConsoleView {
   const hidden = { key: '(hidden key)', lost: '(hidden value)', kept: '(hidden value)' };
   return { ...view, conflicts: view.conflicts.map((conflict) => ({ ...conflict, ...hidden })) };
 }

@@ -4,7 +4,7 @@ import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { PolicyAgreement } from '../core/live/policy-agreement.js';
 import type { Guarantee } from '../core/receipt.js';
-import type { LevelTable } from './figure-types.js';
+import type { LevelTable } from './level-table-types.js';
 
 /**
  * A node's state as displayed.
@@ -129,7 +129,7 @@ export interface LevelMetrics {
 export type PerLevel<T> = Readonly<Record<Level, T>>;
 
 /** Chart data for one second. */
-export interface SecondView {
+export interface ChartSample {
   /** End of the one-second measurement interval, in Unix milliseconds. */
   readonly atMs: number;
   readonly levels: PerLevel<LevelMetrics>;

@@ -15,7 +15,7 @@ import type { PinnedClient, CanaryEvent, ConsoleClock, HistoryChecker, HistoryVe
 /** Mean pause between two operations of a client. */
 const PAUSE_MS = 120;
 /** How long the clients use one key before they start a new operation history on a fresh key. */
-const EPOCH_MS = 60_000;
+const KEY_ROTATION_MS = 60_000;
 const EVENTS_MAX = 3_000;
 
 interface CanaryDeps {
@@ -25,7 +25,7 @@ interface CanaryDeps {
   readonly random: () => number;
 }
 
-interface Epoch {
+interface KeyHistory {
   readonly key: string;
   readonly beganMs: number;
   readonly events: CanaryEvent[];
@@ -41,24 +41,24 @@ interface CheckedHistory {
 }
 
 export class Canary {
-  #epoch: Epoch;
-  #finished: CheckedHistory | undefined;
-  #running: CheckedHistory | undefined;
+  #currentHistory: KeyHistory;
+  #previousKeyResult: CheckedHistory | undefined;
+  #currentKeyResult: CheckedHistory | undefined;
   #isOn = false;
-  #round = 0;
+  #startCount = 0;
 
   constructor(private readonly deps: CanaryDeps) {
-    this.#epoch = this.#newEpoch();
+    this.#currentHistory = this.#newHistory();
   }
 
   start(): void {
     if (this.#isOn) return;
     this.#isOn = true;
-    this.#round += 1;
+    this.#startCount += 1;
     // Start a new operation history on a fresh key, because nothing was recorded while this monitor was stopped.
-    this.#epoch = this.#newEpoch();
-    this.#finished = this.#running = undefined;
-    for (const caller of this.deps.callers) void this.#call(caller, this.#round);
+    this.#currentHistory = this.#newHistory();
+    this.#previousKeyResult = this.#currentKeyResult = undefined;
+    for (const caller of this.deps.callers) void this.#runClientLoop(caller, this.#startCount);
   }
 
   stop(): void {
@@ -70,22 +70,22 @@ export class Canary {
    * fresh key once the current one reaches its size or age limit.
    */
   judge(): void {
-    const { events, beganMs } = this.#epoch;
+    const { events, beganMs } = this.#currentHistory;
     if (!this.#isOn || events.length === 0) return;
-    this.#running = this.#judged(this.#epoch);
-    if (events.length < EVENTS_MAX && this.deps.clock.monotonicMs() - beganMs < EPOCH_MS) return;
-    this.#finished = this.#running;
-    this.#running = undefined;
-    this.#epoch = this.#newEpoch();
+    this.#currentKeyResult = this.#checkHistory(this.#currentHistory);
+    if (events.length < EVENTS_MAX && this.deps.clock.monotonicMs() - beganMs < KEY_ROTATION_MS) return;
+    this.#previousKeyResult = this.#currentKeyResult;
+    this.#currentKeyResult = undefined;
+    this.#currentHistory = this.#newHistory();
   }
 
   view(): CanaryView {
-    const parts = [this.#finished, this.#running].filter((one) => one !== undefined);
+    const parts = [this.#previousKeyResult, this.#currentKeyResult].filter((one) => one !== undefined);
     const sum = (read: (one: CheckedHistory) => number): number => parts.reduce((total, one) => total + read(one), 0);
     const vouched = sum((one) => one.claims.checked);
     return {
-      claims: vouched === 0 ? 'idle' : worst(parts.map((one) => one.claims.verdict)),
-      plain: worst(parts.map((one) => one.plain.verdict)),
+      claims: vouched === 0 ? 'idle' : worstVerdict(parts.map((one) => one.claims.verdict)),
+      plain: worstVerdict(parts.map((one) => one.plain.verdict)),
       operations: sum((one) => one.operations),
       vouched,
       mayDiverge: sum((one) => one.mayDiverge),
@@ -97,12 +97,12 @@ export class Canary {
     };
   }
 
-  #newEpoch(): Epoch {
+  #newHistory(): KeyHistory {
     const name = Math.floor(this.deps.random() * 2 ** 40).toString(36);
     return { key: `${KEY_PREFIX}canary/${name}`, beganMs: this.deps.clock.monotonicMs(), events: [] };
   }
 
-  #judged({ events, beganMs }: Epoch): CheckedHistory {
+  #checkHistory({ events, beganMs }: KeyHistory): CheckedHistory {
     const { judge, clock } = this.deps;
     const count = (type: CanaryEvent['type']): number => events.filter((event) => event.type === type).length;
     return {
@@ -118,10 +118,10 @@ export class Canary {
   /**
    * Runs one client's loop of random reads and writes, recording each operation in the history of the key that it used.
    */
-  async #call(caller: PinnedClient, round: number): Promise<void> {
+  async #runClientLoop(caller: PinnedClient, round: number): Promise<void> {
     const { clock, random } = this.deps;
-    for (let number = 1; this.#isOn && this.#round === round; number += 1) {
-      const { key, events } = this.#epoch;
+    for (let number = 1; this.#isOn && this.#startCount === round; number += 1) {
+      const { key, events } = this.#currentHistory;
       const kind = random() < 0.5 ? 'get' : 'put';
       const common = { process: `${caller.node}/${round}`, key, kind } as const;
       const value = `${caller.node}-${round}-${number}`;
@@ -134,7 +134,7 @@ export class Canary {
     }
   }
 
-  async #perform(caller: PinnedClient, key: string, kind: 'get' | 'put', value: string): Promise<End> {
+  async #perform(caller: PinnedClient, key: string, kind: 'get' | 'put', value: string): Promise<CompletionFields> {
     try {
       if (kind === 'put') {
         const { version, receipt } = await caller.put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS });
@@ -155,7 +155,7 @@ export class Canary {
   }
 }
 
-type End = Pick<CanaryEvent, 'type' | 'value' | 'version' | 'receipt' | 'code'>;
+type CompletionFields = Pick<CanaryEvent, 'type' | 'value' | 'version' | 'receipt' | 'code'>;
 
 function asIfLinearizable(event: CanaryEvent): CanaryEvent {
   const { receipt } = event;
@@ -163,6 +163,6 @@ function asIfLinearizable(event: CanaryEvent): CanaryEvent {
   return { ...event, receipt: { ...receipt, guarantee: 'linearizable', degraded: false } };
 }
 
-function worst(verdicts: readonly CanaryVerdict[]): CanaryVerdict {
+function worstVerdict(verdicts: readonly CanaryVerdict[]): CanaryVerdict {
   return (['invalid', 'undecided', 'valid'] as const).find((verdict) => verdicts.includes(verdict)) ?? 'idle';
 }

@@ -26,7 +26,7 @@ type View = Pick<
 > & { readonly cluster: Omit<ClusterSummary, 'isStandalone'> };
 
 export class ClusterMonitor {
-  readonly #ids: readonly string[];
+  readonly #nodeIds: readonly string[];
   readonly #zones: ReadonlyMap<string, readonly string[]>;
   readonly #timeline: FaultTimeline;
   readonly #nodes = new LatestResult<readonly NodeObservation[]>([]);
@@ -44,7 +44,7 @@ export class ClusterMonitor {
     clock: ConsoleClock,
     private readonly pendingActions: PendingActions,
   ) {
-    this.#ids = cluster.nodes.map(({ id }) => id);
+    this.#nodeIds = cluster.nodes.map(({ id }) => id);
     this.#zones = zonesOf(cluster.nodes);
     this.#timeline = new FaultTimeline(clock);
   }
@@ -77,7 +77,7 @@ export class ClusterMonitor {
 
   view(): View {
     const { name, replicas, nodes, links, processes } = this.cluster;
-    const faultSummary = new LinkFaultSummary(this.#ids, this.#linkFaults.value);
+    const faultSummary = new LinkFaultSummary(this.#nodeIds, this.#linkFaults.value);
     return {
       cluster: {
         name,
@@ -92,7 +92,9 @@ export class ClusterMonitor {
       },
       nodes: nodes.map((node) => this.#nodeView(node, faultSummary)),
       zones: [...this.#zones].map(([zone, ids]) => ({ name: zone, nodes: ids, slowMs: faultSummary.slowMsOf(...ids) })),
-      links: this.#ids.flatMap((a, index) => this.#ids.slice(index + 1).map((b) => this.#linkView(a, b, faultSummary))),
+      links: this.#nodeIds.flatMap((a, index) =>
+        this.#nodeIds.slice(index + 1).map((b) => this.#linkView(a, b, faultSummary)),
+      ),
       sides: faultSummary.sides,
       apart: faultSummary.apart(this.pendingActions.drawn),
       faults: this.#timeline.view(),
@@ -113,7 +115,7 @@ export class ClusterMonitor {
       return withZoneNames(ids, this.#zones).map((name) => `${name} ${state}`);
     });
     return [
-      ...new LinkFaultSummary(this.#ids, this.#linkFaults.value, this.#zones).labels().map(fault),
+      ...new LinkFaultSummary(this.#nodeIds, this.#linkFaults.value, this.#zones).labels().map(fault),
       ...processes.map(fault),
       // The label of a clock-drift fault changes on every poll, so identify the fault by the fixed `about` string
       // instead.
@@ -128,7 +130,7 @@ export class ClusterMonitor {
       .filter(({ state }) => ['down', 'paused', 'silent'].includes(state))
       .map(({ id }) => id);
     const description = await Promise.all(
-      this.#ids
+      this.#nodeIds
         .filter((id) => !away.includes(id))
         .map(async (id) => [id, await this.cluster.observer.inside(id).catch(() => undefined)] as const),
     );
@@ -170,20 +172,20 @@ function policyChange(policy: Policy): SeenFault {
 
 /** Holds the latest result of a repeated query whose calls may overlap. */
 class LatestResult<T> {
-  #asked = 0;
-  #shown = 0;
+  #lastStartedQuery = 0;
+  #lastAppliedQuery = 0;
 
   constructor(public value: T) {}
 
   /** Runs the query. Keeps the previous value if the query fails or a later call has already finished. */
   async ask(question: () => Promise<T>): Promise<void> {
-    const turn = (this.#asked += 1);
+    const turn = (this.#lastStartedQuery += 1);
     const answer = await question().then(
       (value) => ({ value }),
       () => undefined,
     );
-    if (answer === undefined || turn < this.#shown) return;
-    this.#shown = turn;
+    if (answer === undefined || turn < this.#lastAppliedQuery) return;
+    this.#lastAppliedQuery = turn;
     this.value = answer.value;
   }
 }

@@ -1,8 +1,8 @@
 /** The console's HTTP server: static files, cluster state, the event stream, and the control and key endpoints. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Tls } from '../ports/tls.js';
-import { hostNames } from '../edge/host-names.js';
-import { openHttpPort, connectionSecurityOf } from '../edge/http-port.js';
+import { buildHostAllowlist } from '../edge/host-allowlist.js';
+import { startHttpListener, connectionSecurityOf } from '../edge/http-listener.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
 import { VALUE_BYTES_MAX } from '../core/defaults.js';
 import type { ErrorCode } from '../core/errors.js';
@@ -12,7 +12,7 @@ import {
   checkControlAccess,
   checkReadAccess,
   hasToken,
-  withoutData,
+  redactKeysAndValues,
   type AccessRules,
   type HttpRefusal,
 } from './access.js';
@@ -60,7 +60,7 @@ const LOOPBACK = '127.0.0.1';
 const BODY_BYTES_MAX = 16 * 1024;
 /** Leaves space for the JSON escapes of a value of the maximum size. */
 const KEY_BODY_BYTES_MAX = 8 * VALUE_BYTES_MAX;
-const STATUS_OF: Partial<Record<ErrorCode, number>> = {
+const HTTP_STATUS_BY_ERROR_CODE: Partial<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
   UNAUTHENTICATED: 403,
   PERMISSION_DENIED: 403,
@@ -75,7 +75,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const watchers = new EventStreams(() => site.shown.console);
   const where = { host, port: options.port, tls: options.tls };
   let answer = (_: IncomingMessage, response: ServerResponse): void => void response.destroy();
-  const server = await openHttpPort(where, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
+  const server = await startHttpListener(where, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     const { isLocal, isEncrypted } = connectionSecurityOf(request);
     if (isLocal || isEncrypted || options.tls === undefined) answer(request, response);
     else refuse(response, NOT_SECURE);
@@ -83,7 +83,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const { port } = server;
   const isOpen = !isLoopback(host);
   const isSecured = options.tls !== undefined;
-  const rules: AccessRules = { token, hosts: hostNames(host, options.allowedHosts ?? []), isOpen, isSecured };
+  const rules: AccessRules = { token, hosts: buildHostAllowlist(host, options.allowedHosts ?? []), isOpen, isSecured };
   const site: ConsoleHandler = new ConsoleHandler(options, rules, files, watchers);
   answer = (request, response) => void site.answer(request, response);
   return {
@@ -116,7 +116,7 @@ class ConsoleHandler {
       const requester = { headers: request.headers, remoteAddress: request.socket.remoteAddress };
       const path = (request.url ?? '/').split('?', 1)[0]!;
       if (path === '/api/control' || path === '/api/keys') {
-        if (request.method !== 'POST') return wrongMethod(response, 'POST');
+        if (request.method !== 'POST') return sendMethodNotAllowed(response, 'POST');
         const refusal = checkControlAccess(this.rules, requester);
         if (refusal !== undefined) return refuse(response, refusal);
         if (path === '/api/control') return await answerPost(response, BODY_BYTES_MAX, (body) => this.#control(body));
@@ -124,7 +124,7 @@ class ConsoleHandler {
           answerKeyRequest(this.shown.keys, parseKeyRequest(body)),
         );
       }
-      if (request.method !== 'GET' && request.method !== 'HEAD') return wrongMethod(response, 'GET, HEAD');
+      if (request.method !== 'GET' && request.method !== 'HEAD') return sendMethodNotAllowed(response, 'GET, HEAD');
       const refusal = checkReadAccess(this.rules, requester);
       return refusal === undefined ? await this.#handleGet(path, response) : refuse(response, refusal);
     } catch (error) {
@@ -137,7 +137,7 @@ class ConsoleHandler {
   async #handleGet(path: string, response: ServerResponse): Promise<void> {
     if (path === '/api/state') {
       const view = await this.shown.console.freshView();
-      return sendJson(response, 200, hasToken(this.rules, response.req.headers) ? view : withoutData(view));
+      return sendJson(response, 200, hasToken(this.rules, response.req.headers) ? view : redactKeysAndValues(view));
     }
     if (path === '/api/events') {
       if (this.watchers.add(response, PAGE_HEADERS)) return;
@@ -161,7 +161,7 @@ async function answerPost(
   bytesMax: number,
   run: (body: unknown) => Promise<unknown>,
 ): Promise<void> {
-  const text = await bodyOf(response.req, bytesMax);
+  const text = await readBody(response.req, bytesMax);
   if (text === undefined) {
     const message = `The body may have at most ${bytesMax} bytes. Nothing was done.`;
     return sendJson(response, 413, { error: { code: 'too_large', message } });
@@ -170,14 +170,14 @@ async function answerPost(
     sendJson(response, 200, await run(parseBody(text)));
   } catch (error) {
     const { code, message } = failureOf(error);
-    sendJson(response, STATUS_OF[code] ?? 503, { error: { code, message } });
+    sendJson(response, HTTP_STATUS_BY_ERROR_CODE[code] ?? 503, { error: { code, message } });
   }
 }
 
 /**
  * Reads the request body. Resolves with undefined as soon as it is known to exceed the limit, and discards the rest.
  */
-function bodyOf(request: IncomingMessage, bytesMax: number): Promise<string | undefined> {
+function readBody(request: IncomingMessage, bytesMax: number): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
     if (Number(request.headers['content-length']) > bytesMax) return resolve(undefined);
     const parts: Buffer[] = [];
@@ -213,7 +213,7 @@ function refuse(response: ServerResponse, { status, code, reason }: HttpRefusal)
   sendJson(response, status, { error: { code, message: reason } });
 }
 
-function wrongMethod(response: ServerResponse, allowed: string): void {
+function sendMethodNotAllowed(response: ServerResponse, allowed: string): void {
   response.setHeader('allow', allowed);
   sendJson(response, 405, {
     error: { code: 'wrong_method', message: `This HTTP method is not allowed for this path. Use ${allowed}.` },

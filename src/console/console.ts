@@ -2,7 +2,7 @@
 import { invalidArgument, permanentRefusal } from '../core/errors.js';
 import type { LiveSample } from '../core/live/live-sample.js';
 import type { Timer } from '../ports/clock.js';
-import type { ConsoleView, Control, LevelMetrics, LoadSettings, PerLevel, SecondView } from './api.js';
+import type { ConsoleView, Control, LevelMetrics, LoadSettings, PerLevel, ChartSample } from './api.js';
 import { Canary } from './canary.js';
 import { ClusterMonitor } from './cluster-monitor.js';
 import { Controls } from './controls.js';
@@ -13,7 +13,7 @@ import { LevelStats, counterfactualViewOf } from './level-stats.js';
 import { perLevel } from '../core/level.js';
 import { LoadGenerator } from './load-generator.js';
 import type { PinnedClient, ConsoleClock, ConsoleCluster, HistoryChecker, SavedPolicy } from './ports.js';
-import { expectedGuarantee, reasonsOf } from './guarantee-explanations.js';
+import { expectedGuarantee, explainMissedGuarantee } from './guarantee-explanations.js';
 import type { TourCluster } from './tour/step-types.js';
 import { Tour } from './tour/tour.js';
 import { TrafficStats } from './traffic-stats.js';
@@ -31,9 +31,9 @@ const DETAILS_POLL_INTERVAL_MS = 2_000;
 /** Maximum time that `close` waits for the tour's changes to be undone. */
 const CLOSE_TIMEOUT_MS = 10_000;
 
-const NOT_ADMIN =
+const NOT_ADMIN_MESSAGE =
   'This needs the admin permission on all keys. Nothing was done. Start the console as an administrator.';
-const TOUR_NEEDS_LOAD =
+const TOUR_NEEDS_LOAD_MESSAGE =
   'The tour writes keys, and the demo load is off. Nothing was done. Turn on the demo load first.';
 
 export interface ConsoleDeps {
@@ -49,8 +49,8 @@ export interface ConsoleDeps {
 
 interface ConsoleListener {
   view(view: ConsoleView): void;
-  second(second: SecondView): void;
-  traffic?(second: SecondView): void;
+  second(second: ChartSample): void;
+  traffic?(second: ChartSample): void;
 }
 
 /** Polls the cluster and generates load only while there is at least one listener. Always records traffic. */
@@ -71,7 +71,7 @@ export class Console {
 
   constructor(private readonly deps: ConsoleDeps) {
     const { cluster, clock, random, judge, savedPolicy } = deps;
-    this.#trafficTimer = clock.every(SECOND_MS, () => this.#closeTrafficSecond());
+    this.#trafficTimer = clock.every(SECOND_MS, () => this.#publishTrafficSample());
     this.#events = new EventFeed(clock);
     this.#controls = new Controls({ cluster, eventFeed: this.#events, refresh: () => this.#pollAll() });
     this.#monitor = new ClusterMonitor(cluster, clock, this.#controls);
@@ -80,7 +80,7 @@ export class Console {
     this.#canary = new Canary({ callers, judge, clock, random });
     if (deps.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
     this.#tour = new Tour({
-      stage: this.#stage(callers),
+      stage: this.#createTourCluster(callers),
       clock,
       savedPolicy,
       changed: () => this.#publish(),
@@ -97,11 +97,11 @@ export class Console {
     };
   }
 
-  history(): SecondView[] {
+  history(): ChartSample[] {
     return this.#stats.history();
   }
 
-  trafficHistory(): readonly SecondView[] {
+  trafficHistory(): readonly ChartSample[] {
     return this.#traffic.history;
   }
 
@@ -121,7 +121,7 @@ export class Console {
     const promisesOf = (metrics: PerLevel<LevelMetrics>, hasWritesAtOne: boolean): ConsoleView['promises'] =>
       perLevel((level) => ({
         guarantee: expectedGuarantee(level, clusterView.cluster.policy),
-        reasons: reasonsOf(level, metrics[level], { ...clusterView.cluster, hasWritesAtOne }),
+        reasons: explainMissedGuarantee(level, metrics[level], { ...clusterView.cluster, hasWritesAtOne }),
       }));
     // The demo load uses each key at one level only, so its writes at ONE never affect another level.
     const hasWritesAtOne = !this.#load.settings.running && traffic.ONE.writeLatency?.p50Ms !== undefined;
@@ -159,7 +159,7 @@ export class Console {
    * queue. Rejects with a FulcrumError.
    */
   async control(control: Control): Promise<void> {
-    if (this.deps.cluster.nodes.length === 0) throw permanentRefusal('PERMISSION_DENIED', NOT_ADMIN);
+    if (this.deps.cluster.nodes.length === 0) throw permanentRefusal('PERMISSION_DENIED', NOT_ADMIN_MESSAGE);
     switch (control.do) {
       case 'tour-stay':
         return this.#tour.heartbeat(control.page);
@@ -168,7 +168,8 @@ export class Console {
       case 'tour':
         // The tour cuts links, so fail early if the cluster has no fault-injection proxies.
         this.#controls.requireLinks();
-        if (this.deps.isStandalone === true && !this.#load.settings.running) throw invalidArgument(TOUR_NEEDS_LOAD);
+        if (this.deps.isStandalone === true && !this.#load.settings.running)
+          throw invalidArgument(TOUR_NEEDS_LOAD_MESSAGE);
         this.#tour.heartbeat(control.page);
         return this.#enqueue(() => this.#tour.perform(control.step));
       case 'load':
@@ -209,14 +210,17 @@ export class Console {
     return done;
   }
 
-  /** The linearizability check writes too, so it runs only together with the demo load. */
+  /**
+   * Applies the demo load's settings. The live linearizability check also writes to the cluster, so it starts and stops
+   * with the load.
+   */
   #setLoad(settings: LoadSettings): void {
     this.#load.settings = settings;
     if (settings.running && this.#listeners.size > 0) this.#canary.start();
     else this.#canary.stop();
   }
 
-  #closeTrafficSecond(): void {
+  #publishTrafficSample(): void {
     const second = this.#traffic.closeSecond(this.deps.clock.wallMs(), sidesOf(this.deps.cluster.live()));
     if (second !== undefined) for (const listener of this.#listeners) listener.traffic?.(second);
   }
@@ -270,7 +274,7 @@ export class Console {
    * Builds the cluster interface for the guided tour. It uses the same controls as an operator, so the console displays
    * the tour's actions.
    */
-  #stage(callers: readonly PinnedClient[]): TourCluster {
+  #createTourCluster(callers: readonly PinnedClient[]): TourCluster {
     const { nodes, operator } = this.deps.cluster;
     return {
       nodes: nodes.map(({ id }) => id),

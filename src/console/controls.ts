@@ -31,13 +31,15 @@ export class Controls implements PendingActions {
     switch (control.do) {
       case 'cut':
         await this.requireLinks().cut(control.a, control.b);
-        return this.#done(`link ${control.a}—${control.b} cut`);
+        return this.#recordAction(`link ${control.a}—${control.b} cut`);
       case 'mend':
         await this.requireLinks().restore(control.a, control.b);
-        return this.#done(`link ${control.a}—${control.b} restored`);
+        return this.#recordAction(`link ${control.a}—${control.b} restored`);
       case 'slow':
         await this.requireLinks().slow(control.node, control.ms);
-        return this.#done(`every link of ${control.node} ${control.ms > 0 ? `+${control.ms} ms` : 'at full speed'}`);
+        return this.#recordAction(
+          `every link of ${control.node} ${control.ms > 0 ? `+${control.ms} ms` : 'at full speed'}`,
+        );
       case 'partition':
         return this.isolate(control.apart);
       case 'kill':
@@ -58,7 +60,9 @@ export class Controls implements PendingActions {
     this.drawn = apart.length === nodes.length ? [] : apart;
     await this.requireLinks().isolate(this.drawn);
     const rest = nodes.map(({ id }) => id).filter((id) => !this.drawn.includes(id));
-    this.#done(this.drawn.length === 0 ? 'no link is cut' : `partition: ${this.drawn.join(' ')} | ${rest.join(' ')}`);
+    this.#recordAction(
+      this.drawn.length === 0 ? 'no link is cut' : `partition: ${this.drawn.join(' ')} | ${rest.join(' ')}`,
+    );
   }
 
   /** Removes all faults, including those injected outside this console. */
@@ -68,7 +72,7 @@ export class Controls implements PendingActions {
     const nodes = await cluster.observer.observe();
     const down = nodes.filter(({ id, state }) => state === 'down' && !this.starting.has(id)).map(({ id }) => id);
     await this.#whileStarting(down, () => processes.heal());
-    this.#done('all faults removed');
+    this.#recordAction('all faults removed');
   }
 
   async changePolicy(policy: Policy): Promise<void> {
@@ -77,7 +81,7 @@ export class Controls implements PendingActions {
     try {
       const unreached = await cluster.operator.changePolicy(policy);
       await refresh();
-      this.#done(`policy changed to ${policy}${unreached.length > 0 ? `: ${unreachedText(unreached)}` : ''}`);
+      this.#recordAction(`policy changed to ${policy}${unreached.length > 0 ? `: ${unreachedText(unreached)}` : ''}`);
     } finally {
       this.policyWanted = undefined;
     }
@@ -101,7 +105,7 @@ export class Controls implements PendingActions {
   async #performOnZone(control: ZoneControl): Promise<void> {
     const { nodes, observer } = this.deps.cluster;
     if ('ms' in control || 'otherZone' in control)
-      return this.#done(await changeZoneLinks(this.requireLinks(), nodes, control));
+      return this.#recordAction(await changeZoneLinks(this.requireLinks(), nodes, control));
     const inside = nodesInZone(nodes, control.zone);
     const affected = (await observer.observe()).filter(
       ({ id, state }) => inside.includes(id) && appliesTo(control.do, state),
@@ -118,7 +122,9 @@ export class Controls implements PendingActions {
     await this.#whileStarting(what === 'restart' ? nodes : [], () =>
       Promise.all(nodes.map((node) => processes[what](node))),
     );
-    this.#done(`${label} ${{ kill: 'killed', pause: 'paused', resume: 'resumed', restart: 'restarted' }[what]}`);
+    this.#recordAction(
+      `${label} ${{ kill: 'killed', pause: 'paused', resume: 'resumed', restart: 'restarted' }[what]}`,
+    );
   }
 
   async #whileStarting(nodes: readonly string[], run: () => Promise<unknown>): Promise<void> {
@@ -130,7 +136,7 @@ export class Controls implements PendingActions {
     }
   }
 
-  #done(text: string): void {
+  #recordAction(text: string): void {
     this.deps.eventFeed.done(text);
   }
 }

@@ -7,15 +7,15 @@ import type { Lag } from './level-stats.js';
 import { formatErrorEvent, formatReceiptEvent, formatStaleEvent } from './event-format.js';
 import type { ConsoleClock } from './ports.js';
 
-const KEPT_MAX = 40;
+const EVENTS_MAX = 40;
 /** Identical events within this interval are merged. */
-const SAME_WITHIN_MS = 10_000;
+const MERGE_WINDOW_MS = 10_000;
 
 type Kind = EventView['kind'];
 
 export class EventFeed {
   /** Events by deduplication key, least recently updated first. */
-  readonly #lines = new Map<string, EventView>();
+  readonly #eventsByKey = new Map<string, EventView>();
   #lastId = 0;
 
   constructor(private readonly clock: ConsoleClock) {}
@@ -40,18 +40,21 @@ export class EventFeed {
 
   /** Returns the events, newest first. Within one second, warnings precede successful responses. */
   recent(): EventView[] {
-    return [...this.#lines.values()].sort(
-      (a, b) => Math.floor(b.atMs / 1_000) - Math.floor(a.atMs / 1_000) || rank(b) - rank(a) || b.id - a.id,
+    return [...this.#eventsByKey.values()].sort(
+      (a, b) =>
+        Math.floor(b.atMs / 1_000) - Math.floor(a.atMs / 1_000) ||
+        displayPriority(b) - displayPriority(a) ||
+        b.id - a.id,
     );
   }
 
   #add(kind: Kind, level: Level | undefined, text: string, name = text): void {
     const nowMs = this.clock.wallMs();
-    const known = this.#lines.get(name);
-    const isFresh = known !== undefined && nowMs - known.atMs <= SAME_WITHIN_MS;
+    const known = this.#eventsByKey.get(name);
+    const isFresh = known !== undefined && nowMs - known.atMs <= MERGE_WINDOW_MS;
     // Reinsert the entry so that the map stays ordered by recency.
-    if (known !== undefined) this.#lines.delete(name);
-    this.#lines.set(name, {
+    if (known !== undefined) this.#eventsByKey.delete(name);
+    this.#eventsByKey.set(name, {
       id: isFresh ? known.id : (this.#lastId += 1),
       kind,
       level,
@@ -59,10 +62,10 @@ export class EventFeed {
       atMs: nowMs,
       times: isFresh ? known.times + 1 : 1,
     });
-    if (this.#lines.size > KEPT_MAX) this.#lines.delete(this.#lines.keys().next().value!);
+    if (this.#eventsByKey.size > EVENTS_MAX) this.#eventsByKey.delete(this.#eventsByKey.keys().next().value!);
   }
 }
 
-function rank({ kind }: { readonly kind: Kind }): number {
+function displayPriority({ kind }: { readonly kind: Kind }): number {
   return ['answer', 'weak', 'stale', 'error', 'operator'].indexOf(kind);
 }

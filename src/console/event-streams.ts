@@ -3,11 +3,11 @@
  * slowly. A browser cannot send the token with an event stream, so the events contain no keys or values.
  */
 import type { ServerResponse } from 'node:http';
-import { withoutData } from './access.js';
-import type { ConsoleView, EventName, SecondView } from './api.js';
+import { redactKeysAndValues } from './access.js';
+import type { ConsoleView, EventName, ChartSample } from './api.js';
 import type { Console } from './console.js';
 
-export const PAGES_MAX = 16;
+export const EVENT_STREAMS_MAX = 16;
 /** Maximum number of unsent bytes buffered for one browser tab before it is disconnected. */
 const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
 const CLOSE_GRACE_MS = 5_000;
@@ -22,21 +22,21 @@ export class EventStreams {
    * Starts a server-sent event stream. Returns false, without writing a response, if too many streams are already open.
    */
   add(response: ServerResponse, headers: Readonly<Record<string, string>>): boolean {
-    if (this.#responses.size >= PAGES_MAX) return false;
+    if (this.#responses.size >= EVENT_STREAMS_MAX) return false;
     this.#responses.add(response);
     response.writeHead(200, { ...headers, 'content-type': 'text/event-stream; charset=utf-8' });
     const send = (name: EventName, data: unknown): void => this.#send(response, name, data);
     const shown = this.present();
     const leave = shown.listen({
-      view: (view: ConsoleView) => send('view', withoutData(view)),
-      second: (second: SecondView) => send('seconds', [second]),
-      traffic: (second: SecondView) => send('traffic', [second]),
+      view: (view: ConsoleView) => send('view', redactKeysAndValues(view)),
+      second: (second: ChartSample) => send('seconds', [second]),
+      traffic: (second: ChartSample) => send('traffic', [second]),
     });
     response.on('close', () => {
       this.#responses.delete(response);
       leave();
     });
-    send('view', withoutData(shown.view()));
+    send('view', redactKeysAndValues(shown.view()));
     send('seconds', shown.history());
     send('traffic', shown.trafficHistory());
     return true;
@@ -50,15 +50,15 @@ export class EventStreams {
     if (response.destroyed || response.writableEnded) return;
     if (response.writableLength > BACKLOG_BYTES_MAX) {
       const text = 'This page did not keep up with updates and was disconnected. Reload it.';
-      response.end(event('notice', { text }));
+      response.end(formatServerSentEvent('notice', { text }));
       // Force the connection closed after a grace period, because a client that has stopped reading would hold it open
       // indefinitely.
       return void setTimeout(() => response.destroy(), CLOSE_GRACE_MS).unref();
     }
-    response.write(event(name, data));
+    response.write(formatServerSentEvent(name, data));
   }
 }
 
-function event(name: EventName, data: unknown): string {
+function formatServerSentEvent(name: EventName, data: unknown): string {
   return `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
 }

@@ -2,7 +2,7 @@
 import type { FaultView } from './api.js';
 import type { ConsoleClock } from './ports.js';
 
-const KEPT_MAX = 100;
+const FAULTS_MAX = 100;
 /**
  * Faults shorter than this are left off the timeline. They are transient states, observed while a partition is being
  * applied link by link.
@@ -34,7 +34,7 @@ export class FaultTimeline {
       return fault.kind === 'fault' && nowMs - fault.fromMs < MIN_DURATION_MS ? [] : [{ ...fault, toMs: nowMs }];
     });
     const begun = [...ongoing.values()].map((one) => ({ ...one, id: (this.#lastId += 1), fromMs: nowMs }));
-    this.#faults = [...known, ...begun].slice(-KEPT_MAX);
+    this.#faults = [...known, ...begun].slice(-FAULTS_MAX);
   }
 
   /** Returns the faults, oldest first. */

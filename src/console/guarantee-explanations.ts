@@ -11,13 +11,13 @@ export function expectedGuarantee(level: Level, policy: Policy): Guarantee {
   return prefersConsistency(policy) ? 'linearizable' : 'quorum';
 }
 
-interface Situation extends Pick<ClusterSummary, 'policy' | 'settling'> {
+interface PolicyContext extends Pick<ClusterSummary, 'policy' | 'settling'> {
   /** Whether clients wrote at ONE, to keys that the described requests may have used too. */
   readonly hasWritesAtOne?: boolean;
 }
 
 /** Returns one sentence per cause, or an empty list if no request fell short of the level's guarantee. */
-export function reasonsOf(level: Level, figures: LevelMetrics, situation: Situation): string[] {
+export function explainMissedGuarantee(level: Level, figures: LevelMetrics, situation: PolicyContext): string[] {
   const { policy, settling } = situation;
   const { degraded, mayDiverge = 0, afterLatencyWrites, stale, guarantees, errors } = figures;
   const isFull = Object.keys(guarantees).every(
@@ -38,19 +38,19 @@ export function reasonsOf(level: Level, figures: LevelMetrics, situation: Situat
     ...new Set(refused.map(failureReason)),
     ...weaker,
     ...(isOdd && !isFull ? [weakerReason(afterLatencyWrites, situation)] : []),
-    ...(isOdd && stale > 0 ? [`Some reads missed a write that was made ${withoutConsensus(situation)}.`] : []),
+    ...(isOdd && stale > 0 ? [`Some reads missed a write that was made ${withoutConsensusText(situation)}.`] : []),
   ];
 }
 
 /** `afterLatencyWrites` is undefined if the nodes are too old to report the cause. */
-function weakerReason(afterLatencyWrites: number | undefined, situation: Situation): string {
+function weakerReason(afterLatencyWrites: number | undefined, situation: PolicyContext): string {
   if (afterLatencyWrites === undefined) return 'Some receipts reported a weaker guarantee.';
   if (afterLatencyWrites === 0) return 'Some receipts reported a weaker guarantee, as they do during a policy change.';
-  return `A key last written ${withoutConsensus(situation)} gets the weaker “quorum” guarantee until its next consensus write.`;
+  return `A key last written ${withoutConsensusText(situation)} gets the weaker “quorum” guarantee until its next consensus write.`;
 }
 
 /** A receipt does not say why a write skipped consensus, so this names only the causes that can apply. */
-function withoutConsensus({ policy, hasWritesAtOne = false }: Situation): string {
+function withoutConsensusText({ policy, hasWritesAtOne = false }: PolicyContext): string {
   const causes = [
     ...(servesWithoutMajority(policy) ? ['on the minority side of a partition'] : []),
     ...(hasWritesAtOne ? ['at ONE'] : []),

@@ -2,7 +2,7 @@
 import type { ClusterLive } from '../core/live/cluster-stats.js';
 import { sumCounts } from '../core/live/sum-counts.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
-import type { PerLevel, CounterfactualView, LevelMetrics, Percentiles, SecondView } from './api.js';
+import type { PerLevel, CounterfactualView, LevelMetrics, Percentiles, ChartSample } from './api.js';
 import { ifEnoughSamples } from './sample-size.js';
 import { splitBySide, type Sides } from './partition-sides.js';
 import type { ErrorCode } from '../core/errors.js';
@@ -19,12 +19,12 @@ export interface Lag {
 }
 
 /** One second's requests, by the node that received them. */
-type Second = Map<string, PerLevel<Tally>>;
+type TalliesByNode = Map<string, PerLevel<Tally>>;
 
 export class LevelStats {
-  #current: Second = new Map();
-  #recent: { readonly atMs: number; readonly second: Second }[] = [];
-  #history: SecondView[] = [];
+  #currentTallies: TalliesByNode = new Map();
+  #recentTallies: { readonly atMs: number; readonly second: TalliesByNode }[] = [];
+  #history: ChartSample[] = [];
 
   answered(node: string, level: Level, receipt: Receipt, latencyMs: number, lag?: Lag): void {
     const tally = this.#tally(node, level);
@@ -48,17 +48,17 @@ export class LevelStats {
   }
 
   /** Ends the current one-second measurement interval, adds it to the history and returns its statistics. */
-  closeSecond(atMs: number, sides: Sides = []): SecondView {
-    const second = this.#current;
-    this.#current = new Map();
-    this.#recent = [...this.#recent, { atMs, second }].slice(-SUMMARY_SECONDS);
+  closeSecond(atMs: number, sides: Sides = []): ChartSample {
+    const second = this.#currentTallies;
+    this.#currentTallies = new Map();
+    this.#recentTallies = [...this.#recentTallies, { atMs, second }].slice(-SUMMARY_SECONDS);
     const partition = splitBySide(sides, [...second.keys()], (nodes) => metricsOf([second], nodes));
     const point = { atMs, levels: metricsOf([second]), partition };
     this.#history = [...this.#history, point].slice(-HISTORY_SECONDS);
     return point;
   }
 
-  history(): SecondView[] {
+  history(): ChartSample[] {
     return this.#history;
   }
 
@@ -68,15 +68,15 @@ export class LevelStats {
     { nodes, sinceMs = 0 }: { readonly nodes?: readonly string[] | undefined; readonly sinceMs?: number } = {},
   ): { readonly seconds: number; readonly levels: PerLevel<LevelMetrics> } {
     // Select the samples of the last ten seconds, with 500 ms of tolerance for a late sampling timer.
-    const recent = this.#recent
+    const recent = this.#recentTallies
       .filter(({ atMs }) => atMs >= sinceMs && nowMs - atMs < SUMMARY_SECONDS * 1_000 + 500)
       .map(({ second }) => second);
     return { seconds: recent.length, levels: metricsOf(recent, nodes) };
   }
 
   #tally(node: string, level: Level): Tally {
-    if (!this.#current.has(node)) this.#current.set(node, emptySecond());
-    return this.#current.get(node)![level];
+    if (!this.#currentTallies.has(node)) this.#currentTallies.set(node, emptyLevelTallies());
+    return this.#currentTallies.get(node)![level];
   }
 }
 
@@ -100,18 +100,24 @@ interface Tally extends Counts {
   readonly guarantees: Partial<Record<Guarantee, number>>;
 }
 
-function counts(of: (name: keyof Counts) => number): Counts {
+function buildCounts(of: (name: keyof Counts) => number): Counts {
   return Object.fromEntries(COUNTERS.map((name) => [name, of(name)])) as Counts;
 }
 
-function emptySecond(): PerLevel<Tally> {
-  return perLevel(() => ({ ...counts(() => 0), readLatencies: [], writeLatencies: [], errors: {}, guarantees: {} }));
+function emptyLevelTallies(): PerLevel<Tally> {
+  return perLevel(() => ({
+    ...buildCounts(() => 0),
+    readLatencies: [],
+    writeLatencies: [],
+    errors: {},
+    guarantees: {},
+  }));
 }
 
-function metricsOf(seconds: readonly Second[], nodes?: readonly string[]): PerLevel<LevelMetrics> {
+function metricsOf(seconds: readonly TalliesByNode[], nodes?: readonly string[]): PerLevel<LevelMetrics> {
   const selected = seconds.flatMap((second) => [...second]).filter(([node]) => nodes?.includes(node) ?? true);
   return perLevel((level) =>
-    figuresOf(
+    summarizeTallies(
       selected.map(([, tallies]) => tallies[level]),
       seconds.length,
     ),
@@ -123,8 +129,8 @@ function percentilesOf(latencies: readonly number[]): Percentiles {
   return { p50Ms: percentile(sorted, 0.5), p99Ms: percentile(sorted, 0.99) };
 }
 
-function figuresOf(tallies: readonly Tally[], seconds: number): LevelMetrics {
-  const sums = counts((name) => tallies.reduce((total, tally) => total + tally[name], 0));
+function summarizeTallies(tallies: readonly Tally[], seconds: number): LevelMetrics {
+  const sums = buildCounts((name) => tallies.reduce((total, tally) => total + tally[name], 0));
   const reads = tallies.flatMap((tally) => tally.readLatencies);
   const writes = tallies.flatMap((tally) => tally.writeLatencies);
   const latencies = [...reads, ...writes].sort((a, b) => a - b);

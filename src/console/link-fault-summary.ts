@@ -12,12 +12,12 @@ export class LinkFaultSummary {
     /** The nodes of each zone. Labels name a zone instead of all its nodes. */
     private readonly zones: ReadonlyMap<string, readonly string[]> = new Map(),
   ) {
-    this.sides = this.#sides();
+    this.sides = this.#findConnectedGroups();
   }
 
   /** Describes the faults on the link between two nodes. Returns undefined if there are none. */
   between(a: string, b: string): { readonly isCut: boolean; readonly text: string } | undefined {
-    const [there, back] = [this.#along(a, b), this.#along(b, a)];
+    const [there, back] = [this.#faultsInDirection(a, b), this.#faultsInDirection(b, a)];
     const isCut = [...there, ...back].some((fault) => fault.isCut);
     // If the link is cut, leave its other faults, such as added latency, out of the description.
     const description = (faults: readonly LinkFault[]): string =>
@@ -33,7 +33,7 @@ export class LinkFaultSummary {
   slowMsOf(...group: readonly string[]): number {
     const others = this.nodes.filter((other) => !group.includes(other));
     const ways = others.flatMap((other) =>
-      group.flatMap((node) => [this.#along(node, other), this.#along(other, node)]),
+      group.flatMap((node) => [this.#faultsInDirection(node, other), this.#faultsInDirection(other, node)]),
     );
     return ways.length === 0 ? 0 : Math.min(...ways.map((way) => Math.max(0, ...way.map(({ slowMs }) => slowMs))));
   }
@@ -61,7 +61,7 @@ export class LinkFaultSummary {
     for (const [index, a] of parties.entries()) {
       for (const b of parties.slice(index + 1)) {
         const fault = this.between(a, b);
-        if (fault === undefined || (fault.isCut && this.#isAcross(a, b))) continue;
+        if (fault === undefined || (fault.isCut && this.#crossesPartition(a, b))) continue;
         byText.set(fault.text, [...(byText.get(fault.text) ?? []), [a, b]]);
       }
     }
@@ -90,17 +90,17 @@ export class LinkFaultSummary {
     return [...new Set(names)];
   }
 
-  #along(from: string, to: string): readonly LinkFault[] {
+  #faultsInDirection(from: string, to: string): readonly LinkFault[] {
     return this.faults.filter((fault) => fault.from === from && fault.to === to);
   }
 
-  #isAcross(a: string, b: string): boolean {
+  #crossesPartition(a: string, b: string): boolean {
     const sideOf = (node: string) => this.sides.find((side) => side.includes(node));
     return this.nodes.includes(a) && this.nodes.includes(b) && sideOf(a) !== sideOf(b);
   }
 
-  #sides(): string[][] {
-    const isCut = (from: string, to: string): boolean => this.#along(from, to).some((fault) => fault.isCut);
+  #findConnectedGroups(): string[][] {
+    const isCut = (from: string, to: string): boolean => this.#faultsInDirection(from, to).some((fault) => fault.isCut);
     const sides: string[][] = [];
     const left = new Set(this.nodes);
     for (const first of this.nodes) {

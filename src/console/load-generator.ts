@@ -35,22 +35,22 @@ export class LoadGenerator {
   settings = LOAD_DEFAULT;
   readonly #tracker = new StaleReadTracker();
   /** Random run id, used to ignore the sequence numbers in values left by an earlier run. */
-  readonly #run: string;
+  readonly #runId: string;
   #timer: Timer | undefined;
-  #owed = 0;
-  #lastMs = 0;
-  #made = 0;
+  #requestsDue = 0;
+  #lastTickAtMs = 0;
+  #requestsSent = 0;
   #inFlight = 0;
 
   constructor(private readonly deps: LoadDeps) {
-    this.#run = Math.floor(deps.random() * 2 ** 32).toString(36);
+    this.#runId = Math.floor(deps.random() * 2 ** 32).toString(36);
   }
 
   /** Sends requests whenever `settings.running` is true, until {@link stop} is called. */
   start(): void {
     if (this.#timer !== undefined) return;
-    this.#lastMs = this.deps.clock.monotonicMs();
-    this.#owed = 0;
+    this.#lastTickAtMs = this.deps.clock.monotonicMs();
+    this.#requestsDue = 0;
     this.#timer = this.deps.clock.every(TICK_MS, () => this.#tick());
   }
 
@@ -61,20 +61,20 @@ export class LoadGenerator {
 
   #tick(): void {
     const nowMs = this.deps.clock.monotonicMs();
-    const elapsedMs = Math.min(nowMs - this.#lastMs, CATCH_UP_MS);
-    this.#lastMs = nowMs;
+    const elapsedMs = Math.min(nowMs - this.#lastTickAtMs, CATCH_UP_MS);
+    this.#lastTickAtMs = nowMs;
     if (!this.settings.running) return;
-    this.#owed += (elapsedMs / 1_000) * this.settings.ratePerSecond;
-    for (; this.#owed >= 1; this.#owed -= 1) if (this.#inFlight < IN_FLIGHT_MAX) this.#call();
+    this.#requestsDue += (elapsedMs / 1_000) * this.settings.ratePerSecond;
+    for (; this.#requestsDue >= 1; this.#requestsDue -= 1) if (this.#inFlight < IN_FLIGHT_MAX) this.#sendRequest();
   }
 
   /** Sends one request, cycling through levels and clients so that every node receives every level. */
-  #call(): void {
+  #sendRequest(): void {
     const { callers, random } = this.deps;
     const { level: wanted, readShare } = this.settings;
-    const level = wanted === 'EACH' ? LEVELS[this.#made % LEVELS.length]! : wanted;
-    const caller = callers[Math.floor(this.#made / LEVELS.length) % callers.length]!;
-    this.#made += 1;
+    const level = wanted === 'EACH' ? LEVELS[this.#requestsSent % LEVELS.length]! : wanted;
+    const caller = callers[Math.floor(this.#requestsSent / LEVELS.length) % callers.length]!;
+    this.#requestsSent += 1;
     const key = `${KEY_PREFIX}load/${level}/${Math.floor(random() * KEYS_PER_LEVEL)}`;
     const number = random() < readShare ? undefined : this.#tracker.beginWrite(key);
     this.#inFlight += 1;
@@ -88,11 +88,11 @@ export class LoadGenerator {
     const beganMs = clock.monotonicMs();
     try {
       const { value, receipt } = await caller.get(key, { level });
-      const lag = this.#tracker.lagOf(key, this.#numberIn(value), newest, beganMs);
+      const lag = this.#tracker.lagOf(key, this.#parseSequenceNumber(value), newest, beganMs);
       stats.answered(caller.node, level, receipt, clock.monotonicMs() - beganMs, lag);
       eventFeed.answered(caller.node, receipt, lag);
     } catch (error) {
-      this.#failed(caller, 'get', level, error);
+      this.#recordFailure(caller, 'get', level, error);
     }
   }
 
@@ -101,25 +101,25 @@ export class LoadGenerator {
     const beganMs = clock.monotonicMs();
     let isAcknowledged = false;
     try {
-      const { receipt } = await caller.put(key, `${this.#run} #${number}`, { level, ttlMs: KEY_TTL_MS });
+      const { receipt } = await caller.put(key, `${this.#runId} #${number}`, { level, ttlMs: KEY_TTL_MS });
       isAcknowledged = !receipt.superseded;
       stats.answered(caller.node, level, receipt, clock.monotonicMs() - beganMs);
       eventFeed.answered(caller.node, receipt);
     } catch (error) {
-      this.#failed(caller, 'put', level, error);
+      this.#recordFailure(caller, 'put', level, error);
     } finally {
       this.#tracker.endWrite(key, number, isAcknowledged, clock.monotonicMs());
     }
   }
 
-  #failed(caller: PinnedClient, operation: 'get' | 'put', level: Level, error: unknown): void {
+  #recordFailure(caller: PinnedClient, operation: 'get' | 'put', level: Level, error: unknown): void {
     const failure = failureOf(error);
     this.deps.stats.failed(caller.node, level, failure.code);
     this.deps.eventFeed.failed(caller.node, operation, level, failure);
   }
 
-  #numberIn(value: unknown): number {
+  #parseSequenceNumber(value: unknown): number {
     const [run, number] = typeof value === 'string' ? value.split(' #') : [];
-    return run === this.#run ? Number(number) : 0;
+    return run === this.#runId ? Number(number) : 0;
   }
 }

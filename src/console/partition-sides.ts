@@ -1,6 +1,9 @@
-/** Finds the sides of a partition from the nodes' own reports, so that it need not be an injected fault. */
+/**
+ * Finds the sides of a network partition from the link states that the nodes report. This detects real partitions as
+ * well as injected ones.
+ */
 import type { ClusterLive } from '../core/live/cluster-stats.js';
-import type { LevelMetrics, PerLevel, SecondView } from './api.js';
+import type { LevelMetrics, PerLevel, ChartSample } from './api.js';
 
 export type Sides = readonly (readonly string[])[];
 
@@ -27,7 +30,7 @@ export function splitBySide(
   [largest]: Sides,
   nodes: readonly string[],
   metricsOf: (nodes: readonly string[]) => PerLevel<LevelMetrics>,
-): SecondView['partition'] {
+): ChartSample['partition'] {
   if (largest === undefined) return undefined;
   const others = nodes.filter((node) => !largest.includes(node));
   return others.length === 0 ? undefined : { largest: metricsOf(largest), others: metricsOf(others) };

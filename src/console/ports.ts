@@ -116,14 +116,14 @@ export interface SavedPolicy {
   clear(): Promise<void>;
 }
 
-export interface Read {
+export interface ReadOutcome {
   /** Undefined if the key has no value. */
   readonly value: unknown;
   readonly version: string | undefined;
   readonly receipt: Receipt;
 }
 
-interface Written {
+interface WriteOutcome {
   readonly version: string;
   readonly receipt: Receipt;
 }
@@ -131,8 +131,8 @@ interface Written {
 /** A client pinned to one node. Its methods reject with a FulcrumError. */
 export interface PinnedClient {
   readonly node: string;
-  get(key: string, options: { readonly level?: Level; readonly allowStale?: boolean }): Promise<Read>;
-  put(key: string, value: unknown, options: { readonly level?: Level; readonly ttlMs?: number }): Promise<Written>;
+  get(key: string, options: { readonly level?: Level; readonly allowStale?: boolean }): Promise<ReadOutcome>;
+  put(key: string, value: unknown, options: { readonly level?: Level; readonly ttlMs?: number }): Promise<WriteOutcome>;
 }
 
 /** The start or end of a read or write, recorded as input for the linearizability checker. */

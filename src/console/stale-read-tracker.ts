@@ -5,9 +5,9 @@
 import type { Lag } from './level-stats.js';
 
 /** Maximum number of acknowledged writes tracked per key. */
-const REMEMBERED_MAX = 64;
+const TRACKED_WRITES_MAX = 64;
 
-interface Acknowledged {
+interface AcknowledgedWrite {
   readonly number: number;
   readonly atMs: number;
 }
@@ -16,7 +16,7 @@ interface KeyWrites {
   lastNumber: number;
   isBeingWritten: boolean;
   /** The key's acknowledged writes, oldest first. */
-  readonly acknowledged: Acknowledged[];
+  readonly acknowledged: AcknowledgedWrite[];
 }
 
 export class StaleReadTracker {
@@ -37,7 +37,7 @@ export class StaleReadTracker {
     page.isBeingWritten = false;
     if (!isAcknowledged) return;
     page.acknowledged.push({ number, atMs: nowMs });
-    if (page.acknowledged.length > REMEMBERED_MAX) page.acknowledged.shift();
+    if (page.acknowledged.length > TRACKED_WRITES_MAX) page.acknowledged.shift();
   }
 
   /** Returns the highest acknowledged sequence number, or 0. A later read that returns less is stale. */

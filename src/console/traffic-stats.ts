@@ -10,40 +10,40 @@ import {
   type TransactionCall,
   type TransactionSample,
 } from '../core/live/live-sample.js';
-import { incompleteReads, trafficIn } from '../core/live/unverified-reads.js';
-import type { LevelMetrics, PerLevel, SecondView } from './api.js';
+import { incompleteReads, trafficPerLevel } from '../core/live/unverified-reads.js';
+import type { LevelMetrics, PerLevel, ChartSample } from './api.js';
 import { splitBySide, type Sides } from './partition-sides.js';
 import { estimateStaleShare, type StaleShare } from './stale-share.js';
 import { HISTORY_SECONDS, SUMMARY_SECONDS } from './level-stats.js';
 
 /** The nodes' timers are not aligned with the console's, so a chart point covers two seconds to include every node. */
-const POINT_SECONDS = 2;
+const CHART_POINT_SECONDS = 2;
 const SAMPLED_SECONDS = COUNTERFACTUAL_WINDOW_MS / 1_000;
 
 export class TrafficStats {
   /** The groups of connected nodes. Summaries restart when they change, so that no figure mixes two situations. */
   sides: Sides = [];
   sidesChangedAtMs = 0;
-  #current: LiveSample[] = [];
+  #currentSamples: LiveSample[] = [];
   /** The samples of the last seconds, oldest second first. */
-  #recent: (readonly LiveSample[])[] = [];
-  #history: SecondView[] = [];
+  #samplesBySecond: (readonly LiveSample[])[] = [];
+  #history: ChartSample[] = [];
 
   add(sample: LiveSample): void {
-    this.#current.push(sample);
+    this.#currentSamples.push(sample);
   }
 
   /** Ends the current second and returns its chart point, or undefined if no node reported. */
-  closeSecond(atMs: number, sides = this.sides): SecondView | undefined {
+  closeSecond(atMs: number, sides = this.sides): ChartSample | undefined {
     if (JSON.stringify(sides) !== JSON.stringify(this.sides)) {
       this.sides = sides;
       this.sidesChangedAtMs = atMs;
-      this.#recent = [];
+      this.#samplesBySecond = [];
     }
-    this.#recent = [...this.#recent, this.#current].slice(-SAMPLED_SECONDS);
-    this.#current = [];
+    this.#samplesBySecond = [...this.#samplesBySecond, this.#currentSamples].slice(-SAMPLED_SECONDS);
+    this.#currentSamples = [];
     const samplesOf = (nodes?: readonly string[]): LiveSample[] =>
-      this.#samples(POINT_SECONDS, nodes).map(withTransactionsAtQuorum);
+      this.#samples(CHART_POINT_SECONDS, nodes).map(withTransactionsAtQuorum);
     const samples = samplesOf();
     if (samples.length === 0) return undefined;
     const partition = splitBySide(sides, sides.flat(), (nodes) => metricsOf(samplesOf(nodes)));
@@ -52,18 +52,18 @@ export class TrafficStats {
     return point;
   }
 
-  get history(): readonly SecondView[] {
+  get history(): readonly ChartSample[] {
     return this.#history;
   }
 
   /** The period that a summary covers. */
   get seconds(): number {
-    return Math.min(SUMMARY_SECONDS, this.#recent.length);
+    return Math.min(SUMMARY_SECONDS, this.#samplesBySecond.length);
   }
 
   /** The period that the measured staleness covers. It is longer, because few reads are sampled. */
   get sampledSeconds(): number {
-    return this.#recent.length;
+    return this.#samplesBySecond.length;
   }
 
   /** Summarizes the calls to these nodes, by default to all. */
@@ -97,7 +97,7 @@ export class TrafficStats {
   }
 
   #samples(seconds: number, nodes?: readonly string[]): LiveSample[] {
-    return this.#recent
+    return this.#samplesBySecond
       .slice(-seconds)
       .flat()
       .filter(({ node }) => nodes?.includes(node) ?? true);
@@ -105,7 +105,7 @@ export class TrafficStats {
 }
 
 function metricsOf(samples: readonly LiveSample[]): PerLevel<LevelMetrics> {
-  const merged = mergedLevels(samples.map(trafficIn));
+  const merged = mergedLevels(samples.map(trafficPerLevel));
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);
     const { reads, writes } = merged[index]!;
@@ -122,7 +122,8 @@ function metricsOf(samples: readonly LiveSample[]): PerLevel<LevelMetrics> {
       unverified: reads.unverified,
       readLatency: { p50Ms: reads.latency.p50Ms, p99Ms: reads.latency.p99Ms },
       writeLatency: { p50Ms: writes.latency.p50Ms, p99Ms: writes.latency.p99Ms },
-      // Older nodes count no guarantees. A share of the other nodes' requests would not describe the cluster.
+      // Omit the guarantee counts if any node is too old to report them, because the other nodes' counts would not
+      // represent the whole cluster.
       ...(samples.some((sample) => sample.levels[index]!.reads.unverified === undefined) && { guarantees: {} }),
     };
   });
@@ -150,7 +151,10 @@ function resultsOf(traffic: Traffic): Omit<LevelMetrics, 'failed' | 'reads' | 's
   return { answered: count, degraded, mayDiverge, afterLatencyWrites, p50, p99, errors, guarantees };
 }
 
-/** The charts have one line per level and no estimates, so they draw commits and snapshots as calls at QUORUM. */
+/**
+ * Adds commits and snapshots to a sample's QUORUM calls, for the charts, which have only one line per level and show no
+ * estimates.
+ */
 function withTransactionsAtQuorum(sample: LiveSample): LiveSample {
   const { levels, transactions = [] } = sample;
   if (transactions.length === 0) return sample;
@@ -164,7 +168,7 @@ function withTransactionsAtQuorum(sample: LiveSample): LiveSample {
 
 function stalenessIn(all: readonly LiveSample[], index: number): StaleShare | undefined {
   const strata = byNode(all).map((samples) => {
-    const seconds = samples.map((sample) => trafficIn(sample)[index]!);
+    const seconds = samples.map((sample) => trafficPerLevel(sample)[index]!);
     const unverified = sum(seconds, ({ reads }) => reads.unverified ?? 0);
     return {
       served: sum(seconds, servedReads),
@@ -176,7 +180,10 @@ function stalenessIn(all: readonly LiveSample[], index: number): StaleShare | un
   return estimateStaleShare(strata);
 }
 
-/** Each retry cancels the error before it. The result is negative at a node that serves another node's retries. */
+/**
+ * Counts failed calls as errors minus retries, because a retried error did not end its call. The result can be negative
+ * at a node that serves retries of calls that failed at another node.
+ */
 function failedCalls({ reads, writes, retries = 0 }: LevelSample): number {
   return errorsIn(reads) + errorsIn(writes) - retries;
 }

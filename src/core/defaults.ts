@@ -45,7 +45,7 @@ export const FRAME_OPERATIONS_MAX = 4096;
 
 export const ATTEMPT_TIMEOUT_MS = 1_000;
 /** With more concurrent calls than this, the attempt timeout grows in proportion to their number. */
-export const BURST_CALLS = 100;
+export const TIMEOUT_SCALING_FROM_CALLS = 100;
 export const TOTAL_TIMEOUT_MS = 5_000;
 export const CONNECT_TIMEOUT_MS = 2_000;
 /** How long a connection waits for a DNS look-up. Its connect timeout starts afterwards. */
@@ -61,7 +61,7 @@ export const HEARTBEAT_QUIET_MS = 300;
 /** A peer that sends nothing for this long counts as unreachable until it responds again. */
 export const SUSPECT_AFTER_MS = 1_000;
 /** How often a client pings a silent node: four times before suspecting it. */
-export const PIPE_BEAT_MS = SUSPECT_AFTER_MS / 4;
+export const PIPE_HEARTBEAT_MS = SUSPECT_AFTER_MS / 4;
 /** A client reconnects after receiving nothing from a node for this long. */
 export const PIPE_LOST_AFTER_MS = 3 * SUSPECT_AFTER_MS;
 
@@ -80,7 +80,7 @@ export const OP_WINDOW_SIZE = 32;
  * stay in it long enough to be retried.
  */
 export const COMBINED_OPERATIONS_MAX = OP_WINDOW_SIZE / 4;
-/** How often a write that is refused as TOO_OLD starts again under a new operation ID (rule 7c). */
+/** The maximum number of times that a write refused as TOO_OLD is restarted with a new operation ID (rule 7c). */
 export const WRITE_RESTARTS_MAX = 16;
 /** How long a write can be retried. After this time, replicas may discard its deduplication entry (rule 14). */
 export const OPERATION_LIFETIME_MS = 30_000;
@@ -98,9 +98,9 @@ export const SWEEP_BUSY_PAUSE_MS = 20;
 export const SLOW_PATH_BACKOFF_MIN_MS = 2;
 export const SLOW_PATH_BACKOFF_MAX_MS = 100;
 /** A read queries the remaining replicas if the first ones have not replied within this time. */
-export const READ_SPREAD_AFTER_MS = 50;
+export const READ_FAN_OUT_AFTER_MS = 50;
 /** The first prepare for a new key goes to the remaining replicas if a majority has not promised within this time. */
-export const PREPARE_SPREAD_AFTER_MS = 50;
+export const PREPARE_FAN_OUT_AFTER_MS = 50;
 /** How long read repair waits for outstanding replies before it falls back to a prepare round. */
 export const READ_REPAIR_WAIT_MS = 250;
 
@@ -113,7 +113,7 @@ export const FOLDER_STAMP_PERIOD_MS = 10_000;
 /** How often Merkle trees are compared with each peer. Equal trees cost one small exchange. */
 export const ANTI_ENTROPY_PERIOD_MS = 10_000;
 /** Anti-entropy skips writes younger than this, because they are probably still in flight. */
-export const ANTI_ENTROPY_YOUNG_MS = 2_000;
+export const ANTI_ENTROPY_AGE_MIN_MS = 2_000;
 /**
  * Anti-entropy first lists this many Merkle leaves per request (a leaf holds 15 keys per million stored). Later
  * requests aim for ANTI_ENTROPY_KEYS keys, which fill half a frame at the maximum key length.
@@ -128,9 +128,15 @@ export const ANTI_ENTROPY_CONCURRENCY = 32;
  * clients with `npm run bench -- --moving`.
  */
 export const TRANSFER_SATURATION = 0.75;
-/** The share of the time that a saturated node still gives to a bulk copy, during which no key lacks a voter. */
+/**
+ * The minimum fraction of time that a saturated node spends on a bulk copy. The copy is not urgent, because every key
+ * still has all its voting replicas.
+ */
 export const COPY_SHARE_MIN = 0.1;
-/** The share of the time that a saturated node still gives to a transfer while keys lack a voter. */
+/**
+ * The minimum fraction of time that a saturated node spends on a data transfer while some keys are missing a voting
+ * replica.
+ */
 export const URGENT_TRANSFER_SHARE_MIN = 0.25;
 /** From this request rate (replica traffic included), a node postpones bulk copies while a restarted node warms up. */
 export const TRANSFER_BUSY_CALLS_PER_SECOND = 250;
@@ -160,14 +166,14 @@ export const CHANGED_KEYS_MAX = 200_000;
 /** Maximum changes per watch notification. */
 export const CHANGE_BATCH_MAX = 1_000;
 /** How long changes are buffered before watchers are notified. */
-export const WATCH_PAUSE_MS = 5;
+export const WATCH_BATCH_DELAY_MS = 5;
 /** How often an idle watcher is sent the current change log position. */
-export const WATCH_BEAT_MS = 5_000;
+export const WATCH_HEARTBEAT_MS = 5_000;
 /** Maximum concurrent key watchers per node. */
 export const KEY_WATCHERS_MAX = 50_000;
 
 /** How often a client tries a node again after that node reported that it cannot reach a majority of replicas. */
-export const CUT_OFF_RETRY_MS = PIPE_BEAT_MS;
+export const ISOLATED_NODE_RETRY_MS = PIPE_HEARTBEAT_MS;
 
 export const RETRY_ATTEMPTS = 3;
 export const RETRY_BACKOFF_MIN_MS = 50;
@@ -180,14 +186,14 @@ export const RETRY_BACKOFF_MAX_MS = 1_000;
 export const CACHE_SHARE = 1 / 16;
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024 * 1024;
 /** With less memory than this, a node shrinks its other caches and buffers in proportion. */
-export const MEMORY_BYTES_FULL = 2 * 1024 * 1024 * 1024;
+export const UNSCALED_MEMORY_BYTES_MIN = 2 * 1024 * 1024 * 1024;
 /** The least memory that a node is sized for. */
 export const MEMORY_BYTES_MIN = 512 * 1024 * 1024;
 /** Load shedding: above this many requests or bytes in flight, a node replies OVERLOADED. */
 export const IN_FLIGHT_REQUESTS_MAX = 20_000;
 export const IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024;
 /** Maximum total bytes of replies buffered for slow clients. Read results beyond it are dropped. */
-export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
+export const UNREAD_REPLY_BYTES_MAX = 256 * 1024 * 1024;
 /** Maximum records per disk read, which bounds memory use when values are large. */
 export const LOAD_BATCH_MAX = 256;
 /** Backpressure: once this many bytes are queued for a peer, further requests to it fail as unreachable. */
@@ -200,7 +206,7 @@ export const GRPC_PORT_FIRST = 7401;
 export const HTTP_PORT_FIRST = 7501;
 
 /** The maximum number of clients with their own rate limiter, at about 100 bytes each. Further clients share one. */
-export const CLIENTS_LIMITED_MAX = 10_000;
+export const RATE_LIMITED_CLIENTS_MAX = 10_000;
 /** The name of a client that sets none. The rate limiter tells unnamed clients apart by network address. */
 export const CLIENT_NAME_DEFAULT = 'client';
 
@@ -224,7 +230,7 @@ export const BREAKER_PROBE_LEASE_MS = 2 * ATTEMPT_TIMEOUT_MS;
  * An open circuit breaker sends a probe after only this delay if its node responds again, so that a recovered node is
  * in use within 2 s.
  */
-export const BREAKER_HEARD_AFTER_MS = 1_000;
+export const BREAKER_EARLY_PROBE_MS = 1_000;
 /**
  * When a hedged call completes, its slower attempts are still tracked to judge their nodes' health. This limits their
  * number.
@@ -253,7 +259,7 @@ export const SLOW_START_MS = 30_000;
  * For this long after writing a key, a client sends level ONE reads of it to the key's primary replica, which most
  * likely has the write.
  */
-export const READ_BACK_MS = 5_000;
+export const READ_FROM_PRIMARY_MS = 5_000;
 
 /** Hedging after the p99 costs about one request in a hundred (Dean and Barroso, "The Tail at Scale", 2013). */
 export const HEDGE_QUANTILE = 0.99;
@@ -312,9 +318,9 @@ export const LEDGER_SWEEP_PERIOD_MS = 3_600_000;
 /** How long the removal of a dead node waits for other nodes that are down: longer than a restart takes. */
 export const REMOVAL_WAIT_MS = 20_000;
 /** How often a node looks for tombstones that may be collected. */
-export const COLLECT_PERIOD_MS = 60_000;
+export const TOMBSTONE_GC_PERIOD_MS = 60_000;
 /** Tombstones per garbage collection batch. */
-export const COLLECT_BATCH = 64;
+export const TOMBSTONE_GC_BATCH_SIZE = 64;
 export const CONFLICT_LIFETIME_MS = 7 * 24 * 3_600_000;
 /** Bytes of each value that are kept in the conflict ledger. */
 export const CONFLICT_VALUE_BYTES_MAX = 4 * 1024;

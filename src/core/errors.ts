@@ -204,7 +204,7 @@ export function invalidArgument(message: string, cause?: unknown): FulcrumError 
 }
 
 /** Creates the error that a closed or closing store returns. */
-export function closedFailure(): FulcrumError {
+export function storeClosedError(): FulcrumError {
   const message = 'The store is closed because its node is stopping. Nothing was changed. Ask another node.';
   return permanentRefusal('UNAVAILABLE', message);
 }

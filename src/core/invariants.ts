@@ -50,7 +50,7 @@ export class InvariantViolation extends Error {
  * Stops the node for a violated invariant. Throwing alone would not, because the servers turn an exception into an
  * error reply. The exception keeps the caller from continuing if `onFatal` returns.
  */
-export function violated(onFatal: OnFatal, invariant: Invariant, facts: object): never {
+export function failInvariant(onFatal: OnFatal, invariant: Invariant, facts: object): never {
   const violation = new InvariantViolation(invariant, facts);
   onFatal(violation);
   throw violation;

@@ -33,6 +33,6 @@ export function countBits(replicas: number): number {
   return bits;
 }
 
-export function replicasIn(replicaIds: readonly string[], replicas: number): string[] {
+export function replicasInMask(replicaIds: readonly string[], replicas: number): string[] {
   return replicaIds.filter((_, index) => (replicas & (2 ** index)) !== 0);
 }

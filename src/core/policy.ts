@@ -3,7 +3,7 @@
  * Consistency; Else, Latency or Consistency.
  */
 import type { Level } from './level.js';
-import type { Form } from './register/operation.js';
+import type { ReplicationForm } from './register/operation.js';
 
 export const POLICIES = ['PC/EC', 'PC/EL', 'PA/EC', 'PA/EL'] as const;
 export type Policy = (typeof POLICIES)[number];
@@ -55,8 +55,8 @@ export function defaultLevel(policy: Policy): Level {
   return prefersConsistency(policy) ? 'QUORUM' : 'ONE';
 }
 
-/** Returns the replication mode ({@link Form}) of a write that has no condition and no idempotency key. */
-export function formOf(policy: Policy, level: Level): Form {
+/** Returns the replication mode ({@link ReplicationForm}) of a write that has no condition and no idempotency key. */
+export function replicationFormOf(policy: Policy, level: Level): ReplicationForm {
   if (!isConsensus(policy, level)) return 'lww';
   return servesWithoutMajority(policy) ? 'blind' : 'consensus';
 }
@@ -73,7 +73,7 @@ export function policyNamed(text: string): Policy | undefined {
 }
 
 /** Explains which two policies match the CAP term `AP` or `CP`. Returns undefined for any other text. */
-export function capAdvice(text: string): string | undefined {
+export function explainCapTerm(text: string): string | undefined {
   const name = text.toUpperCase();
   const half = ['AP', 'PA'].includes(name) ? 'PA' : ['CP', 'PC'].includes(name) ? 'PC' : undefined;
   if (half === undefined) return undefined;

@@ -4,7 +4,7 @@
  * Most receipts differ only in version and duration. The other fields form a {@link ReceiptShape}, which is cached,
  * shared between receipts and sent once per frame.
  */
-import { replicasIn, type Level } from './level.js';
+import { replicasInMask, type Level } from './level.js';
 import { prefersConsistency, servesWithoutMajority, type Policy } from './policy.js';
 
 /** Guarantees, strongest first. `quorum` means overlapping quorums with last-writer-wins ordering. */
@@ -109,7 +109,7 @@ export interface ReceiptFacts {
 const ROUNDS_MAX = 31;
 
 /** Caches the part of a receipt that many replies share: every field except the version and duration. */
-export class ReceiptShapes {
+export class ReceiptShapeCache {
   readonly #shapes = new Map<readonly string[], Map<number, ReceiptShape>>();
 
   constructor(
@@ -146,30 +146,30 @@ export class ReceiptShapes {
       shapes = new Map();
       this.#shapes.set(replicaIds, shapes);
     }
-    const name = nameOf(facts);
+    const name = receiptCacheKey(facts);
     const known = shapes.get(name);
     if (known !== undefined) return known;
-    const shape = this.#make(replicaIds, facts);
+    const shape = this.#buildShape(replicaIds, facts);
     shapes.set(name, shape);
     return shape;
   }
 
   /** Whether the receipt may say `linearizable`. The current policy decides, even for older requests (rule 19). */
-  #mayClaim({ decided }: ReceiptFacts): boolean {
+  #mayClaimLinearizable({ decided }: ReceiptFacts): boolean {
     return this.mayClaim && (decided === true || prefersConsistency(this.policy));
   }
 
-  #make(replicaIds: readonly string[], facts: ReceiptFacts): ReceiptShape {
-    const replicas = replicasIn(replicaIds, facts.answered);
+  #buildShape(replicaIds: readonly string[], facts: ReceiptFacts): ReceiptShape {
+    const replicas = replicasInMask(replicaIds, facts.answered);
     return Object.freeze({
       operation: facts.operation,
       level: facts.level,
       policy: this.policy,
-      guarantee: facts.guarantee === 'linearizable' && !this.#mayClaim(facts) ? 'quorum' : facts.guarantee,
+      guarantee: facts.guarantee === 'linearizable' && !this.#mayClaimLinearizable(facts) ? 'quorum' : facts.guarantee,
       acks: replicas.length,
       required: facts.required,
       replicas,
-      missing: replicasIn(replicaIds, facts.unreachable & ~facts.answered),
+      missing: replicasInMask(replicaIds, facts.unreachable & ~facts.answered),
       hinted: facts.hinted ?? 0,
       degraded: facts.degraded === true && replicas.length < facts.required,
       durableCopies: facts.durableCopies,
@@ -183,7 +183,7 @@ export class ReceiptShapes {
 }
 
 /** Packs the facts into a unique mixed-radix cache key, which stays below 2^53 for up to 9 replicas. */
-function nameOf(facts: ReceiptFacts): number {
+function receiptCacheKey(facts: ReceiptFacts): number {
   let name = facts.answered * 2 ** 10 + (facts.unreachable & ~facts.answered);
   const add = (value: number, radix: number): void => {
     name = name * radix + Math.min(value, radix - 1);

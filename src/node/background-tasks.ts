@@ -13,15 +13,15 @@ import type { MerkleRequest } from '../core/repair/merkle-forest.js';
 import type { Ring } from '../core/placement/ring.js';
 import { RepairWatermarks } from '../core/repair/repair-watermarks.js';
 import type { State } from '../core/register/state.js';
-import type { ConflictsDone } from '../ports/admin.js';
+import type { ConflictsCallback } from '../ports/admin.js';
 import type { Kv } from '../ports/kv.js';
 import type { MetadataCodec } from '../ports/codecs.js';
 import type { Store, SummaryChange } from '../ports/store.js';
 import { AntiEntropy } from './repair/anti-entropy.js';
-import type { Acknowledged } from './live/counterfactual-sampler.js';
+import type { RecentWritesReport } from './live/counterfactual-sampler.js';
 import { DamageRepair } from './repair/damage-repair.js';
 import { Scrubber } from './repair/scrubber.js';
-import { answerStream } from './repair/stream-source.js';
+import { answerStream } from './repair/range-stream-source.js';
 import { answerRecent } from './repair/recent-listing.js';
 import { TransferThrottle, type TransferLimits } from './repair/transfer-throttle.js';
 import { HintedHandoff } from './repair/hinted-handoff.js';
@@ -48,7 +48,7 @@ interface BackgroundDeps {
   /** Minimum age of a tombstone before it may be purged. */
   readonly graceMs: number;
   /** Returns the recent writes of a key that this node acknowledged. */
-  readonly acknowledgedOf: (key: string) => Acknowledged;
+  readonly acknowledgedOf: (key: string) => RecentWritesReport;
   /** Returns the number of client requests served so far, as coordinator or replica. */
   readonly calls: () => number;
   readonly transferLimits?: TransferLimits | undefined;
@@ -204,7 +204,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
         return;
       case 'roots':
       case 'children':
-        this.#digests(request, done);
+        this.#answerMerkleRequest(request, done);
         return;
       case 'leaves':
         this.trees.keysOf(request.group, request.leaves, (keys) => {
@@ -264,7 +264,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     this.#collector.collect(key, done);
   }
 
-  conflicts(after: string, limit: number, done: ConflictsDone): void {
+  conflicts(after: string, limit: number, done: ConflictsCallback): void {
     this.#ledger.list(after, limit, done);
   }
 
@@ -301,7 +301,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     return this.#sweeper.swept;
   }
 
-  #digests(request: MerkleRequest, done: (reply: RepairReply) => void): void {
+  #answerMerkleRequest(request: MerkleRequest, done: (reply: RepairReply) => void): void {
     const digests = this.trees.forest.answer(request);
     if (digests === undefined)
       done({

@@ -1,6 +1,6 @@
 /** Collects a node's state and counters from its components, for status reports and metrics. */
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
-import { lostIn } from '../core/members/membership-config.js';
+import { lostNodesIn } from '../core/members/membership-config.js';
 import type { NodeComponents } from './node-components.js';
 
 export function nodeStats(components: NodeComponents): NodeStats {
@@ -29,7 +29,7 @@ export function nodeState({ readiness, membership, admission, context, backgroun
     members: {
       epoch: members.config.epoch,
       layout: changes.layout,
-      lost: lostIn(members.config),
+      lost: lostNodesIn(members.config),
       moved: rebalancer.moved,
       transactions: gate.status,
     },

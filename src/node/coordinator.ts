@@ -2,8 +2,8 @@
  * Starts a request that this node coordinates, or refuses it if too few replicas are reachable. The path of a read is
  * chosen here, and that of a write in writes/write-paths.ts.
  */
-import { isReserved } from '../core/idempotency/idempotency-record.js';
-import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level } from '../core/level.js';
+import { isReservedKey } from '../core/idempotency/idempotency-record.js';
+import { countBits, majority, perLevel, replicasInMask, requiredReplicas, type Level } from '../core/level.js';
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyState } from '../core/policy.js';
 import type { GetRequest, MutateRequest } from '../core/requests/request.js';
 import type { PendingRequest } from './requests/pending-request.js';
@@ -11,20 +11,20 @@ import { ReadCall } from './reads/read-call.js';
 import { ReadBatch } from './reads/read-batch.js';
 import * as refusals from '../core/requests/refusals.js';
 import { RequestBatcher } from './requests/request-batch.js';
-import { unreachableOf, type CoordinatorContext } from './requests/coordinator-context.js';
-import { reportingFloor } from './reads/floor-report.js';
+import { unreachableMaskOf, type CoordinatorContext } from './requests/coordinator-context.js';
+import { withBallotFloorInReply } from './reads/floor-report.js';
 import { readLocally } from './reads/local-read.js';
 
 export class Coordinator {
   readonly #context: CoordinatorContext;
   readonly #policies: { readonly policyState: PolicyState };
-  readonly #reads: Readonly<Record<Level, { take(pending: PendingRequest<GetRequest>): boolean }>>;
+  readonly #readBatchers: Readonly<Record<Level, { take(pending: PendingRequest<GetRequest>): boolean }>>;
 
   /** `policies.policyState` is the node's current policy. */
   constructor(context: CoordinatorContext, policies: { readonly policyState: PolicyState }) {
     this.#context = context;
     this.#policies = policies;
-    this.#reads = perLevel((level) => new RequestBatcher((replicas) => this.#readRound(level, replicas)));
+    this.#readBatchers = perLevel((level) => new RequestBatcher((replicas) => this.#createReadBatch(level, replicas)));
   }
 
   get #policy(): Policy {
@@ -32,7 +32,7 @@ export class Coordinator {
   }
 
   get(asked: PendingRequest<GetRequest>): void {
-    const pending = asked.request.validation === undefined ? asked : reportingFloor(this.#context, asked);
+    const pending = asked.request.validation === undefined ? asked : withBallotFloorInReply(this.#context, asked);
     const { replicas, level, request } = pending;
     const reachable = this.#countReachable(pending);
     const required = requiredReplicas(level, replicas.length);
@@ -58,10 +58,10 @@ export class Coordinator {
 
   /** Whether a read uses consensus. The cluster's own reads always do, so it never acts on an uncommitted write. */
   #isConsistent({ key, level, request }: PendingRequest<GetRequest>): boolean {
-    return isConsensus(this.#policy, level) || isReserved(key) || request.validation !== undefined;
+    return isConsensus(this.#policy, level) || isReservedKey(key) || request.validation !== undefined;
   }
 
-  #readRound(level: Level, replicas: number): ReadBatch {
+  #createReadBatch(level: Level, replicas: number): ReadBatch {
     const plan = {
       required: requiredReplicas(level, replicas),
       consistent: isConsensus(this.#policy, level),
@@ -72,13 +72,13 @@ export class Coordinator {
 
   #read(pending: PendingRequest<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
     const isUsual = !degraded && consistent === isConsensus(this.#policy, pending.level);
-    if (isUsual && this.#reads[pending.level].take(pending)) return;
+    if (isUsual && this.#readBatchers[pending.level].take(pending)) return;
     new ReadCall(this.#context, pending, { required, consistent, degraded }).start();
   }
 
   #refuse(pending: PendingRequest, required: number, received: number): void {
     const { replicas, level, request } = pending;
-    const shortfall = { level, required, received, missing: replicasIn(replicas, pending.unreachable) };
+    const shortfall = { level, required, received, missing: replicasInMask(replicas, pending.unreachable) };
     const noMajority = received < majority(replicas.length);
     const isDecided = request.kind === 'mutate' && request.operation.form === 'consensus';
     pending.answer(
@@ -88,7 +88,7 @@ export class Coordinator {
 
   /** Returns the number of reachable replicas, and records the unreachable ones for the receipt. */
   #countReachable(pending: PendingRequest): number {
-    pending.unreachable = unreachableOf(this.#context, pending.replicas);
+    pending.unreachable = unreachableMaskOf(this.#context, pending.replicas);
     return pending.replicas.length - countBits(pending.unreachable);
   }
 }

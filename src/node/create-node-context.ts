@@ -1,7 +1,7 @@
 /** Builds the context that all modules of a node share. */
 import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
 import { scaledTimeoutMs } from '../core/limits/scaled-timeout.js';
-import { ReceiptShapes } from '../core/receipt.js';
+import { ReceiptShapeCache } from '../core/receipt.js';
 import { BallotGenerator } from '../core/register/hlc.js';
 import type { Ring } from '../core/placement/ring.js';
 import { UNLIMITED_SPACE } from '../ports/disk-space.js';
@@ -56,7 +56,7 @@ export function createNodeContext(
     queue: new KeyQueue(),
     calls: new CallsInProgress(clock),
     mint: new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),
-    shapes: new ReceiptShapes(policyState.policy, self.node, policyState.settled),
+    shapes: new ReceiptShapeCache(policyState.policy, self.node, policyState.settled),
     attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
     uncommitted: new UncommittedWrites(),

@@ -22,7 +22,7 @@ interface InProcessDeps {
 
 export class InProcessTransport {
   readonly #deps: InProcessDeps;
-  readonly #open = new Set<InProcessPipe>();
+  readonly #openPipes = new Set<InProcessPipe>();
 
   constructor(deps: InProcessDeps) {
     this.#deps = deps;
@@ -33,24 +33,24 @@ export class InProcessTransport {
     const who = this.#deps.access.identify({ token, certificate: undefined });
     if ('code' in who) throw new FulcrumError(who);
     const pipe = new InProcessPipe(this.#deps, { client: name, connection: name, who }, events, () =>
-      this.#open.delete(pipe),
+      this.#openPipes.delete(pipe),
     );
-    this.#open.add(pipe);
+    this.#openPipes.add(pipe);
     return pipe;
   }
 
   /** Sends every client an updated `Hello`, the handshake message that describes this node and its cluster. */
   announce(): void {
-    for (const pipe of this.#open) pipe.announce();
+    for (const pipe of this.#openPipes) pipe.announce();
   }
 
   /** Closes the streams whose credentials are no longer valid. */
   usersChanged(): void {
-    for (const pipe of [...this.#open]) pipe.refresh();
+    for (const pipe of [...this.#openPipes]) pipe.refresh();
   }
 
   stop(): void {
-    for (const pipe of [...this.#open]) pipe.end(new Error('the node has stopped'));
+    for (const pipe of [...this.#openPipes]) pipe.end(new Error('the node has stopped'));
   }
 }
 
@@ -60,7 +60,7 @@ export class InProcessPipe implements Pipe {
   readonly #deps: InProcessDeps;
   readonly #caller: Caller & { readonly who: Identity };
   readonly #events: PipeEvents;
-  readonly #forget: () => void;
+  readonly #unregister: () => void;
   #replies: PipeReply[] = [];
   #isClosed = false;
 
@@ -73,8 +73,8 @@ export class InProcessPipe implements Pipe {
     this.#deps = deps;
     this.#caller = caller;
     this.#events = events;
-    this.#forget = forget;
-    this.#later(() => events.opened(deps.hello()));
+    this.#unregister = forget;
+    this.#deferUnlessClosed(() => events.opened(deps.hello()));
   }
 
   /** Executes the requests. The client has already validated their keys and values. */
@@ -91,7 +91,7 @@ export class InProcessPipe implements Pipe {
   }
 
   echo(batch: readonly { readonly id: number }[]): void {
-    this.#later(() => this.#events.echoed(batch.map(({ id }) => id)));
+    this.#deferUnlessClosed(() => this.#events.echoed(batch.map(({ id }) => id)));
   }
 
   announce(): void {
@@ -112,28 +112,31 @@ export class InProcessPipe implements Pipe {
 
   close(): void {
     this.#isClosed = true;
-    this.#forget();
+    this.#unregister();
   }
 
   #reply(id: number, reply: Reply): void {
-    if (this.#replies.push({ id, reply }) === 1) this.#later(() => this.#deliver());
+    if (this.#replies.push({ id, reply }) === 1) this.#deferUnlessClosed(() => this.#deliver());
   }
 
   #deliver(): void {
     const replies = this.#replies;
     this.#replies = replies.splice(batchLength(replies));
-    if (this.#replies.length > 0) this.#later(() => this.#deliver());
+    if (this.#replies.length > 0) this.#deferUnlessClosed(() => this.#deliver());
     this.#events.replied(replies, this.#deps.now());
   }
 
-  #later(run: () => void): void {
+  #deferUnlessClosed(run: () => void): void {
     this.#deps.clock.defer(() => {
       if (!this.#isClosed) run();
     });
   }
 }
 
-/** The client decodes a whole batch before it releases any value, and decoding can expand a value a hundredfold. */
+/**
+ * Returns how many replies to deliver in one batch. The size is limited because the client keeps all decoded values of
+ * a batch in memory at once, and decoding can expand a value a hundredfold.
+ */
 function batchLength(replies: readonly PipeReply[]): number {
   let bytes = 0;
   const end = replies.findIndex(({ reply }, index) => {

@@ -2,7 +2,7 @@
 import type { Micros } from '../core/register/ballot.js';
 import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import type { NodeState } from '../core/live/node-stats.js';
-import { lostIn } from '../core/members/membership-config.js';
+import { lostNodesIn } from '../core/members/membership-config.js';
 import type { PolicyState } from '../core/policy.js';
 import { Ring } from '../core/placement/ring.js';
 import type { UserListVersion } from '../ports/access.js';
@@ -15,7 +15,7 @@ import { LocalReadFastPath } from './reads/local-read-fast-path.js';
 import { LiveStatsCollector } from './live/live-stats.js';
 import { PeerWalPositions } from './peers/peer-wal-positions.js';
 import { wireMembership, type MembershipComponents } from './membership-wiring.js';
-import { SELF, type NodeClock } from './requests/request-check.js';
+import { INTERNAL_SOURCE, type NodeClock } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import { Readiness } from './readiness.js';
 import { Shutdown } from './shutdown.js';
@@ -44,7 +44,7 @@ export class NodeComponents implements NodeClock {
   readonly shutdown: Shutdown;
   readonly requests: RequestLifecycle;
   readonly now = (): Micros => this.context.links.now();
-  readonly executeInternal: Kv['execute'] = (request, done) => this.requests.execute(request, done, SELF);
+  readonly executeInternal: Kv['execute'] = (request, done) => this.requests.execute(request, done, INTERNAL_SOURCE);
   #users = NO_USER_REGISTRY;
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
@@ -53,7 +53,10 @@ export class NodeComponents implements NodeClock {
     this.admission = Admission.scaled(options.memoryScale ?? 1);
     this.options = options;
     const { self, cluster, store, memory } = options;
-    this.ring = new Ring({ ...(memory.membershipConfig.layout ?? cluster), lost: lostIn(memory.membershipConfig) });
+    this.ring = new Ring({
+      ...(memory.membershipConfig.layout ?? cluster),
+      lost: lostNodesIn(memory.membershipConfig),
+    });
     const heard = new PeerWalPositions(self.node, memory.heard, options.onFatal);
     this.context = createNodeContext(options, heard, this.ring, this.admission, {
       execute: this.executeInternal,

@@ -6,8 +6,8 @@ import type { Ballot, Micros } from '../core/register/ballot.js';
 import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeStats } from '../core/live/node-stats.js';
 import type { Layout } from '../core/members/rebalance-plan.js';
-import { lostIn, type TransactionStatus } from '../core/members/membership-config.js';
-import { attributedTo } from '../core/access/operation-user.js';
+import { lostNodesIn, type TransactionStatus } from '../core/members/membership-config.js';
+import { attributeToUser } from '../core/access/operation-user.js';
 import type { PolicyState } from '../core/policy.js';
 import type { GetRequest, Reply, Request, ValueReply } from '../core/requests/request.js';
 import type { ChooseSlot } from '../core/transaction/slot-choice.js';
@@ -21,7 +21,7 @@ import { inspectLocalCopy, listLocalConflicts } from './reads/local-listing.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { readBackupRecords } from './backup/backup-reads.js';
 import type { NodeOptions } from './node-options.js';
-import { MarkCall } from './transaction/mark-call.js';
+import { BackupMarkCall } from './transaction/backup-mark-call.js';
 import { nodeState, nodeStats } from './collect-stats.js';
 import { NodeComponents } from './node-components.js';
 
@@ -63,7 +63,7 @@ export class Node implements Kv {
   }
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
-    const attributed = attributedTo(this.live.received(request, this.policyState.policy), caller?.who);
+    const attributed = attributeToUser(this.live.received(request, this.policyState.policy), caller?.who);
     this.#components.requests.execute(attributed, done, { origin: 'client', connection: caller?.connection ?? '' });
   }
 
@@ -83,7 +83,7 @@ export class Node implements Kv {
   }
 
   /** Returns the nodes whose data an operator has declared lost. */
-  readonly lost = (): readonly string[] => lostIn(this.#components.membership.members.config);
+  readonly lost = (): readonly string[] => lostNodesIn(this.#components.membership.members.config);
 
   get transactionStatus(): TransactionStatus {
     return this.#components.membership.gate.status;
@@ -156,7 +156,7 @@ export class Node implements Kv {
 
   /** Changes a backup's marks on transaction slots. */
   readonly marks: AdminService['marks'] = (...args) =>
-    new MarkCall(this.#components.router.transactions, ...args).start(this.#components.membership.members.config);
+    new BackupMarkCall(this.#components.router.transactions, ...args).start(this.#components.membership.members.config);
 
   /** Reads this node's copy of a key without contacting or repairing any replica. */
   inspect(...args: Parameters<AdminService['inspect']>): void {

@@ -17,9 +17,9 @@ const DOWN_AFTER_MS = RECONNECT_BACKOFF_MAX_MS + SUSPECT_AFTER_MS;
 const WAIT_MAX_MS = 10_000;
 
 export class Readiness {
-  #votedMs = Infinity;
+  #becameVoterAtMs = Infinity;
   /** Stays set, so that a node does not become unready because a peer stops. */
-  #hasLinked = false;
+  #isPeerWaitOver = false;
 
   /** @param acceptsRequests - whether the node votes, has loaded the user list and is not stopping */
   constructor(
@@ -39,33 +39,34 @@ export class Readiness {
   get state(): Pick<NodeState, 'ready' | 'notReadyReason'> {
     if (this.store.stall !== undefined) return { ready: false, notReadyReason: this.store.stall };
     if (!this.canServe) return { ready: false };
-    if (this.#hasLinked) return { ready: true };
+    if (this.#isPeerWaitOver) return { ready: true };
     const { links, clock, log } = this.context;
     const nowMs = clock.monotonicMs();
-    const peers = links.peers.filter((peer) => this.#awaits(peer, nowMs)).map(({ id }) => id);
-    if (peers.length > 0 && nowMs < this.#votedMs + WAIT_MAX_MS)
+    const peers = links.peers.filter((peer) => this.#isWaitingForPeer(peer, nowMs)).map(({ id }) => id);
+    if (peers.length > 0 && nowMs < this.#becameVoterAtMs + WAIT_MAX_MS)
       return { ready: false, notReadyReason: `the node is waiting for links to and from ${peers.join(', ')}` };
     if (peers.length > 0) log.warn({ peers }, 'The node is ready without working links to and from some running peers');
-    this.#hasLinked = true;
+    this.#isPeerWaitOver = true;
     return { ready: true };
   }
 
   /** Called when the node becomes a voter. */
   voted(): void {
-    this.#votedMs = this.context.clock.monotonicMs();
+    this.#becameVoterAtMs = this.context.clock.monotonicMs();
   }
 
-  #awaits(peer: Readonly<Peer>, nowMs: number): boolean {
+  #isWaitingForPeer(peer: Readonly<Peer>, nowMs: number): boolean {
     const { id, view, firstCallMs, lastCallMs, lastHeardMs } = peer;
     if (!peer.linkUp)
       return (
-        nowMs < Math.max(lastHeardMs + DOWN_AFTER_MS, lastCallMs + DOWN_AFTER_MS, this.#votedMs + SUSPECT_AFTER_MS)
+        nowMs <
+        Math.max(lastHeardMs + DOWN_AFTER_MS, lastCallMs + DOWN_AFTER_MS, this.#becameVoterAtMs + SUSPECT_AFTER_MS)
       );
     // A peer that does not vote yet is not ready itself, and will wait for this node.
     if (view?.votes === false) return false;
     const isReachable = this.context.links.reachable(id);
     if (view !== undefined) return !(isReachable && view.reachesCaller && firstCallMs <= nowMs);
     // A peer of an older release does not report its view, so wait out the longest probation of its link to this node.
-    return (peer.votes && !isReachable) || nowMs < Math.max(firstCallMs, this.#votedMs) + PROBATION_MAX_MS;
+    return (peer.votes && !isReachable) || nowMs < Math.max(firstCallMs, this.#becameVoterAtMs) + PROBATION_MAX_MS;
   }
 }

@@ -18,7 +18,7 @@ import { listLocalKeys } from './reads/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
-import { helpsToUnlock, refusalOf, type NodeClock, type Source } from './requests/request-check.js';
+import { isExemptFromShedding, refusalOf, type NodeClock, type RequestSource } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';
@@ -44,7 +44,7 @@ interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store'> {
 export class RequestLifecycle implements RequestOwner {
   constructor(private readonly deps: RequestLifecycleDeps) {}
 
-  execute(request: Request, done: Done, source: Source): void {
+  execute(request: Request, done: Done, source: RequestSource): void {
     const { origin, connection } = source;
     const { members } = this.deps;
     if (origin === 'self' ? this.deps.shutdown.isDrained : this.deps.shutdown.hasBegun) done(refusals.stopping());
@@ -57,7 +57,7 @@ export class RequestLifecycle implements RequestOwner {
     else this.#executeOnKey(request, done, source);
   }
 
-  #scan(request: ScanRequest, done: Done, { origin, connection }: Source): void {
+  #scan(request: ScanRequest, done: Done, { origin, connection }: RequestSource): void {
     const full = this.deps.admission.take(0, connection);
     if (full !== undefined) return done(refusals.overloaded(full));
     this.deps.scans.page(request, (reply) => {
@@ -67,14 +67,14 @@ export class RequestLifecycle implements RequestOwner {
     });
   }
 
-  #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: Source): void {
+  #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource): void {
     const { origin, connection } = source;
     const problem = refusalOf(request, origin, this.deps.node);
     if (problem !== undefined) return this.#refuse(request, problem, source, done);
     const bytes = sizeOf(request);
     const full = this.deps.admission.take(bytes, connection);
     if (full !== undefined) {
-      if (!helpsToUnlock(request)) return this.#refuse(request, refusals.overloaded(full), source, done);
+      if (!isExemptFromShedding(request)) return this.#refuse(request, refusals.overloaded(full), source, done);
       this.deps.admission.force(bytes, connection);
     }
     const replicas = this.deps.ring.replicasOf(request.key);
@@ -85,7 +85,7 @@ export class RequestLifecycle implements RequestOwner {
     this.deps.router.route(pending);
   }
 
-  #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: Source, done: Done): void {
+  #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: RequestSource, done: Done): void {
     this.deps.live.refused(request, this.#levelOf(request), reply, origin);
     done(reply);
   }
@@ -106,7 +106,7 @@ export class RequestLifecycle implements RequestOwner {
     this.deps.admission.release(pending.heldBytes, pending.source.connection);
     if (reply.kind === 'error' && !this.deps.shutdown.hasBegun) {
       const request = retryAfterMove(this.deps.context, pending, reply.error);
-      const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
+      const later = reply.error.definite ? done : (next: Reply): void => done(refusals.unknownAfterRebalance(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
     done(this.deps.router.reservations.answered(pending, visibleReply(this.deps.context, pending, reply)));

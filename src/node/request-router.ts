@@ -10,7 +10,7 @@ import { IdempotentWriteQueue } from './idempotency/idempotent-write-queue.js';
 import { canForwardTo } from './requests/increment-support.js';
 import { KeyReservations } from './reads/key-reservations.js';
 import type { PendingRequest } from './requests/pending-request.js';
-import { readFromWrite } from './reads/read-from-write.js';
+import { readFromWrite } from './reads/answer-read-from-write.js';
 import { WriteRouter } from './writes/write-router.js';
 import { SpaceGate } from './admission/space-gate.js';
 import { TransactionService } from './transaction/transaction-service.js';
@@ -39,7 +39,7 @@ export class RequestRouter {
   readonly #idempotentWrites: IdempotentWriteQueue;
   readonly #writes: WriteRouter;
   readonly #space: SpaceGate;
-  readonly #start = (pending: PendingRequest): void => this.#routeWithSpace(pending);
+  readonly #start = (pending: PendingRequest): void => this.#routeAfterSpaceCheck(pending);
 
   constructor(private readonly deps: RequestRouterDeps) {
     const { context, execute } = deps;
@@ -52,7 +52,7 @@ export class RequestRouter {
 
   route(pending: PendingRequest): void {
     if (pending.request.kind === 'get' || this.#space.admits(pending as PendingRequest<MutateRequest>, this.#start))
-      this.#routeWithSpace(pending);
+      this.#routeAfterSpaceCheck(pending);
   }
 
   /** Starts the work that is waiting, so that a shutdown can finish it. */
@@ -61,7 +61,7 @@ export class RequestRouter {
     this.#idempotentWrites.stop();
   }
 
-  #routeWithSpace(admitted: PendingRequest): void {
+  #routeAfterSpaceCheck(admitted: PendingRequest): void {
     const isRead = admitted.request.kind === 'get';
     const pending = isRead ? admitted : this.#writes.allowForDistance(admitted as PendingRequest<MutateRequest>);
     if (this.deps.gate.blocks(pending)) this.#routeOnceEnabled(pending);
@@ -80,21 +80,21 @@ export class RequestRouter {
 
   #write(pending: PendingRequest<MutateRequest>): void {
     const { mutation } = pending.request.operation;
-    if (isTransactional(mutation) || isTentative(mutation)) this.#transactional(pending);
+    if (isTransactional(mutation) || isTentative(mutation)) this.#routeTransactionWrite(pending);
     else if (this.deps.forwardsWrites && this.#writes.tryForward(pending)) this.forwarded += 1;
     else this.#writes.coordinate(pending);
   }
 
   /** The first reachable replica runs transactions and their steps, even those of this node (rules T3 and T5). */
-  #transactional(pending: PendingRequest<MutateRequest>): void {
+  #routeTransactionWrite(pending: PendingRequest<MutateRequest>): void {
     const { mutation } = pending.request.operation;
     const mayForward = this.deps.forwardsWrites && pending.source.origin !== 'peer';
-    if (mayForward && !this.#isFirst(pending)) this.#forward(pending);
+    if (mayForward && !this.#isFirstUsableReplica(pending)) this.#forward(pending);
     else if (mutation.kind === 'transaction') this.transactions.run(pending, mutation);
     else this.deps.coordinator.mutate(pending);
   }
 
-  #isFirst({ replicas, request }: PendingRequest): boolean {
+  #isFirstUsableReplica({ replicas, request }: PendingRequest): boolean {
     const { context } = this.deps;
     const { self, links } = context;
     const isUsable = (id: string): boolean => links.coordinates(id) && canForwardTo(context, id, request);
@@ -115,12 +115,13 @@ export class RequestRouter {
     const { request, source } = pending;
     const { context, coordinator, onRead } = this.deps;
     if (request.reservation === undefined) {
-      // A replica that new writes bypass falls further and further behind.
+      // Forward the read if new writes skip this replica because its disk is full, since its data grows increasingly
+      // stale.
       if (source.origin === 'client' && context.space.isBypassed(request.key)) return this.#forward(pending);
       onRead(pending);
       return coordinator.get(pending);
     }
-    if (!this.#isFirst(pending) && source.origin === 'client') return this.#forward(pending);
+    if (!this.#isFirstUsableReplica(pending) && source.origin === 'client') return this.#forward(pending);
     this.reservations.admit(pending, (after) => {
       onRead(pending);
       if (after === undefined || !readFromWrite(context, pending, after)) coordinator.get(pending);

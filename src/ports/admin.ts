@@ -23,13 +23,13 @@ export interface AdminService {
   /** Changes the policy and reports progress until `done` or `refused`. Continues if the caller disconnects. */
   changePolicy(policy: Policy, report: (step: PolicyStep) => void): void;
   /** Lists the conflict ledger entries after the cursor `after`. Pass '' for the first page. */
-  conflicts(after: string, limit: number, done: ConflictsDone): void;
+  conflicts(after: string, limit: number, done: ConflictsCallback): void;
   /** Lists a page of the cluster's keys for a backup, starting at `from`. */
   ballots(from: string, done: (page: BallotPage | Error) => void): void;
   /**
    * Reads full records for a backup, for as many of `keys` as fit in one message. This node must be a replica of each.
    */
-  records(request: RecordsRequest, done: RecordsDone): void;
+  records(request: RecordsRequest, done: RecordsCallback): void;
   /** Changes a backup's marks on transaction slots. */
   marks(request: MarkRequest, done: (report: MarkReport | Error) => void): void;
   /** Reads this node's copy of a key without contacting or repairing any replica. */
@@ -49,14 +49,14 @@ export interface RefusedChange {
 /**
  * Receives the records read for a backup (null for a key with no value), and the replicas that missed any of the reads.
  */
-export type RecordsDone = (
+export type RecordsCallback = (
   error: Error | null,
   records: readonly (ReplicaRecord | null)[],
   missing: readonly string[],
 ) => void;
 
 /** `next` is the cursor of the next page; undefined on the last page. */
-export type ConflictsDone = (error: Error | null, conflicts: readonly Conflict[], next: string | undefined) => void;
+export type ConflictsCallback = (error: Error | null, conflicts: readonly Conflict[], next: string | undefined) => void;
 
 /** Publishes a node's live statistics once per second. */
 export interface LiveSource {

@@ -10,7 +10,7 @@ export interface AsyncContexts {
   current(): AsyncContext;
 }
 
-const UNCHANGED: AsyncContext = { run: (task) => task() };
+const PASS_THROUGH_CONTEXT: AsyncContext = { run: (task) => task() };
 
 /** For a process that keeps no state in async contexts. */
-export const NO_CONTEXTS: AsyncContexts = { shared: UNCHANGED, current: () => UNCHANGED };
+export const NO_CONTEXTS: AsyncContexts = { shared: PASS_THROUGH_CONTEXT, current: () => PASS_THROUGH_CONTEXT };

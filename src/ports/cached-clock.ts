@@ -9,7 +9,7 @@ export class CachedClock implements Clock {
   /** The number of scheduled invalidations that have run. */
   turn = 0;
   /** The cached wall clock time, or 0 if it has not been read since the last refresh. */
-  #physical: Micros = 0;
+  #wallClockMicros: Micros = 0;
   #monotonicMs = 0;
   #usesLeft = 0;
   #isInvalidationScheduled = false;
@@ -21,13 +21,13 @@ export class CachedClock implements Clock {
   ) {}
 
   physicalMicros(): Micros {
-    this.#use();
-    if (this.#physical === 0) this.#physical = this.clock.physicalMicros();
-    return this.#physical;
+    this.#consumeReading();
+    if (this.#wallClockMicros === 0) this.#wallClockMicros = this.clock.physicalMicros();
+    return this.#wallClockMicros;
   }
 
   monotonicMs(): number {
-    this.#use();
+    this.#consumeReading();
     return this.#monotonicMs;
   }
 
@@ -49,13 +49,13 @@ export class CachedClock implements Clock {
     this.clock.defer(run);
   }
 
-  #use(): void {
+  #consumeReading(): void {
     if (this.#usesLeft === 0) this.#refresh();
     this.#usesLeft -= 1;
   }
 
   #refresh(): void {
-    this.#physical = 0;
+    this.#wallClockMicros = 0;
     this.#monotonicMs = this.clock.monotonicMs();
     this.#usesLeft = USES_PER_READING;
     if (this.#isInvalidationScheduled) return;

@@ -1,4 +1,7 @@
-/** Tells whether code runs on behalf of a marked function, at no cost to the rest of the process. */
+/**
+ * Detects whether the current code was called or is awaited by a task passed to `runMarked`, without slowing the rest
+ * of the process.
+ */
 export interface CallStacks {
   runMarked<T>(task: () => T | Promise<T>): Promise<T>;
   /** Whether a marked task has called the current code, or awaits it. Takes tens of microseconds. */

@@ -25,7 +25,7 @@ export interface ChangeListener {
   ended(reason: Error, isDrained?: boolean): void;
 }
 
-export interface Follower {
+export interface ChangeSubscriber {
   /** The disjoint key ranges that the subscriber may see. */
   readonly ranges: readonly ChangedRange[];
   /** The position to resume from; undefined for future changes only. */
@@ -36,14 +36,14 @@ export interface Follower {
   end(reason: string): void;
 }
 
-export interface Following {
+export interface ChangeSubscription {
   resume(): void;
   stop(): void;
 }
 
 /** The node side of a change stream. */
 export interface ChangeSource {
-  follow(follower: Follower): Following;
+  follow(follower: ChangeSubscriber): ChangeSubscription;
 }
 
 /** The client side of a change stream. */

@@ -3,24 +3,24 @@ export type Labels = Readonly<Record<string, string>>;
 
 export type MetricFamily = CounterFamily | GaugeFamily | HistogramFamily;
 
-interface FamilyHead {
+interface MetricFamilyBase {
   /** The metric name, with its unit as a suffix. */
   readonly name: string;
   readonly help: string;
 }
 
 /** A value that only increases until the process restarts. */
-interface CounterFamily extends FamilyHead {
+interface CounterFamily extends MetricFamilyBase {
   readonly kind: 'counter';
   readonly samples: readonly Sample[];
 }
 
-interface GaugeFamily extends FamilyHead {
+interface GaugeFamily extends MetricFamilyBase {
   readonly kind: 'gauge';
   readonly samples: readonly Sample[];
 }
 
-export interface HistogramFamily extends FamilyHead {
+export interface HistogramFamily extends MetricFamilyBase {
   readonly kind: 'histogram';
   /** Upper bounds of the buckets, in ascending order. */
   readonly bounds: readonly number[];

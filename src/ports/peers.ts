@@ -56,7 +56,7 @@ interface WriteFrame extends FrameHead {
   readonly messages: readonly WriteMessage[];
 }
 
-/** A batch that gets a single reply ({@link AgreedFrame}) instead of one per message. */
+/** A batch that gets a single reply ({@link BatchAckFrame}) instead of one per message. */
 export type SingleReplyFrame = OwnerWriteFrame | CompareFrame | WriteFrame | CreateFrame;
 
 interface FrameHead {
@@ -98,7 +98,7 @@ export interface HeartbeatReply {
 }
 
 export type ReplyFrame =
-  | AgreedFrame
+  | BatchAckFrame
   /** One reply shared by the messages at `indexes` in frame `to`, or by all of them if `indexes` is null. */
   | {
       readonly kind: 'uniform';
@@ -135,7 +135,7 @@ export type ReplyFrame =
  * Confirms that the replica durably holds every state in a batch, except for the messages listed in `exceptions`. The
  * coordinator retries those individually.
  */
-export interface AgreedFrame {
+export interface BatchAckFrame {
   readonly kind: 'agreed';
   readonly to: number;
   readonly bulk: boolean;

@@ -1,7 +1,7 @@
 import type { Micros, ProcessId } from '../core/register/ballot.js';
 import type { Policy } from '../core/policy.js';
 import type { Reply, Request } from '../core/requests/request.js';
-import type { Membership, Move } from '../core/placement/ring.js';
+import type { Membership, RebalanceStep } from '../core/placement/ring.js';
 
 /** The handshake in which a node describes itself and its cluster to a client. */
 export interface Hello extends Pick<Membership, 'zones' | 'placement'> {
@@ -17,7 +17,7 @@ export interface Hello extends Pick<Membership, 'zones' | 'placement'> {
   readonly replicas: number;
   readonly nodes: readonly NodeAddress[];
   /** The rebalance step in progress, if any. */
-  readonly move: Move | null;
+  readonly move: RebalanceStep | null;
   /** Nodes whose data was declared lost and that do not vote yet. Omitted if there are none. */
   readonly lost?: readonly string[] | undefined;
   /** If two nodes report different memberships, the higher epoch is current. */

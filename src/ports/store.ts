@@ -146,7 +146,7 @@ export type Done<T> = (error: Error | null, result: T) => void;
 export interface FileCheck {
   /** The amount that was read. */
   readonly bytes: number;
-  /** Describes damage that may hide ballots. */
+  /** Describes any damage to the file that may make the ballots of its records unreadable. */
   readonly damage?: string | undefined;
   /** True if the file had been deleted or replaced while it was open, and its records have been written again. */
   readonly wasRewritten?: boolean | undefined;
@@ -156,9 +156,9 @@ export interface FileCheck {
 export interface StoreFiles {
   /** Returns the names of the files that are in use now. */
   list(): readonly string[];
-  /** A listed file that is no longer in use passes the check. */
+  /** Checks one file for damage. Reports no damage if the store has stopped using the file since `list` was called. */
   check(name: string, done: Done<FileCheck>): void;
-  /** Whether the error of a read means damage that hides ballots. Other errors may be temporary. */
+  /** Whether a read failed because damage has made the ballots of records unreadable. Other errors may be temporary. */
   isDamage(error: Error): boolean;
 }
 

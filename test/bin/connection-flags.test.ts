@@ -1,6 +1,6 @@
 import test from 'ava';
 import { COMMANDS } from '../../src/bin/commands.js';
-import { wholeProgram } from '../../src/bin/program.js';
+import { buildFullProgram } from '../../src/bin/program.js';
 
 const CLUSTER = '--cluster <file>';
 const NODES = '--nodes <addresses>';
@@ -15,7 +15,7 @@ const EXCEPTIONS: readonly (readonly [commands: RegExp, flags: readonly string[]
   [/^balance$/, [CLUSTER, NODES]],
 ];
 
-for (const parent of (await wholeProgram(COMMANDS)).commands) {
+for (const parent of (await buildFullProgram(COMMANDS)).commands) {
   for (const command of parent.commands.length > 0 ? parent.commands : [parent]) {
     const name = command === parent ? parent.name() : `${parent.name()} ${command.name()}`;
     test(`${name} has the connection flags of its kind`, (t) => {

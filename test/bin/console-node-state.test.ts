@@ -1,9 +1,9 @@
 import test from 'ava';
-import { shownOf } from '../../src/bin/console/node-faults.js';
+import { displayStateOf } from '../../src/bin/console/node-faults.js';
 
 function unreadyVoter(...reachable: boolean[]): string {
   const peers = reachable.map((is, at) => ({ id: `n${at + 2}`, reachable: is, roundTripMs: 1, clockOffsetMs: 0 }));
-  return shownOf({ ready: false, phase: 'voting', joining: false, peers });
+  return displayStateOf({ ready: false, phase: 'voting', joining: false, peers });
 }
 
 test('the console shows an unready voter as cut off only if it reaches no majority', (t) => {

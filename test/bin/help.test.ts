@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import test from 'ava';
 import { Help, type Command } from 'commander';
 import { COMMANDS } from '../../src/bin/commands.js';
-import { wholeProgram } from '../../src/bin/program.js';
+import { buildFullProgram } from '../../src/bin/program.js';
 
 /** The unbundled CLI, which lets the test observe the modules that are loaded. */
 const FULL_CLI = fileURLToPath(new URL('../../src/bin/full-cli.js', import.meta.url));
@@ -28,7 +28,7 @@ test('--help loads no networking or storage packages', async (t) => {
 });
 
 test('each usage line in --help matches the arguments that its command defines', async (t) => {
-  const { commands } = await wholeProgram(COMMANDS);
+  const { commands } = await buildFullProgram(COMMANDS);
   const help = new Help();
   t.deepEqual(
     COMMANDS.map(([line]) => line),
@@ -37,7 +37,7 @@ test('each usage line in --help matches the arguments that its command defines',
 });
 
 test('no option shows its default twice in --help', async (t) => {
-  const program = await wholeProgram(COMMANDS);
+  const program = await buildFullProgram(COMMANDS);
   const help = new Help();
   const everything = (command: Command): Command[] => [command, ...command.commands.flatMap(everything)];
   const twice = everything(program)
@@ -47,14 +47,14 @@ test('no option shows its default twice in --help', async (t) => {
 });
 
 test('--help lists every command under a task heading', async (t) => {
-  const help = (await wholeProgram(COMMANDS)).helpInformation();
+  const help = (await buildFullProgram(COMMANDS)).helpInformation();
   t.regex(help, /^Run a local cluster:\n {2}up /m);
   t.regex(help, /^Read and write keys:\n {2}put /m);
   t.notRegex(help, /^Commands:/m);
 });
 
 test('every subcommand has an example in its own --help', async (t) => {
-  for (const command of (await wholeProgram(COMMANDS)).commands) {
+  for (const command of (await buildFullProgram(COMMANDS)).commands) {
     for (const subcommand of command.commands) {
       let help = '';
       subcommand.configureOutput({ writeOut: (text) => void (help += text) }).outputHelp();

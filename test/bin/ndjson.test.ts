@@ -2,17 +2,17 @@ import { Readable } from 'node:stream';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { fromJson, toJson, type Json } from '../../src/core/values/json-value.js';
-import { parseRecord } from '../../src/bin/importing/json-text.js';
+import { parseRecord } from '../../src/bin/importing/json-record-parser.js';
 import { pairOf } from '../../src/bin/importing/pairs.js';
 import { Warnings } from '../../src/bin/importing/records.js';
-import { formatLine, linesOf, type Line, type Pair } from '../../src/bin/ndjson.js';
+import { formatLine, linesOf, type Line, type KeyValuePair } from '../../src/bin/ndjson.js';
 import { EXIT, exitCodeOf } from '../../src/bin/terminal/exit-codes.js';
 import { FulcrumError, type ErrorCode } from '../../src/core/errors.js';
 import { fc } from '../property-testing.js';
 
 const codec = new MsgpackValueCodec();
 
-function parseLine(line: string): Pair {
+function parseLine(line: string): KeyValuePair {
   const context = { isForeign: false, warn: (): void => undefined };
   return pairOf(parseRecord(line, context), {}, new Warnings(() => undefined), context);
 }

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { check, renderVerdicts } from '../../chaos/check.js';
 import { timelineHtml, timelineText } from '../../chaos/report/timeline.js';
-import { judge, runProblem } from '../../chaos/run/run-scenario.js';
+import { runAllCheckers, inconclusiveRunReason } from '../../chaos/run/run-scenario.js';
 import { atomicHistory } from './support/atomic-register.js';
 import {
   call,
@@ -110,7 +110,7 @@ for (const [what, calls, reason] of [
   ],
 ] as const) {
   test(`a history with ${what} is undecided, and the result says why`, (t) => {
-    for (const result of [check(calls.flat()), judge(calls.flat(), 3)]) {
+    for (const result of [check(calls.flat()), runAllCheckers(calls.flat(), 3)]) {
       t.is(result.verdict, 'undecided');
       t.regex(renderVerdicts(result), reason);
     }
@@ -126,9 +126,9 @@ test('the verdict table does not show a checker as valid if it checked no operat
 test('a chaos run is conclusive only if a fault took effect, a write succeeded and a key was read after healing', (t) => {
   const pause = { title: 'pause n1', fromMs: 0, confirmedMs: 1, toMs: 2, problem: undefined };
   const write = put('a', 0, 1, 'x', 'v1');
-  t.is(runProblem([pause], operationsOf(write)), undefined);
+  t.is(inconclusiveRunReason([pause], operationsOf(write)), undefined);
   t.regex(
-    runProblem(
+    inconclusiveRunReason(
       [
         { ...pause, problem: 'not seen' },
         { ...pause, title: 'heal' },
@@ -137,9 +137,9 @@ test('a chaos run is conclusive only if a fault took effect, a write succeeded a
     )!,
     /No fault/,
   );
-  t.regex(runProblem([pause], operationsOf(get('a', 0, 1, null)))!, /No write/);
+  t.regex(inconclusiveRunReason([pause], operationsOf(get('a', 0, 1, null)))!, /No write/);
   t.regex(
-    runProblem([pause], operationsOf(write, call('a', 2, 3, 'get', { final: true }, { type: 'fail' })))!,
+    inconclusiveRunReason([pause], operationsOf(write, call('a', 2, 3, 'get', { final: true }, { type: 'fail' })))!,
     /No key/,
   );
 });

@@ -1,5 +1,5 @@
 import type { ExecutionContext } from 'ava';
-import { hmacCursorSeal } from '../../src/adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from '../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { Client, type ClientDeps } from '../../src/client/client.js';
 import type { SeedNode } from '../../src/client/nodes/node-pool.js';
@@ -42,7 +42,7 @@ export function opening(
   random: Random = HALF,
   changes: ChangeTransport = NO_CHANGES,
 ): Promise<Client> {
-  const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
+  const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSigner };
   const deps = { transport: cluster, changes, clock, random, ...values, ...extra };
   return Client.open(settingsOf(options, given), deps);
 }

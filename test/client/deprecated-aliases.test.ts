@@ -1,7 +1,7 @@
 /** Released programs may still use these deprecated members of `Client`. */
 /* oxlint-disable typescript/no-deprecated */
 import test from 'ava';
-import { hmacCursorSeal } from '../../src/adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from '../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { settingsOf } from '../../src/client/calls/settings.js';
 import { Client } from '../../src/client/client.js';
@@ -21,7 +21,7 @@ async function embedded(changes: ChangeTransport = NO_CHANGES): Promise<Connecte
     clock: here.clock,
     random: HALF,
     codec: new MsgpackValueCodec(),
-    seal: hmacCursorSeal,
+    seal: hmacCursorSigner,
     readLocal: (key) => (key === 'local' ? valueReply(VALUE) : undefined),
   });
   return { ...here, client: await settled(here, opening) };

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { isLocal, plannedTopology, localTopology } from '../../cluster/planned-topology.js';
-import { refuseOwnProxies } from '../../cluster/proxy-ports.js';
+import { assertNoUserProxies } from '../../cluster/proxy-ports.js';
 import { withSettingsOf } from '../../src/bin/cluster/join-cluster-file.js';
 import { formatTopology, parseClusterFile } from '../../src/adapters/cluster-file/cluster-json.js';
 
@@ -74,7 +74,7 @@ const written = parseClusterFile(WRITTEN_TEXT, 'cluster.json');
 test('restarting a cluster keeps every field of its file, in order', (t) => {
   const plan = plannedTopology('other', written, {}, { grpc: [1, 2], http: [3, 4] });
   t.is(formatTopology(plan, WRITTEN_TEXT), WRITTEN_TEXT);
-  t.throws(() => refuseOwnProxies(plan), { message: /Node b has "advertise" or "dial".*--direct/ });
+  t.throws(() => assertNoUserProxies(plan), { message: /Node b has "advertise" or "dial".*--direct/ });
 });
 
 test('fault-injection proxies from an earlier run are removed from the topology', (t) => {

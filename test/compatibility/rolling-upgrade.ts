@@ -9,7 +9,7 @@ import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { localTopology } from '../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
-import { wholeNumber } from '../../src/bin/arguments.js';
+import { integerParser } from '../../src/bin/arguments.js';
 import { messageOf } from '../../src/core/errors.js';
 import { supportsFeature } from '../../src/core/wire-version.js';
 import type { Client } from '../../src/index.js';
@@ -144,7 +144,7 @@ const { from, operations, json } = new Command('npm run test:upgrade --')
       'write, read, scan, watch and lock. If that release lacks transactions, upgrade again and enable them. Exits with 1 if any call fails or returns a wrong result.',
   )
   .option('--from <release>', 'a version or commit to build from git history, or a built folder', '0.1.0')
-  .option('--operations <number>', 'minimum operations of each kind after each restart', wholeNumber(1, 100), 3)
+  .option('--operations <number>', 'minimum operations of each kind after each restart', integerParser(1, 100), 3)
   .option('--json', 'print the result as JSON', false)
   .addHelpText('after', '\nExample:\n  $ npm run test:upgrade -- --from ../fulcrum-0.1.0 --json')
   .parse()

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { COMMANDS } from '../../src/bin/commands.js';
-import { wholeProgram } from '../../src/bin/program.js';
+import { buildFullProgram } from '../../src/bin/program.js';
 import { CURRENT, RECORDINGS } from './release.js';
 import { commandsAndFlags, SURFACES } from './surface.js';
 import { TypeSurface, type ExportShape } from './type-surface.js';
@@ -20,7 +20,7 @@ function recorded(file: string): string[] {
 
 /** Formats each command's help in this process, because there are too many commands to start a process for each. */
 async function currentCommands(): Promise<string[]> {
-  const program = await wholeProgram(COMMANDS);
+  const program = await buildFullProgram(COMMANDS);
   return commandsAndFlags((path) =>
     path.reduce((parent, name) => parent.commands.find((one) => one.name() === name)!, program).helpInformation(),
   );

@@ -1,6 +1,6 @@
 /** Compares the reads of headers with the reads of whole records. */
 import type { RecordHeader, ReplicaRecord } from '../../src/core/register/register.js';
-import { compareIn, isInRange, restAfter, type KeyRange } from '../../src/core/scan/key-range.js';
+import { compareInScanOrder, isInRange, rangeAfterKey, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { HeaderEntry, HeaderQuery, Store } from '../../src/ports/store.js';
 import { Prng } from '../sim/plan/prng.js';
 import type { Check } from './opened-store.js';
@@ -32,7 +32,7 @@ function drawRecord(random: Prng): ReplicaRecord | null {
 
 async function allPages(store: Store, range: KeyRange, query: HeaderQuery): Promise<(readonly HeaderEntry[])[]> {
   const { entries, through } = await headers(store, range, query);
-  return through === null ? [entries] : [entries, ...(await allPages(store, restAfter(range, through), query))];
+  return through === null ? [entries] : [entries, ...(await allPages(store, rangeAfterKey(range, through), query))];
 }
 
 export function checkHeaders(check: Check): void {
@@ -59,7 +59,7 @@ export function checkHeaders(check: Check): void {
       t.deepEqual(
         pages.flat().map(({ key, header, record }) => [key, plainHeader(header), plain(record)]),
         KEYS.filter((key, at) => records[at] && isInRange(key, range))
-          .sort((a, b) => compareIn(range, a, b))
+          .sort((a, b) => compareInScanOrder(range, a, b))
           .map((key) => {
             const record = records[KEYS.indexOf(key)];
             return [key, plainHeader(record), selected.has(key) ? plain(record) : undefined];

@@ -1,5 +1,5 @@
 /** Conformance tests for listing a store's keys. */
-import { restAfter, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
+import { rangeAfterKey, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
 import type { Check } from './opened-store.js';
 import { ballotAt, oddKeys, promiseOnly, recordOf, textRecord, tombstone } from './records.js';
 import { EVERYTHING, list, write } from './store-calls.js';
@@ -30,7 +30,7 @@ export function checkListing(check: Check): void {
             found.push(...page.keys);
             gone.push(...page.deleted.map(({ key }) => key));
             through = page.through;
-            if (through !== null) range = restAfter(range, through);
+            if (through !== null) range = rangeAfterKey(range, through);
           }
           t.deepEqual(found, reverse ? [...live].reverse() : live);
           t.deepEqual(gone, reverse ? [...deleted].reverse() : deleted);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { judge } from '../../src/bin/console/connect-console.js';
+import { checkConsoleHistory } from '../../src/bin/console/connect-console.js';
 import type { CanaryView } from '../../src/console/api.js';
 import { Canary } from '../../src/console/canary.js';
 import type { PinnedClient } from '../../src/console/ports.js';
@@ -33,7 +33,7 @@ async function verdictOver(isShared: boolean, guarantee: Guarantee): Promise<Can
   const [clock, random] = [new FakeClock(), new Prng(1, 'canary')];
   const canary = new Canary({
     callers: ['n1', 'n2'].map(caller),
-    judge,
+    judge: checkConsoleHistory,
     clock: consoleClockOf(clock),
     random: () => random.unit(),
   });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { LevelMetrics, SecondView } from '../../src/console/api.js';
+import type { LevelMetrics, ChartSample } from '../../src/console/api.js';
 import { LevelStats } from '../../src/console/level-stats.js';
 import { columnsOf, isolatedPoints } from '../../src/console/page/chart-series.js';
 import { receiptOf } from './scripted-cluster.js';
@@ -7,7 +7,7 @@ import { receiptOf } from './scripted-cluster.js';
 const p50 = (figures: LevelMetrics): number | undefined => figures.p50;
 
 /** Builds one second of statistics, with a single QUORUM response if `latencyMs` is given. */
-function second(atMs: number, latencyMs?: number): SecondView {
+function second(atMs: number, latencyMs?: number): ChartSample {
   const stats = new LevelStats();
   if (latencyMs !== undefined) stats.answered('n1', 'QUORUM', receiptOf(), latencyMs);
   return stats.closeSecond(atMs);

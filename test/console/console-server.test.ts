@@ -6,7 +6,7 @@ import { TOKEN_HEADER } from '../../src/console/access.js';
 import type { ConsoleView } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
 import { startConsoleServer } from '../../src/console/console-server.js';
-import { PAGES_MAX } from '../../src/console/event-streams.js';
+import { EVENT_STREAMS_MAX } from '../../src/console/event-streams.js';
 import { until } from '../until.js';
 import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
@@ -196,7 +196,7 @@ test('the number of event streams is limited, and closing one frees a slot', asy
       call.on('error', reject).end();
     });
   const watchers = [];
-  for (let i = 0; i < PAGES_MAX; i += 1) watchers.push(await open());
+  for (let i = 0; i < EVENT_STREAMS_MAX; i += 1) watchers.push(await open());
   t.true(watchers.every(({ status }) => status === 200));
   t.is((await ask('/api/events')).status, 503);
   watchers[0]!.leave();

@@ -1,14 +1,14 @@
 import test from 'ava';
 import { counterfactualViewOf } from '../../src/console/level-stats.js';
-import { clusterLive } from '../../src/core/live/cluster-stats.js';
+import { buildClusterStats } from '../../src/core/live/cluster-stats.js';
 
 test('the estimates per consistency level are empty before any read is sampled', (t) => {
-  const { ONE, QUORUM, ALL } = counterfactualViewOf(clusterLive([]));
+  const { ONE, QUORUM, ALL } = counterfactualViewOf(buildClusterStats([]));
   for (const level of [ONE, QUORUM, ALL]) t.like(level, { asked: 0, p50: undefined, staleShare: undefined });
 });
 
 test('sampled reads yield an estimated latency, staleness and success rate for each consistency level', (t) => {
-  const live = clusterLive([]);
+  const live = buildClusterStats([]);
   const reads = {
     asked: 20,
     answered: 16,

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { LevelMetrics } from '../../src/console/api.js';
 import { LevelStats } from '../../src/console/level-stats.js';
-import { expectedGuarantee, reasonsOf } from '../../src/console/guarantee-explanations.js';
+import { expectedGuarantee, explainMissedGuarantee } from '../../src/console/guarantee-explanations.js';
 import type { ErrorCode } from '../../src/core/errors.js';
 import type { Receipt } from '../../src/core/receipt.js';
 import { receiptOf } from './scripted-cluster.js';
@@ -16,10 +16,13 @@ function figures(receipts: readonly Partial<Receipt>[], errors: readonly ErrorCo
 }
 
 test('the console shows no warning for a consistency level whose requests received their usual guarantee', (t) => {
-  t.deepEqual(reasonsOf('QUORUM', figures([]), SETTLED), []);
-  t.deepEqual(reasonsOf('QUORUM', figures([{}, {}]), SETTLED), []);
-  t.deepEqual(reasonsOf('ONE', figures([{ guarantee: 'eventual' }]), SETTLED), []);
-  t.deepEqual(reasonsOf('ALL', figures([{ guarantee: 'quorum' }]), { policy: 'PA/EL', settling: false }), []);
+  t.deepEqual(explainMissedGuarantee('QUORUM', figures([]), SETTLED), []);
+  t.deepEqual(explainMissedGuarantee('QUORUM', figures([{}, {}]), SETTLED), []);
+  t.deepEqual(explainMissedGuarantee('ONE', figures([{ guarantee: 'eventual' }]), SETTLED), []);
+  t.deepEqual(
+    explainMissedGuarantee('ALL', figures([{ guarantee: 'quorum' }]), { policy: 'PA/EL', settling: false }),
+    [],
+  );
   t.is(expectedGuarantee('ALL', 'PC/EL'), 'quorum');
 });
 
@@ -28,7 +31,7 @@ const AFTER_LWW_WRITE = { guarantee: 'quorum', afterLatencyWrite: true } as cons
 test('weaker and stale responses after a partition are not attributed to writes at ONE', (t) => {
   const metrics = { ...figures([{}, AFTER_LWW_WRITE]), stale: 1 };
   for (const policy of ['PA/EC', 'PC/EC'] as const) {
-    const text = reasonsOf('QUORUM', metrics, { policy, settling: false }).join(' ');
+    const text = explainMissedGuarantee('QUORUM', metrics, { policy, settling: false }).join(' ');
     t.regex(text, /last written without consensus.*missed a write/);
     t.notRegex(text, /ONE/);
   }
@@ -36,31 +39,37 @@ test('weaker and stale responses after a partition are not attributed to writes 
 
 test('writes at ONE are named as a cause if there were any', (t) => {
   const situation = { ...SETTLED, hasWritesAtOne: true };
-  t.regex(reasonsOf('QUORUM', figures([AFTER_LWW_WRITE]), situation).join(), /such as at ONE/);
+  t.regex(explainMissedGuarantee('QUORUM', figures([AFTER_LWW_WRITE]), situation).join(), /such as at ONE/);
 });
 
 test('weaker receipts from a finished policy change are not attributed to earlier writes', (t) => {
-  t.deepEqual(reasonsOf('QUORUM', figures([{}, { guarantee: 'quorum' }]), SETTLED), [
+  t.deepEqual(explainMissedGuarantee('QUORUM', figures([{}, { guarantee: 'quorum' }]), SETTLED), [
     'Some receipts reported a weaker guarantee, as they do during a policy change.',
   ]);
 });
 
 test('linearizable receipts that may diverge are explained', (t) => {
-  const reasons = reasonsOf('QUORUM', figures([{ mayDiverge: true }]), { policy: 'PA/EC', settling: false });
+  const reasons = explainMissedGuarantee('QUORUM', figures([{ mayDiverge: true }]), {
+    policy: 'PA/EC',
+    settling: false,
+  });
   t.regex(reasons.join(), /may have accepted other writes.*not counted as linearizable/);
 });
 
 test('degraded responses, policy changes and errors each have an explanation', (t) => {
   const degraded = figures([{ guarantee: 'eventual', degraded: true }]);
   t.regex(
-    reasonsOf('QUORUM', degraded, { policy: 'PA/EC', settling: false }).join(),
+    explainMissedGuarantee('QUORUM', degraded, { policy: 'PA/EC', settling: false }).join(),
     /^Too few replicas were reachable/,
   );
   const weak = figures([{ guarantee: 'quorum' }]);
   t.regex(
-    reasonsOf('QUORUM', weak, { policy: 'PC/EC', settling: true }).join(),
+    explainMissedGuarantee('QUORUM', weak, { policy: 'PC/EC', settling: true }).join(),
     /^No receipt .* until the policy change/,
   );
-  t.regex(reasonsOf('QUORUM', figures([{}], ['UNAVAILABLE']), SETTLED).join(), /^A node that cannot reach enough/);
-  t.is(reasonsOf('QUORUM', figures([{}], ['TIMEOUT', 'OUTCOME_UNKNOWN']), SETTLED).length, 1);
+  t.regex(
+    explainMissedGuarantee('QUORUM', figures([{}], ['UNAVAILABLE']), SETTLED).join(),
+    /^A node that cannot reach enough/,
+  );
+  t.is(explainMissedGuarantee('QUORUM', figures([{}], ['TIMEOUT', 'OUTCOME_UNKNOWN']), SETTLED).length, 1);
 });

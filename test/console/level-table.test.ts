@@ -4,7 +4,7 @@ import { trafficTable } from '../../src/console/figures/level-table.js';
 import { sidesOf } from '../../src/console/partition-sides.js';
 import { estimateStaleShare, type Stratum } from '../../src/console/stale-share.js';
 import { TrafficStats } from '../../src/console/traffic-stats.js';
-import { clusterLive } from '../../src/core/live/cluster-stats.js';
+import { buildClusterStats } from '../../src/core/live/cluster-stats.js';
 import type { LiveSample } from '../../src/core/live/live-sample.js';
 import type { Policy } from '../../src/core/policy.js';
 import { makeOperation } from '../../src/core/register/operation.js';
@@ -31,7 +31,7 @@ function watchedCluster(policy: Policy = 'PC/EC', sent = (sample: LiveSample): L
     node.live.watch({ isDrained: () => true, onSample, onEnd: () => undefined });
   const nextTable = () => {
     cluster.timeline.advance(1_000);
-    const live = clusterLive([...latest].map(([node, sample]) => ({ address: node, node, sample })));
+    const live = buildClusterStats([...latest].map(([node, sample]) => ({ address: node, node, sample })));
     traffic.closeSecond(live.atMs, sidesOf(live));
     return trafficTable({ live, traffic });
   };

@@ -2,7 +2,7 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import test, { type ExecutionContext } from 'ava';
-import { checkedTls } from '../../src/adapters/cluster-file/tls-files.js';
+import { validateTls } from '../../src/adapters/cluster-file/tls-files.js';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { startConsole } from '../../src/bin/console/start-console.js';
@@ -18,7 +18,7 @@ test.after.always(() => cluster.stop());
 /** Returns a function that lists keys over loopback, with the headers of a page at `address`, and gives the status. */
 async function serve(t: ExecutionContext, certificate?: Issued) {
   const file = (await readClusterFile(cluster.file))!;
-  const tls = certificate && checkedTls(certificate);
+  const tls = certificate && validateTls(certificate);
   const running = await startConsole({ cluster: file, network: undefined, port: 0, tls });
   t.teardown(() => running.close());
   const { port, hash } = new URL(running.url);

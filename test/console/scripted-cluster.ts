@@ -9,7 +9,7 @@ import type {
   NodeObservation,
   Operator,
 } from '../../src/console/ports.js';
-import { clusterLive, type ClusterLive } from '../../src/core/live/cluster-stats.js';
+import { buildClusterStats, type ClusterLive } from '../../src/core/live/cluster-stats.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import { policyAgreement } from '../../src/core/live/policy-agreement.js';
 import type { Policy } from '../../src/core/policy.js';
@@ -127,7 +127,7 @@ export class ScriptedCluster implements ConsoleCluster {
   };
 
   live(): ClusterLive {
-    return clusterLive([]);
+    return buildClusterStats([]);
   }
 
   caller(node: string): PinnedClient {

@@ -2,8 +2,8 @@ import test from 'ava';
 import { diskLevelOf, reserveBytesOf } from '../../src/core/storage/disk-space.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import { diskFull, overloaded } from '../../src/core/requests/refusals.js';
-import { problemOf } from '../../src/edge/gateway/problem-details.js';
-import { replyFailure } from '../../src/edge/redis/error-replies.js';
+import { errorToResponse } from '../../src/edge/gateway/problem-details.js';
+import { toErrorReply } from '../../src/edge/redis/error-replies.js';
 import { retryTransient } from '../../src/edge/redis/store/transient-retry.js';
 import { Timeline } from '../node/timeline.js';
 
@@ -25,10 +25,10 @@ test('the level rises as soon as space falls, and falls only with some space to 
 test('the gateway and the Redis endpoint tell a full disk from an overload, and do not retry it', async (t) => {
   const full = new FulcrumError(diskFull(['n1', 'n2'], 2, 1).error);
   const busy = new FulcrumError(overloaded('busy').error);
-  t.deepEqual([problemOf(full).status, problemOf(busy).status], [507, 503]);
-  t.false('retry-after' in problemOf(full).headers);
-  t.regex(replyFailure(full).message, /^OOM the disk is full on n1, n2/);
-  t.regex(replyFailure(busy).message, /^TRYAGAIN/);
+  t.deepEqual([errorToResponse(full).status, errorToResponse(busy).status], [507, 503]);
+  t.false('retry-after' in errorToResponse(full).headers);
+  t.regex(toErrorReply(full).message, /^OOM the disk is full on n1, n2/);
+  t.regex(toErrorReply(busy).message, /^TRYAGAIN/);
   await t.throwsAsync(
     retryTransient(new Timeline().clock(), () => Promise.reject(full)),
     { is: full },

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { areOfDifferentUsers, attributedTo } from '../../src/core/access/operation-user.js';
-import { isWellFormed, type Ballot } from '../../src/core/register/ballot.js';
+import { areOfDifferentUsers, attributeToUser } from '../../src/core/access/operation-user.js';
+import { isWellFormedBallot, type Ballot } from '../../src/core/register/ballot.js';
 import type { MutateRequest } from '../../src/core/requests/request.js';
 import { putOperation } from './register/operations.js';
 
@@ -15,13 +15,13 @@ const REQUEST: MutateRequest = {
 };
 
 function idOf(user: string | undefined, request = REQUEST): Ballot {
-  return (attributedTo(request, user === undefined ? undefined : { name: user }) as MutateRequest).operation.id;
+  return (attributeToUser(request, user === undefined ? undefined : { name: user }) as MutateRequest).operation.id;
 }
 
 test('user names of every length give valid operation ids that tell the users apart', (t) => {
   for (let length = 1; length <= 64; length += 1) {
     const [a, b] = ['a', 'b'].map((last) => last.padStart(length, 'x'));
-    t.true(isWellFormed(idOf(a)));
+    t.true(isWellFormedBallot(idOf(a)));
     t.true(areOfDifferentUsers(idOf(a), idOf(b)));
     t.false(areOfDifferentUsers(idOf(a), idOf(a)));
     t.false(areOfDifferentUsers(idOf(a), idOf(undefined)));

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { checkOptions, nearest } from '../../src/core/options/option-names.js';
+import { checkOptions, suggestSimilarName } from '../../src/core/options/option-names.js';
 
 const NAMES = { level: true, timeoutMs: true, ttlMs: true, retryBudget: true } as const;
 
@@ -14,7 +14,7 @@ function refusal(options: unknown): string {
 
 test('a misspelt option gets a suggestion', (t) => {
   const meant = { ttl: 'ttlMs', TTLMS: 'ttlMs', timeout: 'timeoutMs', tiemoutMs: 'timeoutMs', retry: 'retryBudget' };
-  for (const [name, known] of Object.entries(meant)) t.is(nearest(name, Object.keys(NAMES)), known, name);
+  for (const [name, known] of Object.entries(meant)) t.is(suggestSimilarName(name, Object.keys(NAMES)), known, name);
   t.is(refusal({ ttl: 5 }), 'put has no option "ttl": did you mean ttlMs?');
 });
 

@@ -2,15 +2,15 @@ import test from 'ava';
 import {
   INITIAL_USER_SNAPSHOT,
   formatUserSnapshot,
-  may,
-  pageOfPart,
+  hasPermission,
+  continueAtNextSubrange,
   parseUserSnapshot,
-  readableParts,
+  readableSubranges,
   sameToken,
   userProblem,
   type Grants,
 } from '../../src/core/access/permissions.js';
-import { compareKeys, restAfter, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
+import { compareKeys, rangeAfterKey, type KeyPage, type KeyRange } from '../../src/core/scan/key-range.js';
 import { fc } from '../property-testing.js';
 
 const NONE: Grants = { read: [], write: [], admin: [] };
@@ -19,10 +19,16 @@ const key = fc.string({ unit: fc.constantFrom('a', 'b', '\u{10ffff}'), minLength
 
 test('a permission covers the keys with its prefix, and admin implies read and write', (t) => {
   const ada = { ...NONE, read: ['shop/'], write: ['shop/carts/'], admin: ['lab/'] };
-  t.true(may(ada, 'read', 'shop/carts/1') && may(ada, 'write', 'shop/carts/1'));
-  t.false(may(ada, 'write', 'shop/prices') || may(ada, 'read', 'shop') || may(ada, 'admin', 'shop/'));
-  t.true(may(ada, 'read', 'lab/1') && may(ada, 'write', 'lab/1') && may(ada, 'admin', 'lab/'));
-  t.false(may(ada, 'admin', ''));
+  t.true(hasPermission(ada, 'read', 'shop/carts/1') && hasPermission(ada, 'write', 'shop/carts/1'));
+  t.false(
+    hasPermission(ada, 'write', 'shop/prices') ||
+      hasPermission(ada, 'read', 'shop') ||
+      hasPermission(ada, 'admin', 'shop/'),
+  );
+  t.true(
+    hasPermission(ada, 'read', 'lab/1') && hasPermission(ada, 'write', 'lab/1') && hasPermission(ada, 'admin', 'lab/'),
+  );
+  t.false(hasPermission(ada, 'admin', ''));
 });
 
 test('a scan returns exactly the readable keys, in order, for any permissions and range', (t) => {
@@ -37,17 +43,23 @@ test('a scan returns exactly the readable keys, in order, for any permissions an
         const inRange = (one: string, { from, to }: KeyRange): boolean =>
           compareKeys(one, from) >= 0 && (to === '' || compareKeys(one, to) < 0);
         const order = (a: string, b: string): number => (range.reverse ? compareKeys(b, a) : compareKeys(a, b));
-        const expected = keys.filter((one) => inRange(one, range) && may(grants, 'read', one)).toSorted(order);
+        const expected = keys
+          .filter((one) => inRange(one, range) && hasPermission(grants, 'read', one))
+          .toSorted(order);
         const seen: string[] = [];
         let rest: KeyRange = range;
         for (let pages = 0; ; pages += 1) {
-          const [part, ...others] = readableParts(grants, rest);
+          const [part, ...others] = readableSubranges(grants, rest);
           if (part === undefined) break;
           const found = keys.filter((one) => inRange(one, part)).toSorted(order);
-          const page = pageOfPart<KeyPage>({ keys: found, deleted: [], through: null }, part, others.length === 0);
+          const page = continueAtNextSubrange<KeyPage>(
+            { keys: found, deleted: [], through: null },
+            part,
+            others.length === 0,
+          );
           seen.push(...page.keys);
           if (page.through === null || pages > 10) break;
-          rest = restAfter(rest, page.through);
+          rest = rangeAfterKey(rest, page.through);
         }
         t.deepEqual(seen, expected);
       },
@@ -90,7 +102,7 @@ test('a permission does not cover keys with a lookalike prefix', (t) => {
     'shop%2F1',
     '/shop/1',
   ])
-    t.false(may(ada, 'read', key), key);
+    t.false(hasPermission(ada, 'read', key), key);
 });
 
 test('token comparison is exact and reads both hashes in full', (t) => {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { LEVELS } from '../../src/core/level.js';
-import { GUARANTEES, OPERATION_KINDS, ReceiptShapes, type ReceiptFacts } from '../../src/core/receipt.js';
+import { GUARANTEES, OPERATION_KINDS, ReceiptShapeCache, type ReceiptFacts } from '../../src/core/receipt.js';
 import { fc } from '../property-testing.js';
 
 const replicas = Array.from({ length: 9 }, (_, index) => `n${index + 1}`);
@@ -40,7 +40,7 @@ function expected(facts: ReceiptFacts): object {
 }
 
 test('the receipt cache returns fields that match its inputs, whatever it already holds', (t) => {
-  const shapes = new ReceiptShapes('PA/EC', 'n1');
+  const shapes = new ReceiptShapeCache('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, (facts) => {
       t.deepEqual({ ...shapes.of(replicas, facts) }, expected(facts));
@@ -50,7 +50,7 @@ test('the receipt cache returns fields that match its inputs, whatever it alread
 });
 
 test('inputs that differ in one field never share a receipt cache entry', (t) => {
-  const shapes = new ReceiptShapes('PA/EC', 'n1');
+  const shapes = new ReceiptShapeCache('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, anyFacts, (facts, other) => {
       for (const field of Object.keys(facts) as (keyof ReceiptFacts)[]) {
@@ -64,7 +64,7 @@ test('inputs that differ in one field never share a receipt cache entry', (t) =>
 });
 
 test('equal inputs share one frozen receipt cache entry', (t) => {
-  const shapes = new ReceiptShapes('PC/EC', 'n2');
+  const shapes = new ReceiptShapeCache('PC/EC', 'n2');
   fc.assert(
     fc.property(anyFacts, (facts) => {
       t.is(shapes.of(replicas, facts), shapes.of(replicas, { ...facts }));
@@ -74,7 +74,7 @@ test('equal inputs share one frozen receipt cache entry', (t) => {
 });
 
 test('the receipt cache has separate entries for each replica list', (t) => {
-  const shapes = new ReceiptShapes('PC/EC', 'n2');
+  const shapes = new ReceiptShapeCache('PC/EC', 'n2');
   const facts = {
     operation: 'put',
     level: 'QUORUM',
@@ -90,7 +90,7 @@ test('the receipt cache has separate entries for each replica list', (t) => {
 });
 
 test('a request is not degraded if enough replicas reply after all', (t) => {
-  const shapes = new ReceiptShapes('PA/EC', 'n1');
+  const shapes = new ReceiptShapeCache('PA/EC', 'n1');
   const facts: ReceiptFacts = {
     operation: 'put',
     level: 'ALL',
@@ -108,7 +108,7 @@ test('a request is not degraded if enough replicas reply after all', (t) => {
 });
 
 test('optional receipt fields default to 0 or false', (t) => {
-  const shape = new ReceiptShapes('PC/EC', 'n1').of(['n1'], {
+  const shape = new ReceiptShapeCache('PC/EC', 'n1').of(['n1'], {
     operation: 'get',
     level: 'ONE',
     guarantee: 'eventual',
@@ -122,7 +122,7 @@ test('optional receipt fields default to 0 or false', (t) => {
 });
 
 test('after a switch to a latency-first (EL) policy, only writes that require consensus are linearizable', (t) => {
-  const shapes = new ReceiptShapes('PC/EC', 'n1');
+  const shapes = new ReceiptShapeCache('PC/EC', 'n1');
   const facts: ReceiptFacts = {
     operation: 'put',
     level: 'QUORUM',

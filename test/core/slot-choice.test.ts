@@ -1,7 +1,7 @@
 import test from 'ava';
 import { transactionOf } from '../../src/core/register/transaction.js';
 import { Ring } from '../../src/core/placement/ring.js';
-import { SlotChoice } from '../../src/core/transaction/slot-choice.js';
+import { SlotChooser } from '../../src/core/transaction/slot-choice.js';
 import { slotKey } from '../../src/core/transaction/slot.js';
 
 const nodesOf = (length: number) => Array.from({ length }, (_, index) => `n${index}`);
@@ -14,7 +14,7 @@ const writing = (key: string) =>
 
 test('a slot has the replicas of the written key, also after the membership has changed', (t) => {
   const ring = new Ring({ nodes: nodesOf(3), replicas: 3 });
-  const choice = new SlotChoice(
+  const choice = new SlotChooser(
     () => false,
     () => 0,
   );
@@ -33,6 +33,6 @@ test('with more replica sets than slots, a key with a majority still gets a slot
   const ring = new Ring({ nodes: nodesOf(40), replicas: 3 });
   const isUp = (node: string) => nodesOf(20).includes(node);
   const hasMajority = (key: string) => ring.replicasOf(key).filter(isUp).length >= 2;
-  const choice = new SlotChoice(isUp, () => 0);
+  const choice = new SlotChooser(isUp, () => 0);
   for (const key of KEYS.filter(hasMajority)) t.true(hasMajority(slotKey(choice.next(ring, writing(key), null))), key);
 });

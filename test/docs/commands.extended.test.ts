@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { COMMANDS } from '../../src/bin/commands.js';
-import { wholeProgram } from '../../src/bin/program.js';
+import { buildFullProgram } from '../../src/bin/program.js';
 import { CHECKOUT, shellCommands } from './code-blocks.js';
 
 const BUILT = fileURLToPath(new URL('../../', import.meta.url));
@@ -18,7 +18,7 @@ const NO_OPTION = '--no-program-has-this';
 const fulcrum = shellCommands('npx fulcrum');
 const npm = shellCommands('npm');
 
-const cli = await wholeProgram(COMMANDS);
+const cli = await buildFullProgram(COMMANDS);
 for (const command of [...cli.commands, ...cli.commands.flatMap((one) => one.commands)])
   if (command.commands.length === 0) command.action(() => undefined);
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import type { Command } from 'commander';
 import { COMMANDS } from '../../src/bin/commands.js';
-import { wholeProgram } from '../../src/bin/program.js';
+import { buildFullProgram } from '../../src/bin/program.js';
 import { GATEWAY_PORT_FIRST } from '../../src/core/defaults.js';
 import { CHECKOUT } from './code-blocks.js';
 
@@ -14,7 +14,7 @@ const VARIABLE_READ = /\benv(?:\.|\[')(\w+)/g;
 /** Matches the reads whose name VARIABLE_READ cannot find: a computed name, or destructuring. */
 const INDIRECT_READ = /\benv\[(?!')|\} = process\.env\b/;
 
-const cli = await wholeProgram(COMMANDS);
+const cli = await buildFullProgram(COMMANDS);
 
 const read = (path: string): string => readFileSync(join(CHECKOUT, path), 'utf8');
 const captures = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, name = '']) => name);

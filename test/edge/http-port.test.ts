@@ -4,7 +4,7 @@ import type { ServerOptions } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import test, { type ExecutionContext } from 'ava';
-import { openHttpPort, type HttpPort } from '../../src/edge/http-port.js';
+import { startHttpListener, type HttpListener } from '../../src/edge/http-listener.js';
 import { Authority } from '../integration/edge/certificates.js';
 
 const host = '127.0.0.1';
@@ -16,8 +16,8 @@ const HANDSHAKE = '\x16';
 const TIMEOUTS: ServerOptions = { requestTimeout: 10_000, connectionsCheckingInterval: 250 };
 
 /** Opens a port whose responses never end. */
-async function open(t: ExecutionContext, options: ServerOptions): Promise<HttpPort> {
-  const server = await openHttpPort({ host, port: 0, tls }, options, (request, response) => {
+async function open(t: ExecutionContext, options: ServerOptions): Promise<HttpListener> {
+  const server = await startHttpListener({ host, port: 0, tls }, options, (request, response) => {
     if (request.method === 'GET') response.write('stream');
   });
   t.teardown(() => server.close());
@@ -53,7 +53,7 @@ for (const [name, certificates, dial] of [
 ] as [string, typeof tls | undefined, Dial][]) {
   test(`an idle connection outlasts a load balancer’s timeout, but does not delay shutdown: ${name}`, async (t) => {
     let accepted: Socket | undefined;
-    const server = await openHttpPort({ host, port: 0, tls: certificates }, TIMEOUTS, (request, response) => {
+    const server = await startHttpListener({ host, port: 0, tls: certificates }, TIMEOUTS, (request, response) => {
       accepted = request.socket;
       response.end();
     });

@@ -1,6 +1,6 @@
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyRange } from '../../src/core/scan/key-range.js';
-import { withPages } from '../../src/node/log/checkpoints.js';
+import { withCopiedPages } from '../../src/node/log/checkpoints.js';
 import type {
   Done,
   Expiry,
@@ -58,7 +58,7 @@ export class FakeStore implements LoggedStore {
   }
 
   write(given: StoreBatch, done: (error: Error | null) => void): void {
-    const batch = given.copied === undefined ? given : withPages(given, given.copied);
+    const batch = given.copied === undefined ? given : withCopiedPages(given, given.copied);
     this.writes.push(batch);
     this.#later(this.holdWrites, () => {
       const framed = batch.frames?.flatMap(({ changes }) => changes) ?? [];

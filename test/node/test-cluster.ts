@@ -2,8 +2,8 @@ import type { DiskLevel } from '../../src/core/storage/disk-space.js';
 import { UNLIMITED_SPACE } from '../../src/ports/disk-space.js';
 import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Level } from '../../src/core/level.js';
-import type { Form, Operation } from '../../src/core/register/operation.js';
-import { defaultLevel, formOf, type Policy } from '../../src/core/policy.js';
+import type { ReplicationForm, Operation } from '../../src/core/register/operation.js';
+import { defaultLevel, replicationFormOf, type Policy } from '../../src/core/policy.js';
 import type {
   GetRequest,
   MutateReply,
@@ -144,9 +144,9 @@ export class TestCluster {
   }
 
   /** Creates an operation as a client would for the node's policy. */
-  #formOf(id: string, { level, expect }: Partial<MutateRequest> & PutOptions): Form {
+  #formOf(id: string, { level, expect }: Partial<MutateRequest> & PutOptions): ReplicationForm {
     const { policy } = this.of(id).node.policyState;
-    return expect == null ? formOf(policy, level ?? defaultLevel(policy)) : 'consensus';
+    return expect == null ? replicationFormOf(policy, level ?? defaultLevel(policy)) : 'consensus';
   }
 
   get(id: string, key: string, request: Partial<GetRequest> = {}): Answer {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { parseHistory, type HistoryEvent } from '../../chaos/history.js';
-import { judge, runScenario } from '../../chaos/run/run-scenario.js';
+import { runAllCheckers, runScenario } from '../../chaos/run/run-scenario.js';
 import { chaosRun } from '../../src/bin/commands/chaos-run.js';
 import { EXIT } from '../../src/bin/terminal/exit-codes.js';
 import { Output } from '../../src/bin/terminal/output.js';
@@ -63,7 +63,7 @@ test.serial('a chaos run without violations exits with 0 and writes a history th
   t.true(document?.spans.some(({ confirmedS }) => confirmedS !== null));
   const history = parseHistory(await readFile(join(document!.folder, 'history.ndjson'), 'utf8'));
   t.true(history.length > SUCCESSES_MIN);
-  t.is(judge(history, 3).verdict, 'valid');
+  t.is(runAllCheckers(history, 3).verdict, 'valid');
   const verdicts = JSON.parse(await readFile(join(document!.folder, 'verdicts.json'), 'utf8')) as {
     moments: unknown[];
   };
@@ -98,7 +98,7 @@ test.serial('a run with a violation exits with 1, and the report names the viola
   const code = await chaosRun(scenario, options, output, async (...args) => {
     const run = await runPaced(...args);
     const history = [...run.history, ...staleRead(run.history)];
-    return { ...run, history, result: judge(history, 3) };
+    return { ...run, history, result: runAllCheckers(history, 3) };
   });
   t.is(code, EXIT.notFound);
   const [document] = output.documents as { folder: string; verdicts: { checker: string; verdict: string }[] }[];

@@ -1,7 +1,7 @@
 /** Runs the `flipped-bits` scenario on real processes, and checks that its faults have an effect. */
 import test from 'ava';
 import { findScenario, renderVerdicts, runScenario, type RunWatcher } from '../../chaos/index.js';
-import { stretched } from '../../chaos/scenario/scenario.js';
+import { scaleToDuration } from '../../chaos/scenario/scenario.js';
 import { until } from '../until.js';
 import { pacedByProgress } from './paced-by-progress.js';
 
@@ -19,7 +19,10 @@ test('flipped-bits: every node is damaged, the damage is repaired and all guaran
       await paced.beforeAdvance!(spans, history);
     },
   };
-  const { result, spans } = await runScenario(stretched(await findScenario('flipped-bits'), 4), { ...RUN, watcher });
+  const { result, spans } = await runScenario(scaleToDuration(await findScenario('flipped-bits'), 4), {
+    ...RUN,
+    watcher,
+  });
   t.is(result.verdict, 'valid', renderVerdicts(result));
   t.deepEqual(
     spans.flatMap(({ problem }) => problem ?? []),

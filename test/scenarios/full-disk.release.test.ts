@@ -3,7 +3,7 @@ import test from 'ava';
 import { pairOperations, type Operation } from '../../chaos/checkers/operation.js';
 import { findScenario, renderVerdicts, runScenario, type RunWatcher } from '../../chaos/index.js';
 import { historyTimeMs } from '../../chaos/history-writer.js';
-import { stretched } from '../../chaos/scenario/scenario.js';
+import { scaleToDuration } from '../../chaos/scenario/scenario.js';
 import { until } from '../until.js';
 import { pacedByProgress } from './paced-by-progress.js';
 
@@ -46,7 +46,7 @@ test('full-disk: writes are refused while reads and deletes continue, and then r
       if (full === 3) t.deepEqual(since().filter(creates), []);
     },
   };
-  const { result, spans } = await runScenario(stretched(await findScenario('full-disk'), 3), { ...RUN, watcher });
+  const { result, spans } = await runScenario(scaleToDuration(await findScenario('full-disk'), 3), { ...RUN, watcher });
   t.is(result.verdict, 'valid', renderVerdicts(result));
   t.deepEqual(fullDisks, [0, 1, 3, 0]);
   t.deepEqual(

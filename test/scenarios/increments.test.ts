@@ -12,8 +12,8 @@ import {
   type HistoryEvent,
 } from '../../chaos/index.js';
 import { Callers } from '../../chaos/run/callers.js';
-import { readFinals } from '../../chaos/run/replica-convergence.js';
-import { pinnedClients } from '../../chaos/run/run-scenario.js';
+import { recordFinalReads } from '../../chaos/run/replica-convergence.js';
+import { connectPinnedClients } from '../../chaos/run/run-scenario.js';
 import { WORKLOADS } from '../../chaos/workloads.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import { until } from '../until.js';
@@ -28,7 +28,7 @@ test('increments have the right sums while replies are lost and nodes are partit
   const { workloads } = await findScenario('increments');
   const workload = WORKLOADS[workloads[0]!]({ levels: ['QUORUM'], timeoutMs: 2_000 });
   const history: HistoryEvent[] = [];
-  const clients = await pinnedClients(cluster);
+  const clients = await connectPinnedClients(cluster);
   const callers = new Callers({ clients, workloads: [workload], seed: 1, pauseMs: 30, into: history });
   t.teardown(() => callers.stop());
   const further = async (count: number, what: string, matches: (one: Operation) => boolean): Promise<void> => {
@@ -55,7 +55,7 @@ test('increments have the right sums while replies are lost and nodes are partit
   await cluster.kill('n2');
   await further(INCREMENTS_PER_FAULT, 'succeed without n2', isSum);
   await callers.stop();
-  await readFinals(workload.keys, clients.get('n3')!, history);
+  await recordFinalReads(workload.keys, clients.get('n3')!, history);
 
   const result = check(parseHistory(serializeHistory(history)), { replicas: 3 });
   t.log(result.outcomes);

@@ -1,7 +1,7 @@
 /** Runs a few scenarios on real processes. `npm run chaos:soak` runs all scenarios. */
 import test from 'ava';
 import { runScenario } from '../../chaos/run/run-scenario.js';
-import { stretched } from '../../chaos/scenario/scenario.js';
+import { scaleToDuration } from '../../chaos/scenario/scenario.js';
 import { findScenario } from '../../chaos/scenario/load.js';
 import type { Policy } from '../../src/core/policy.js';
 import { pacedByProgress, SUCCESSES_MIN } from './paced-by-progress.js';
@@ -18,7 +18,7 @@ const SELECTION: readonly { readonly name: string; readonly policy: Policy; read
 for (const { name, policy, seconds } of SELECTION) {
   test.serial(`${name} under ${policy}: all guarantees hold`, async (t) => {
     t.timeout(300_000);
-    const scenario = stretched(await findScenario(name), seconds);
+    const scenario = scaleToDuration(await findScenario(name), seconds);
     const { result, spans, history } = await runScenario(scenario, {
       policy,
       seed: 7,

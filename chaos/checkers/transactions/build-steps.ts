@@ -11,7 +11,7 @@ import {
   type Operation,
 } from '../operation.js';
 import { versionFacts } from '../version-facts.js';
-import { claimsIsolation, type Alternatives } from './outcomes.js';
+import { claimsIsolation, type ExclusiveAttempts } from './outcomes.js';
 import type { SplitHistory } from './split-history.js';
 import { isRequired, type Condition, type Step } from './step.js';
 
@@ -25,7 +25,7 @@ export function buildSteps({ transactions, alternatives, singles, perKey, isolat
   return [
     ...transactions.filter((one) => !exclusive.has(one)).map((one) => transactionStep(one, keys)),
     ...alternatives.flatMap((one) => alternativeSteps(one, keys)),
-    ...onIsolated(singles).flatMap(([key, ofKey]) => callsOf(ofKey).map((call) => singleStep(call, keys.get(key)!))),
+    ...onIsolated(singles).flatMap(([key, ofKey]) => callsOf(ofKey).map((call) => singleKeyStep(call, keys.get(key)!))),
     ...[...keys.values()].flatMap(({ firstWithTtl }) => (firstWithTtl ? [expiryStep(firstWithTtl)] : [])),
   ].filter((step) => step.writes.length > 0 || (isRequired(step) && step.conditions.length > 0));
 }
@@ -58,7 +58,10 @@ class KeyConditions {
     return this.read(this.#values.get(expect) ?? undefined, expect);
   }
 
-  /** The item's check held, and its increment was applied or `refused`. */
+  /**
+   * Returns the conditions under which a commit item passes its check and its increment is applied or, if `refused` is
+   * true, is out of bounds.
+   */
   ofItem(item: HistoryItem, refused: boolean): Condition[] {
     const check = item.expect === undefined ? [] : [this.passed(item.expect)];
     return item.by === undefined ? check : [{ key: this.key, ...check[0], increment: incrementIn(item, refused) }];
@@ -71,9 +74,9 @@ class KeyConditions {
   }
 }
 
-type Keys = ReadonlyMap<string, KeyConditions>;
+type ConditionsByKey = ReadonlyMap<string, KeyConditions>;
 
-function transactionStep(operation: Operation, keys: Keys): Step {
+function transactionStep(operation: Operation, keys: ConditionsByKey): Step {
   const { kind, outcome, start, failedKey } = operation;
   const items = (operation.items ?? []).filter(({ key }) => keys.has(key));
   const step = { operation, start, end: claimsIsolation(operation) ? operation.end : Infinity, writes: [] };
@@ -98,7 +101,7 @@ function transactionStep(operation: Operation, keys: Keys): Step {
 }
 
 /** Models the idempotency record as one more key, which each attempt creates (docs/protocol.md rule T10). */
-function alternativeSteps({ commits, confirmation }: Alternatives, keys: Keys): Step[] {
+function alternativeSteps({ commits, confirmation }: ExclusiveAttempts, keys: ConditionsByKey): Step[] {
   const key = `\0opId ${commits[0]!.op}`;
   const steps = commits.map((commit): Step => {
     const step = transactionStep(commit, keys);
@@ -110,15 +113,15 @@ function alternativeSteps({ commits, confirmation }: Alternatives, keys: Keys): 
   return [...steps, { operation: confirmation, start, end, conditions: [{ key, present: true }], writes: [] }];
 }
 
-function singleStep(call: Call, conditions: KeyConditions): Step {
+function singleKeyStep(call: Call, conditions: KeyConditions): Step {
   const { operation, start, end, isReadOnly } = call;
   const { key, version, ttlMs } = operation;
   const increment = incrementOf(operation);
   const writes = isReadOnly ? [] : [{ key, value: writtenValue(operation), version, expires: ttlMs > 0, increment }];
-  return { operation, start, end, conditions: [{ ...singleCondition(call, conditions), increment }], writes };
+  return { operation, start, end, conditions: [{ ...singleKeyCondition(call, conditions), increment }], writes };
 }
 
-function singleCondition({ operation, binding }: Call, conditions: KeyConditions): Condition {
+function singleKeyCondition({ operation, binding }: Call, conditions: KeyConditions): Condition {
   const { key, kind, outcome, value, version, expectValue, existed } = operation;
   const expect = expectsAbsence(operation) ? 'absent' : operation.expect;
   if (kind === 'get') return conditions.read(value, version);

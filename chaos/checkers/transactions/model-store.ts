@@ -18,8 +18,8 @@ interface VersionUse {
   occurred: boolean;
 }
 
-const HALF_HASH = 2 ** 26;
-const HASH_RANGE = HALF_HASH ** 2;
+const HASH_HALF_RANGE = 2 ** 26;
+const HASH_RANGE = HASH_HALF_RANGE ** 2;
 /** The version of a key that was never written, which no call can observe. */
 const UNWRITTEN = '';
 
@@ -27,12 +27,12 @@ export class ModelStore {
   /** A Zobrist hash of the keys' states and the required steps that have run. */
   hash = 0;
   readonly #states = new Map<string, KeyState>();
-  readonly #uses = new Map<KeyState | Condition, VersionUse>();
+  readonly #versionUses = new Map<KeyState | Condition, VersionUse>();
   /** Caches the results of `#asObserved`, so that backtracking does not add states. */
-  readonly #observed = new Map<Condition, readonly KeyState[]>();
-  /** Caches the results of `#written` in the same way. */
-  readonly #sums = new Map<KeyState, Map<string, KeyState>>();
-  readonly #codes = new Map<KeyState | Step | string, number>();
+  readonly #observedStateCache = new Map<Condition, readonly KeyState[]>();
+  /** Caches the states that each increment has produced, so that backtracking does not create duplicates. */
+  readonly #incrementStateCache = new Map<KeyState, Map<string, KeyState>>();
+  readonly #hashCodes = new Map<KeyState | Step | string, number>();
   readonly #random = new SeededRandom(1);
 
   constructor(
@@ -46,7 +46,7 @@ export class ModelStore {
       if (id === undefined) return undefined;
       const use = uses.get(id) ?? { observers: 0, hasWriter: false, occurred: false };
       uses.set(id, use);
-      this.#uses.set(part, use);
+      this.#versionUses.set(part, use);
       return use;
     };
     for (const step of steps) {
@@ -61,37 +61,41 @@ export class ModelStore {
     for (const write of step.writes) {
       const own = step.conditions.find(({ key, version }) => key === write.key && version !== undefined);
       const state = own === undefined ? this.#stateOf(write) : this.#asObserved(own);
-      if ((this.#uses.get(state)?.observers ?? 0) > (own !== undefined && isRequired(step) ? 1 : 0)) return { state };
+      if ((this.#versionUses.get(state)?.observers ?? 0) > (own !== undefined && isRequired(step) ? 1 : 0))
+        return { state };
     }
     return undefined;
   }
 
   meets(state: KeyState, condition: Condition): boolean {
     if (!mayMeet(state, condition)) return false;
-    const use = state.version === undefined ? this.#uses.get(condition) : undefined;
+    const use = state.version === undefined ? this.#versionUses.get(condition) : undefined;
     if (use === undefined) return true;
     return !use.hasWriter && !use.occurred && (state.value === null || condition.version !== condition.notVersion);
   }
 
   /** Whether the step can run now without writing a key or deciding which version it has. */
   isPlainRead({ conditions, writes }: Step): boolean {
-    return writes.length === 0 && conditions.every((one) => !this.#assigns(one) && mayMeet(this.#stateOf(one), one));
+    return (
+      writes.length === 0 && conditions.every((one) => !this.#assignsVersion(one) && mayMeet(this.#stateOf(one), one))
+    );
   }
 
   /** Whether the step needs a version that has been overwritten. */
   isObsolete({ conditions }: Step): boolean {
     return conditions.some(
-      (one) => this.#uses.get(one)?.occurred === true && this.#stateOf(one).version !== one.version,
+      (one) => this.#versionUses.get(one)?.occurred === true && this.#stateOf(one).version !== one.version,
     );
   }
 
   apply(step: Step): void {
     const { hash } = this;
-    for (const condition of step.conditions) if (this.#assigns(condition)) this.#set(this.#asObserved(condition));
-    for (const write of step.writes) this.#set(this.#written(write));
-    const observed = isRequired(step) ? step.conditions.flatMap((one) => this.#uses.get(one) ?? []) : [];
+    for (const condition of step.conditions)
+      if (this.#assignsVersion(condition)) this.#set(this.#asObserved(condition));
+    for (const write of step.writes) this.#set(this.#stateAfterWrite(write));
+    const observed = isRequired(step) ? step.conditions.flatMap((one) => this.#versionUses.get(one) ?? []) : [];
     for (const use of observed) use.observers -= 1;
-    if (isRequired(step)) this.#addToHash(this.#codeOf(step));
+    if (isRequired(step)) this.#addToHash(this.#hashCodeOf(step));
     this.undoLog.push(() => {
       this.hash = hash;
       for (const use of observed) use.observers += 1;
@@ -102,7 +106,7 @@ export class ModelStore {
     return this.#states.get(key)!;
   }
 
-  #assigns(condition: Condition): boolean {
+  #assignsVersion(condition: Condition): boolean {
     return condition.version !== undefined && this.#stateOf(condition).version === undefined;
   }
 
@@ -110,23 +114,23 @@ export class ModelStore {
   #asObserved(condition: Condition): KeyState {
     const state = this.#stateOf(condition);
     if (state.version !== undefined) return state;
-    const known = this.#observed.get(condition) ?? [];
+    const known = this.#observedStateCache.get(condition) ?? [];
     const same = known.find(({ value, expires }) => value === state.value && expires === state.expires);
     if (same !== undefined) return same;
     const observed = { ...state, version: condition.version };
-    this.#observed.set(condition, [...known, observed]);
-    this.#uses.set(observed, this.#uses.get(condition)!);
+    this.#observedStateCache.set(condition, [...known, observed]);
+    this.#versionUses.set(observed, this.#versionUses.get(condition)!);
     return observed;
   }
 
   /** Returns the state that a write produces now. An increment keeps the expiry of an existing value. */
-  #written(write: KeyState): KeyState {
+  #stateAfterWrite(write: KeyState): KeyState {
     const { increment } = write;
     if (increment === undefined) return write;
     const before = this.#stateOf(write);
     const value = valueAfter(before.value, increment);
     const expires = (before.value === null ? write : before).expires === true;
-    const known = this.#sums.get(write) ?? new Map<string, KeyState>();
+    const known = this.#incrementStateCache.get(write) ?? new Map<string, KeyState>();
     const name = `${expires} ${value}`;
     const state = known.get(name) ?? {
       ...write,
@@ -134,17 +138,17 @@ export class ModelStore {
       expires,
       increment: value === undefined ? increment : undefined,
     };
-    this.#sums.set(write, known.set(name, state));
-    const use = this.#uses.get(write);
-    if (use) this.#uses.set(state, use);
+    this.#incrementStateCache.set(write, known.set(name, state));
+    const use = this.#versionUses.get(write);
+    if (use) this.#versionUses.set(state, use);
     return state;
   }
 
   #set(state: KeyState): void {
-    const [before, use] = [this.#stateOf(state), this.#uses.get(state)];
+    const [before, use] = [this.#stateOf(state), this.#versionUses.get(state)];
     const occurred = use?.occurred ?? false;
-    this.#addToHash(HASH_RANGE - this.#codeOf(before));
-    this.#addToHash(this.#codeOf(state));
+    this.#addToHash(HASH_RANGE - this.#hashCodeOf(before));
+    this.#addToHash(this.#hashCodeOf(state));
     this.#states.set(state.key, state);
     if (use) use.occurred = true;
     this.undoLog.push(() => {
@@ -157,14 +161,14 @@ export class ModelStore {
     this.hash = (this.hash + code) % HASH_RANGE;
   }
 
-  /** Equivalent states get the same code. */
-  #codeOf(part: KeyState | Step | string): number {
-    let code = this.#codes.get(part);
+  /** Returns the random Zobrist hash code of a key state or a step. Equivalent states get the same code. */
+  #hashCodeOf(part: KeyState | Step | string): number {
+    let code = this.#hashCodes.get(part);
     if (code !== undefined) return code;
     if (typeof part === 'object' && 'key' in part)
-      code = this.#codeOf(JSON.stringify(part.isUnread === true ? { ...part, value: '' } : part));
-    else code = this.#random.below(HALF_HASH) * HALF_HASH + this.#random.below(HALF_HASH);
-    this.#codes.set(part, code);
+      code = this.#hashCodeOf(JSON.stringify(part.isUnread === true ? { ...part, value: '' } : part));
+    else code = this.#random.below(HASH_HALF_RANGE) * HASH_HALF_RANGE + this.#random.below(HASH_HALF_RANGE);
+    this.#hashCodes.set(part, code);
     return code;
   }
 }

@@ -3,7 +3,7 @@ import { describe, groupBy, type Operation } from '../operation.js';
 import type { Violation } from '../verdict.js';
 
 /** Attempts with one operation id, different writes and unknown outcomes. At most one of them applied. */
-export interface Alternatives {
+export interface ExclusiveAttempts {
   readonly commits: readonly Operation[];
   /** The first response to report that one of them applied. */
   readonly confirmation: Operation | undefined;
@@ -12,7 +12,7 @@ export interface Alternatives {
 export interface Outcomes {
   /** The snapshots and distinct commits, each with its final outcome and the interval in which it took effect. */
   readonly transactions: Operation[];
-  readonly alternatives: Alternatives[];
+  readonly alternatives: ExclusiveAttempts[];
   /** Responses for one operation id that contradict each other. */
   readonly contradictions: Violation[];
 }
@@ -27,7 +27,10 @@ export function outcomesOf(operations: readonly Operation[]): Outcomes {
   return outcomes;
 }
 
-/** A transaction reports `quorum` if it is a replay or one key had an LWW write. Its other keys are still isolated. */
+/**
+ * Whether the receipt promises isolation. `quorum` counts too: a transaction reports `quorum` if it is a replay or one
+ * key had an LWW write, and its other keys are still isolated.
+ */
 export function claimsIsolation({ receipt }: Operation): boolean {
   return receipt !== undefined && receipt.guarantee !== 'eventual';
 }
@@ -35,7 +38,9 @@ export function claimsIsolation({ receipt }: Operation): boolean {
 function addGroup({ transactions, alternatives, contradictions }: Outcomes, group: readonly Operation[]): void {
   const attempts = group.filter((one) => one.kind === 'commit' && !isReplayOfAnother(one));
   if (attempts.length === 0) return;
-  const distinct = [...groupBy(attempts, (one) => (one.retried === true ? one : payloadOf(one))).values()].map(merge);
+  const distinct = [...groupBy(attempts, (one) => (one.retried === true ? one : payloadOf(one))).values()].map(
+    mergeAttempts,
+  );
   const confirmation = firstToEnd(group.filter(reportsApplied));
   const refusal = group.find(reportsNeverApplied);
   const acknowledged = distinct.filter(({ outcome }) => outcome === 'ok');
@@ -65,14 +70,15 @@ function addGroup({ transactions, alternatives, contradictions }: Outcomes, grou
 }
 
 /** Merges the attempts of one commit. A replay reports what any earlier attempt did or found. */
-function merge(attempts: readonly Operation[]): Operation {
+function mergeAttempts(attempts: readonly Operation[]): Operation {
   const applying = attempts.filter(({ outcome }) => outcome !== 'fail');
   const succeeded = firstToEnd(applying.filter(({ outcome }) => outcome === 'ok'));
   const refused = firstToEnd(attempts.filter(({ code }) => code === 'CONDITION_FAILED'));
   const answer = succeeded ?? refused;
   if (answer === undefined) return applying[0] ?? attempts[0]!;
   const { start, startMs } = (answer === succeeded ? applying : attempts)[0]!;
-  // A replay has no sums, but may be answered first.
+  // Take the items from an attempt that reported the sums of its increments. The first answer may be a replay, which
+  // has no sums.
   const { items } = applying.find(reportsSums) ?? answer;
   return { ...answer, items, start, startMs };
 }

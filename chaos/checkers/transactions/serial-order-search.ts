@@ -30,17 +30,23 @@ interface Entry extends Link {
 }
 
 /** A list of the optional steps that an order has applied, latest first. */
-interface Assumption {
+interface AppliedOptionalStep {
   readonly entry: Entry;
-  readonly earlier: Assumption | undefined;
+  readonly earlier: AppliedOptionalStep | undefined;
   /** True while this part of the list belongs to the current order. */
   isCurrent: boolean;
 }
 
-/** Makes the budget limit time too: looking at a step costs this fraction of a search state. */
-const LOOK_COST = 1 / 512;
+/**
+ * The budget charged for inspecting one step, where a search state costs 1. This charge makes the budget limit the
+ * running time too.
+ */
+const STEP_INSPECTION_COST = 1 / 512;
 
-/** Returns `undecided` after `budget` search states more than there are steps. The steps must be sorted by start. */
+/**
+ * Searches for a serial order of the steps, which must be sorted by start. Returns `undecided` after visiting `budget +
+ * steps.length` search states.
+ */
 export function searchSerialOrder(steps: readonly Step[], budget: number): SearchResult {
   return new SerialOrderSearch(steps).run(budget + steps.length);
 }
@@ -49,14 +55,14 @@ class SerialOrderSearch {
   readonly #undoLog: (() => void)[] = [];
   readonly #store: ModelStore;
   readonly #head: Link = { next: undefined };
-  readonly #byEnd: Entry[] = [];
-  readonly #frames: { readonly mark: number; readonly choices: Entry[] }[] = [];
-  readonly #visited = new Map<number, (Assumption | undefined)[]>();
-  #assumed: Assumption | undefined;
-  /** The index in `#byEnd` of the first step that has not been applied. */
-  #due = 0;
-  #cost = 0;
-  #furthest: (DeadEnd & { readonly due: number }) | undefined;
+  readonly #requiredByEndTime: Entry[] = [];
+  readonly #backtrackStack: { readonly mark: number; readonly choices: Entry[] }[] = [];
+  readonly #visited = new Map<number, (AppliedOptionalStep | undefined)[]>();
+  #appliedOptionalSteps: AppliedOptionalStep | undefined;
+  /** The index in `#requiredByEndTime` of the first step that has not been applied. */
+  #firstPendingIndex = 0;
+  #budgetSpent = 0;
+  #deepestDeadEnd: (DeadEnd & { readonly due: number }) | undefined;
 
   constructor(steps: readonly Step[]) {
     this.#store = new ModelStore(steps, this.#undoLog);
@@ -66,34 +72,38 @@ class SerialOrderSearch {
       const entry: Entry = { step, keys: keysOfStep(step), effect, previous, next: undefined, applied: false };
       previous.next = entry;
       previous = entry;
-      if (isRequired(step)) this.#byEnd.push(entry);
+      if (isRequired(step)) this.#requiredByEndTime.push(entry);
     }
-    this.#byEnd.sort((a, b) => a.step.end - b.step.end);
+    this.#requiredByEndTime.sort((a, b) => a.step.end - b.step.end);
   }
 
   run(budget: number): SearchResult {
-    for (; this.#cost <= budget; this.#cost += 1) {
+    for (; this.#budgetSpent <= budget; this.#budgetSpent += 1) {
       const open = this.#advance();
-      const due = this.#byEnd[this.#due];
+      const due = this.#requiredByEndTime[this.#firstPendingIndex];
       if (due === undefined) return { outcome: 'valid' };
-      if (this.#isNew()) this.#frames.push({ mark: this.#undoLog.length, choices: this.#choices(due, open) });
-      while (this.#frames.at(-1)?.choices.length === 0) this.#frames.pop();
-      const frame = this.#frames.at(-1);
-      if (frame === undefined) return { outcome: 'invalid', ...this.#furthest! };
+      if (this.#markVisitedIfNew())
+        this.#backtrackStack.push({ mark: this.#undoLog.length, choices: this.#choices(due, open) });
+      while (this.#backtrackStack.at(-1)?.choices.length === 0) this.#backtrackStack.pop();
+      const frame = this.#backtrackStack.at(-1);
+      if (frame === undefined) return { outcome: 'invalid', ...this.#deepestDeadEnd! };
       while (this.#undoLog.length > frame.mark) this.#undoLog.pop()!();
       this.#apply(frame.choices.shift()!);
     }
     return { outcome: 'undecided' };
   }
 
-  /** Applies the reads that match, which rules out no order. Returns, by key, the steps that real time allows next. */
+  /**
+   * Applies the reads that match the current state, which is safe because reads change nothing. Returns the steps that
+   * started early enough to run next, grouped by key.
+   */
   #advance(): Map<string, Entry[]> {
     const open = new Map<string, Entry[]>();
     const effects = new Set<string>();
     for (let entry = this.#head.next; entry !== undefined; entry = entry.next) {
       const { step, effect, keys } = entry;
-      if (step.start > (this.#byEnd[this.#due]?.step.end ?? -Infinity)) break;
-      this.#cost += keys.length * LOOK_COST;
+      if (step.start > (this.#requiredByEndTime[this.#firstPendingIndex]?.step.end ?? -Infinity)) break;
+      this.#budgetSpent += keys.length * STEP_INSPECTION_COST;
       if (this.#store.isPlainRead(step)) this.#apply(entry);
       else if (effect !== undefined && this.#store.isObsolete(step)) this.#remove(entry);
       else if (effect === undefined || !effects.has(effect)) {
@@ -104,43 +114,51 @@ class SerialOrderSearch {
     return open;
   }
 
-  /** A state offers nothing new if it was reached before with a subset of the optional steps. */
-  #isNew(): boolean {
+  /**
+   * Marks the current search state as visited. Returns false if the search has already reached this state with a subset
+   * of the optional steps that are applied now.
+   */
+  #markVisitedIfNew(): boolean {
     const visits = this.#visited.get(this.#store.hash) ?? [];
-    if (visits.some((assumed) => this.#includes(assumed))) return false;
-    this.#visited.set(this.#store.hash, [...visits, this.#assumed]);
+    if (visits.some((assumed) => this.#areAllApplied(assumed))) return false;
+    this.#visited.set(this.#store.hash, [...visits, this.#appliedOptionalSteps]);
     return true;
   }
 
-  #includes(assumed: Assumption | undefined): boolean {
+  #areAllApplied(assumed: AppliedOptionalStep | undefined): boolean {
     for (let one = assumed; one !== undefined && !one.isCurrent; one = one.earlier) {
-      this.#cost += LOOK_COST;
+      this.#budgetSpent += STEP_INSPECTION_COST;
       if (!one.entry.applied) return false;
     }
     return true;
   }
 
-  /** Starting from `due`, follows a step that can run to those that share a key, and any other to those it waits for. */
+  /**
+   * Returns the runnable steps that can affect `due`, the required step that ends first. Starting from `due`, a
+   * runnable step brings in the steps that share a key with it, and a blocked step brings in those that could unblock
+   * it.
+   */
   #choices(due: Entry, open: ReadonlyMap<string, readonly Entry[]>): Entry[] {
     const relevant = new Set([due]);
     const shared = new Set<string>();
     const choices: Entry[] = [];
     const follow = (key: string, isRelevant: (other: Entry) => boolean): void => {
-      this.#cost += open.get(key)!.length * LOOK_COST;
+      this.#budgetSpent += open.get(key)!.length * STEP_INSPECTION_COST;
       for (const other of open.get(key)!) if (isRelevant(other)) relevant.add(other);
     };
     for (const entry of relevant) {
       const obstacle = this.#store.obstacleTo(entry.step);
       if (obstacle !== undefined) {
-        if (entry === due && this.#due > (this.#furthest?.due ?? -1))
-          this.#furthest = { ...obstacle, step: due.step, due: this.#due };
-        follow(obstacle.state.key, ({ step }) => this.#mayRemove(obstacle, step));
+        if (entry === due && this.#firstPendingIndex > (this.#deepestDeadEnd?.due ?? -1))
+          this.#deepestDeadEnd = { ...obstacle, step: due.step, due: this.#firstPendingIndex };
+        follow(obstacle.state.key, ({ step }) => this.#mayClearObstacle(obstacle, step));
         continue;
       }
       choices.push(entry);
       for (const key of entry.keys.filter((one) => !shared.has(one))) {
         shared.add(key);
-        // An optional write of one key can be delayed until another step waits for it, or adds to it.
+        // Skip optional single-key writes unless this step has an increment. They can be postponed until a blocked step
+        // needs them or an increment adds to their value.
         const adds = entry.step.writes.some(({ increment }) => increment !== undefined);
         follow(key, ({ step, keys }) => adds || isRequired(step) || keys.length > 1);
       }
@@ -148,7 +166,7 @@ class SerialOrderSearch {
     return choices.sort((a, b) => (a.step.end === b.step.end ? 0 : a.step.end - b.step.end));
   }
 
-  #mayRemove({ state, unmet }: Obstacle, step: Step): boolean {
+  #mayClearObstacle({ state, unmet }: Obstacle, step: Step): boolean {
     if (unmet !== undefined) {
       const writes = step.writes.filter(({ key }) => key === state.key);
       return writes.some((one) => one.increment !== undefined || this.#store.meets(one, unmet));
@@ -162,16 +180,16 @@ class SerialOrderSearch {
     this.#store.apply(entry.step);
     if (entry.step.repeats === true) return;
     this.#remove(entry);
-    const [due, earlier] = [this.#due, this.#assumed];
+    const [due, earlier] = [this.#firstPendingIndex, this.#appliedOptionalSteps];
     const assumption = isRequired(entry.step) ? undefined : { entry, earlier, isCurrent: true };
-    this.#assumed = assumption ?? earlier;
+    this.#appliedOptionalSteps = assumption ?? earlier;
     entry.applied = true;
-    while (this.#byEnd[this.#due]?.applied === true) this.#due += 1;
+    while (this.#requiredByEndTime[this.#firstPendingIndex]?.applied === true) this.#firstPendingIndex += 1;
     this.#undoLog.push(() => {
       entry.applied = false;
       if (assumption !== undefined) assumption.isCurrent = false;
-      this.#due = due;
-      this.#assumed = earlier;
+      this.#firstPendingIndex = due;
+      this.#appliedOptionalSteps = earlier;
     });
   }
 

@@ -2,7 +2,7 @@
  * Checks strict serializability: commits, snapshots and the linearizable single-key calls on their keys must fit one
  * order that respects real time. Keys with LWW writes are left to the linearizability checker.
  */
-import { BUDGET_DEFAULT } from '../linearizability.js';
+import { SEARCH_BUDGET_DEFAULT } from '../linearizability.js';
 import { describe, describeValue, groupBy } from '../operation.js';
 import { verdictOf, type Verdict, type Violation } from '../verdict.js';
 import { buildSteps } from './build-steps.js';
@@ -12,9 +12,9 @@ import type { SplitHistory } from './split-history.js';
 import { isRequired, keysOfStep, type Step } from './step.js';
 
 /** The most operations that a violation lists beside the one that could not be ordered. */
-const RELATED_MAX = 5;
+const RELATED_OPERATIONS_MAX = 5;
 
-export function checkSerializability(history: SplitHistory, budget = BUDGET_DEFAULT): Verdict {
+export function checkSerializability(history: SplitHistory, budget = SEARCH_BUDGET_DEFAULT): Verdict {
   const steps = buildSteps(history).sort((a, b) => a.start - b.start);
   const checked = steps.filter(isRequired).length;
   const violations = [...history.contradictions];
@@ -53,7 +53,7 @@ function violationOf({ step, state, unmet }: DeadEnd, steps: readonly Step[]): V
   const related = steps
     .filter((other) => other !== step && other.repeats !== true && (unmet !== undefined || isRequired(other)))
     .filter(isRelated)
-    .slice(-RELATED_MAX)
+    .slice(-RELATED_OPERATIONS_MAX)
     .map(({ operation }) => operation);
   const held = `${describeValue(value)}${version === '' ? '' : ` (${version})`}`;
   const cause =

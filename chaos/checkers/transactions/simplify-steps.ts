@@ -2,7 +2,10 @@
 import { groupBy } from '../operation.js';
 import { isRequired, versionId, type Condition, type KeyState, type Step } from './step.js';
 
-/** Returns steps that have a serial order exactly if `steps` have one. Modifies them. They must be sorted by start. */
+/**
+ * Returns simpler steps that are serializable if and only if `steps` are. `steps` must be sorted by start, and its
+ * elements are modified.
+ */
 export function simplifySteps(steps: readonly Step[]): Step[] {
   inferWriters(steps);
   const conditions = steps.flatMap((step) => step.conditions);
@@ -28,8 +31,8 @@ function acceptsAnyValue({ present, value, notVersion, notValue, expires }: Cond
 }
 
 /**
- * If only one write can have created an observed version, gives it that version and makes it required before the
- * observer's end.
+ * Finds each observed version that only one write can have created. That write gets the version, and must take effect
+ * before the observing call ends.
  */
 function inferWriters(steps: readonly Step[]): void {
   const writes = steps.flatMap((step) => step.writes.map((state, at) => ({ step, state, at })));

@@ -27,14 +27,17 @@ export function splitHistory(operations: readonly Operation[]): SplitHistory {
   const isolated = new Set(outcomes.transactions.flatMap(keysOf));
   if (isolated.size > 0) for (const { key } of lwwWrites(operations)) isolated.delete(key);
   const parts = outcomes.transactions.flatMap((one) =>
-    (one.items ?? []).flatMap((item) => partOf(one, item, isolated.has(item.key)) ?? []),
+    (one.items ?? []).flatMap((item) => toPerKeyOperation(one, item, isolated.has(item.key)) ?? []),
   );
   const committed = new Set(parts.filter((one) => mayHaveApplied(one) && isolated.has(one.key)).map(({ key }) => key));
   const perKey = [...singles, ...parts].sort((a, b) => a.start - b.start);
   return { ...outcomes, singles, perKey, isolated, committed };
 }
 
-/** A write that keeps the expiry needs no read, so it may inherit the TTL of any write of its key. */
+/**
+ * Gives each `keepExpiry` write in a transaction the shortest TTL written to its key. Such a write need not read the
+ * key first, so it may have inherited the TTL of any other write.
+ */
 function withKeptTtls(operations: readonly Operation[]): Operation[] {
   const shortest = new Map<string, number>();
   for (const one of operations)
@@ -55,7 +58,10 @@ export function isolationEnds(operations: readonly Operation[]): number[] {
   return firsts.filter(({ key, outcome }) => keys.has(key) && outcome === 'unknown').map(({ start }) => start);
 }
 
-/** An unanswered plain write has no receipt, so it counts if the key's other receipts show that it may be LWW. */
+/**
+ * Returns the writes that may have been last-writer-wins (LWW). An unanswered write has no receipt, so it is included
+ * if other receipts for its key show that LWW writes were possible.
+ */
 function lwwWrites(operations: readonly Operation[]): Operation[] {
   const allowsLww = ({ receipt }: Operation): boolean =>
     receipt?.afterLatencyWrite === true || (receipt?.policy ?? 'PC/EC') !== 'PC/EC';
@@ -65,7 +71,7 @@ function lwwWrites(operations: readonly Operation[]): Operation[] {
     .filter((one) => (one.outcome === 'ok' ? !isLinearizable(one) : suspected.has(one.key)));
 }
 
-function partOf(transaction: Operation, item: HistoryItem, isIsolated: boolean): Operation | undefined {
+function toPerKeyOperation(transaction: Operation, item: HistoryItem, isIsolated: boolean): Operation | undefined {
   const { key, value, version, expect, by, min, max, ttlMs = 0 } = item;
   if (value === undefined && by === undefined) return undefined;
   const { kind, index, start, end, startMs, endMs, outcome, receipt, session, final } = transaction;

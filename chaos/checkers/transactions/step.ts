@@ -1,12 +1,12 @@
 /** The model of the serializability search: each call is one atomic step that tests and replaces the states of keys. */
-import { mayFollow, mayProduce, type Increment } from '../increments.js';
+import { fitsIncrementResult, mayProduce, type Increment } from '../increments.js';
 import type { Operation } from '../operation.js';
 
 export interface KeyState {
   readonly key: string;
   /** Null if the key is absent, and undefined if its value was not recorded. */
   readonly value: string | null | undefined;
-  /** Undefined until a call observes it, if the write did not report it. */
+  /** The key's version. If the write reported no version, this is undefined until another call observes one. */
   readonly version?: string | undefined;
   readonly expires?: boolean;
   /** True if no condition names the value, so that the search need not tell it from other such values. */
@@ -25,7 +25,7 @@ export interface Condition {
   readonly notVersion?: string | undefined;
   readonly notValue?: string | null | undefined;
   readonly expires?: true;
-  /** The key's value gives this increment its result. */
+  /** Applying this increment to the key's value must give the increment's recorded result. */
   readonly increment?: Increment | undefined;
 }
 
@@ -59,7 +59,7 @@ export function mayMeet(state: KeyState, condition: Condition): boolean {
 }
 
 function mayMeetValue({ value, increment }: KeyState, condition: Condition): boolean {
-  if (condition.increment !== undefined && !mayFollow(value, condition.increment)) return false;
+  if (condition.increment !== undefined && !fitsIncrementResult(value, condition.increment)) return false;
   if (value === undefined) return increment === undefined || mayProduce(increment, condition.value);
   return !differs(condition.value, value) && condition.notValue !== value;
 }

@@ -1,5 +1,5 @@
 /** Produces and reads a backup as a sequence of files: the part files first, then the manifest. */
-import { isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import {
@@ -8,7 +8,7 @@ import {
   MANIFEST_FILE,
   packManifest,
   unpackManifest,
-  type ListedPart,
+  type ManifestPart,
   type Manifest,
 } from './manifest.js';
 import {
@@ -22,15 +22,18 @@ import {
 } from './part-files.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 
-/** Parts that are compressed and hashed at a time. One of the pool's four threads is left for writing. */
-const PACKING_MAX = 3;
+/**
+ * How many part files are compressed and hashed concurrently. This leaves one of the four threads in Node's thread pool
+ * free for writing files.
+ */
+const PACKING_CONCURRENCY = 3;
 
 interface PackedPart {
   readonly file: BackupFile;
-  readonly listed: ListedPart;
+  readonly listed: ManifestPart;
 }
 
-interface Contents {
+interface BackupContents {
   /** The name of the cluster. */
   readonly cluster: string;
   /** The backup's entries, in key order. */
@@ -43,13 +46,13 @@ interface Contents {
   readonly missing: ReadonlySet<string>;
 }
 
-export async function* backupOf(
-  { cluster, entries, overrides, clock, missing }: Contents,
+export async function* generateBackupFiles(
+  { cluster, entries, overrides, clock, missing }: BackupContents,
   partBytes = PART_BYTES,
 ): AsyncGenerator<BackupFile, void, undefined> {
   const begunAt = new Date().toISOString();
-  const parts: ListedPart[] = [];
-  async function* pack(pages: Contents['entries'], isOverriding: boolean): AsyncGenerator<BackupFile> {
+  const parts: ManifestPart[] = [];
+  async function* pack(pages: BackupContents['entries'], isOverriding: boolean): AsyncGenerator<BackupFile> {
     const packing: Promise<PackedPart>[] = [];
     const oldest = async (): Promise<BackupFile> => {
       const { file, listed } = await packing.shift()!;
@@ -57,14 +60,16 @@ export async function* backupOf(
       return file;
     };
     for await (const read of splitIntoParts(pages, partBytes)) {
-      const next = isOverriding ? packed(lastOfEachKey(read), parts.length + packing.length) : packed(read);
+      const next = isOverriding
+        ? packAndDescribePart(lastOfEachKey(read), parts.length + packing.length)
+        : packAndDescribePart(read);
       // If an earlier step fails, this part is never awaited.
       next.catch(() => undefined);
-      if (packing.push(next) === PACKING_MAX) yield await oldest();
+      if (packing.push(next) === PACKING_CONCURRENCY) yield await oldest();
     }
     while (packing.length > 0) yield await oldest();
   }
-  const sum = (count: (part: ListedPart) => number): number => parts.reduce((all, part) => all + count(part), 0);
+  const sum = (count: (part: ManifestPart) => number): number => parts.reduce((all, part) => all + count(part), 0);
   yield* pack(entries, false);
   const copied = sum(({ keys }) => keys);
   if (overrides !== undefined) yield* pack(overrides, true);
@@ -83,9 +88,9 @@ export async function* backupOf(
   });
 }
 
-async function packed(entries: readonly BackupEntry[], position?: number): Promise<PackedPart> {
+async function packAndDescribePart(entries: readonly BackupEntry[], position?: number): Promise<PackedPart> {
   const file = await packPart({ entries, position });
-  const keys = entries.filter(({ key }) => !isReserved(key)).length;
+  const keys = entries.filter(({ key }) => !isReservedKey(key)).length;
   const [first, last] = [entries[0]!.key, entries.at(-1)!.key];
   return { file, listed: { file: file.name, bytes: file.bytes.length, keys, first, last } };
 }
@@ -94,7 +99,7 @@ function lastOfEachKey(entries: readonly BackupEntry[]): BackupEntry[] {
   return [...new Map(entries.map((entry) => [entry.key, entry])).values()].sort((a, b) => compareKeys(a.key, b.key));
 }
 
-export interface ReadBackup {
+export interface BackupReadResult {
   readonly manifest: Manifest;
   /** One message per damaged, missing or unlisted part file. Empty if the backup is intact. */
   readonly problems: readonly string[];
@@ -107,10 +112,13 @@ export interface ReadBackup {
 export async function readBackup(
   files: AsyncIterable<BackupFile>,
   take: (entries: readonly BackupEntry[]) => Promise<void>,
-): Promise<ReadBackup> {
+): Promise<BackupReadResult> {
   const intactFiles = new Set<string>();
   const damaged = new Set<string>();
-  /** Overriding parts that wait for their position, because `tar c` archives a folder in any order. */
+  /**
+   * Overriding parts that arrived before the parts they must follow, by position. Files can arrive out of order,
+   * because `tar c` archives a folder in any order.
+   */
   const early = new Map<number, BackupFile>();
   let taken = 0;
   let manifest: Manifest | undefined;
@@ -137,12 +145,14 @@ export async function readBackup(
   return {
     manifest,
     problems: [
-      ...lacking.map((part) => `${part.file} is ${damaged.has(part.file) ? 'damaged' : 'missing'}: ${keysOf(part)}`),
+      ...lacking.map(
+        (part) => `${part.file} is ${damaged.has(part.file) ? 'damaged' : 'missing'}: ${describePartKeys(part)}`,
+      ),
       ...foreign.map((name) => `${name} belongs to another backup`),
     ],
   };
 }
 
-function keysOf({ keys, first, last }: ListedPart): string {
+function describePartKeys({ keys, first, last }: ManifestPart): string {
   return `${keys} keys from ${JSON.stringify(first)} to ${JSON.stringify(last)}`;
 }

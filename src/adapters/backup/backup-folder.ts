@@ -6,7 +6,7 @@ import { MANIFEST_FILE, unpackManifest, type Manifest } from './manifest.js';
 import { isPartName, isIntact, type BackupFile } from './part-files.js';
 
 /** The number and size of the part files that a backup wrote, excluding those reused from the previous backup. */
-interface Written {
+interface WrittenPartTotals {
   readonly parts: number;
   /** Total size of the written part files. */
   readonly bytes: number;
@@ -16,7 +16,7 @@ interface Written {
  * Saves a backup to a folder. The previous backup there stays valid until the manifest is replaced; part files that the
  * new manifest does not list are then deleted. Damaged part files are rewritten.
  */
-export async function saveBackup(folder: string, files: AsyncIterable<BackupFile>): Promise<Written> {
+export async function saveBackup(folder: string, files: AsyncIterable<BackupFile>): Promise<WrittenPartTotals> {
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
   const kept = new Set<string>([MANIFEST_FILE]);
   const written = { parts: 0, bytes: 0 };
@@ -53,28 +53,28 @@ export async function saveBackup(folder: string, files: AsyncIterable<BackupFile
 /**
  * Yields the backup's files, or nothing if the folder has no manifest. Throws a CodecError if the manifest is damaged.
  */
-export async function* filesIn(folder: string): AsyncGenerator<BackupFile, void, undefined> {
-  const manifest = await read(folder, MANIFEST_FILE);
+export async function* readBackupFiles(folder: string): AsyncGenerator<BackupFile, void, undefined> {
+  const manifest = await readBackupFile(folder, MANIFEST_FILE);
   if (manifest === undefined) return;
   for (const { file } of unpackManifest(manifest.bytes).parts) {
-    const part = await read(folder, file);
+    const part = await readBackupFile(folder, file);
     if (part !== undefined) yield part;
   }
   yield manifest;
 }
 
 /** Returns undefined if the folder has no completed backup. Throws a CodecError if the manifest is damaged. */
-export async function manifestIn(folder: string): Promise<Manifest | undefined> {
-  const file = await read(folder, MANIFEST_FILE);
+export async function readFolderManifest(folder: string): Promise<Manifest | undefined> {
+  const file = await readBackupFile(folder, MANIFEST_FILE);
   return file && unpackManifest(file.bytes);
 }
 
 async function hasIntactFile(folder: string, name: string): Promise<boolean> {
-  const file = await read(folder, name);
+  const file = await readBackupFile(folder, name);
   return file !== undefined && isIntact(file);
 }
 
-async function read(folder: string, name: string): Promise<BackupFile | undefined> {
+async function readBackupFile(folder: string, name: string): Promise<BackupFile | undefined> {
   const bytes = await readIfExists(join(folder, name));
   return bytes && { name, bytes };
 }

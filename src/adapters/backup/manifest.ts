@@ -25,10 +25,10 @@ export interface Manifest {
   readonly overrides?: number;
   /** Total size of the backup's part files, in bytes. */
   readonly bytes: number;
-  readonly parts: readonly ListedPart[];
+  readonly parts: readonly ManifestPart[];
 }
 
-export interface ListedPart {
+export interface ManifestPart {
   readonly file: string;
   readonly bytes: number;
   readonly keys: number;
@@ -42,7 +42,7 @@ export const FORMAT = 1;
 export const FORMAT_WITH_OVERRIDES = 2;
 
 export function packManifest(manifest: Manifest): BackupFile {
-  return { name: MANIFEST_FILE, bytes: new TextEncoder().encode(textOf(manifest)) };
+  return { name: MANIFEST_FILE, bytes: new TextEncoder().encode(formatManifest(manifest)) };
 }
 
 /** Throws {@link CodecError} if the manifest is damaged or has an unsupported format version. */
@@ -55,7 +55,7 @@ export function unpackManifest(bytes: Uint8Array): Manifest {
     throw new CodecError(`${MANIFEST_FILE} is damaged`, { cause });
   }
   const { checksum: _, ...manifest } = found ?? ({} as Manifest & { checksum?: string });
-  if (textOf(manifest) !== text) throw new CodecError(`${MANIFEST_FILE} is damaged`);
+  if (formatManifest(manifest) !== text) throw new CodecError(`${MANIFEST_FILE} is damaged`);
   if (manifest.format !== FORMAT && manifest.format !== FORMAT_WITH_OVERRIDES)
     throw new CodecError(
       `${MANIFEST_FILE} has format ${manifest.format}; this version of Fulcrum reads ${FORMAT} and ${FORMAT_WITH_OVERRIDES}`,
@@ -65,6 +65,6 @@ export function unpackManifest(bytes: Uint8Array): Manifest {
   return manifest;
 }
 
-function textOf(manifest: Manifest): string {
+function formatManifest(manifest: Manifest): string {
   return `${JSON.stringify({ ...manifest, checksum: sha256(JSON.stringify(manifest)) }, null, 2)}\n`;
 }

@@ -2,16 +2,19 @@
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
 
-const SAMPLES = 4;
+const SAMPLE_COUNT = 4;
 /** The size of deflate's window. */
 const SAMPLE_BYTES = 32 * 1024;
 const COMPRESSED_SHARE_MAX = 0.8;
-/** Each chunk of output costs a call to the thread pool, and several chunks cost a copy. */
+/**
+ * The limit on zlib's output chunk size. Large chunks are faster: each chunk takes a thread pool call, and joining
+ * several takes a copy.
+ */
 const CHUNK_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Equal input gives equal output, which lets a later backup reuse the file. */
+/** Gzips a part file. The output is deterministic, so a later backup can reuse an unchanged file. */
 export async function compress(bytes: Uint8Array): Promise<Uint8Array> {
-  return gzipAt((await isCompressible(bytes)) ? constants.Z_BEST_SPEED : constants.Z_NO_COMPRESSION, bytes);
+  return gzipAtLevel((await isCompressible(bytes)) ? constants.Z_BEST_SPEED : constants.Z_NO_COMPRESSION, bytes);
 }
 
 export async function decompress(bytes: Uint8Array): Promise<Uint8Array> {
@@ -23,15 +26,15 @@ export async function decompress(bytes: Uint8Array): Promise<Uint8Array> {
 }
 
 async function isCompressible(bytes: Uint8Array): Promise<boolean> {
-  const stride = Math.floor(bytes.length / SAMPLES);
+  const stride = Math.floor(bytes.length / SAMPLE_COUNT);
   if (stride < SAMPLE_BYTES) return true;
   const sample = Buffer.concat(
-    Array.from({ length: SAMPLES }, (_, at) => bytes.subarray(at * stride, at * stride + SAMPLE_BYTES)),
+    Array.from({ length: SAMPLE_COUNT }, (_, at) => bytes.subarray(at * stride, at * stride + SAMPLE_BYTES)),
   );
-  return (await gzipAt(constants.Z_BEST_SPEED, sample)).length <= sample.length * COMPRESSED_SHARE_MAX;
+  return (await gzipAtLevel(constants.Z_BEST_SPEED, sample)).length <= sample.length * COMPRESSED_SHARE_MAX;
 }
 
-function gzipAt(level: number, bytes: Uint8Array): Promise<Uint8Array> {
+function gzipAtLevel(level: number, bytes: Uint8Array): Promise<Uint8Array> {
   return promisify(gzip)(bytes, { level, chunkSize: chunkSizeFor(bytes.length) });
 }
 

@@ -11,12 +11,12 @@ import { compress, decompress } from './part-compression.js';
 
 export interface BackupEntry {
   readonly key: string;
-  /** The record in the nodes' versioned disk format (adapters/disk/record-codec), or {@link DELETED}. */
+  /** The record in the nodes' versioned disk format (adapters/disk/record-codec), or {@link DELETED_RECORD}. */
   readonly record: Uint8Array;
 }
 
 /** In an overriding part, the record of a key that has no value any more. */
-export const DELETED = new Uint8Array(0);
+export const DELETED_RECORD = new Uint8Array(0);
 
 interface Part {
   readonly entries: readonly BackupEntry[];
@@ -34,9 +34,9 @@ export interface BackupFile {
 export const PART_BYTES = 4 * 1024 * 1024;
 /** Maximum part size as a multiple of the average, because a part must fit in memory. About 2% of parts reach it. */
 const MAX_SIZE_FACTOR = 4;
-const HASHES = 2 ** 32;
+const KEY_HASH_RANGE = 2 ** 32;
 /** The lengths that precede an entry's key and record. */
-const LENGTHS_BYTES = 8;
+const LENGTH_PREFIXES_BYTES = 8;
 
 export async function* splitIntoParts(
   entries: AsyncIterable<readonly BackupEntry[]>,
@@ -50,7 +50,7 @@ export async function* splitIntoParts(
       bytes += sizeOf(entry);
       // The chance that a record ends a part file is proportional to the record's size, so the files average
       // `partBytes` for any record size.
-      const isLast = hashText(entry.key) / HASHES < sizeOf(entry) / partBytes;
+      const isLast = hashText(entry.key) / KEY_HASH_RANGE < sizeOf(entry) / partBytes;
       if (!isLast && bytes < partBytes * MAX_SIZE_FACTOR) continue;
       yield part;
       part = [];
@@ -61,7 +61,7 @@ export async function* splitIntoParts(
 }
 
 export async function packPart({ entries, position }: Part): Promise<BackupFile> {
-  const payload = new PayloadWriter(entries.reduce((sum, entry) => sum + sizeOf(entry) + LENGTHS_BYTES, 0));
+  const payload = new PayloadWriter(entries.reduce((sum, entry) => sum + sizeOf(entry) + LENGTH_PREFIXES_BYTES, 0));
   if (position !== undefined) {
     // Older releases see an empty part, and then refuse the manifest's format.
     payload.count(0);
@@ -74,7 +74,7 @@ export async function packPart({ entries, position }: Part): Promise<BackupFile>
   }
   const bytes = await compress(payload.end().subarray(ENTRY_HEAD_BYTES));
   // Unlike `sha256`, this hashes in the thread pool.
-  return { name: nameOf(Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex')), bytes };
+  return { name: partFileName(Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex')), bytes };
 }
 
 /** Decodes a part file. Verify the file with {@link isIntact} first. */
@@ -91,14 +91,14 @@ export function isPartName(name: string): boolean {
 
 /** Returns whether the file's content matches the hash in its name. */
 export function isIntact({ name, bytes }: BackupFile): boolean {
-  return nameOf(sha256(bytes)) === name;
+  return partFileName(sha256(bytes)) === name;
 }
 
 export function sha256(data: Uint8Array | string): string {
   return createHash('sha256').update(data).digest('hex');
 }
 
-function nameOf(hash: string): string {
+function partFileName(hash: string): string {
   return `${hash}.part`;
 }
 

@@ -6,7 +6,7 @@ import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
 
 /** A connection and the status of the node that it reached. */
-interface Reached {
+interface ReachedNode {
   readonly calls: AdminCalls;
   readonly report: NodeReport;
 }
@@ -14,16 +14,16 @@ interface Reached {
 /** How long a backup retries without progress, for example while too few of a key's replicas are running. */
 export const RETRY_TIMEOUT_MS = 30_000;
 const STATUS_TIMEOUT_MS = 2_000;
-const PAUSE_MS = 250;
+const RETRY_DELAY_MS = 250;
 /** How often to connect through a load balancer in search of the nodes, per node of the cluster. */
 const DIALS_PER_NODE = 6;
 
 export class ReadyNodes {
   /** The connections to the nodes that were ready at the last refresh, by node name. */
   ready: ReadonlyMap<string, AdminCalls> = new Map();
-  readonly #calls = new Map<string, AdminCalls>();
+  readonly #connectionsByAddress = new Map<string, AdminCalls>();
   /** Connections through the entry addresses, to nodes whose own address is unreachable. */
-  readonly #indirect = new Set<AdminCalls>();
+  readonly #indirectConnections = new Set<AdminCalls>();
 
   #ring = new Ring({ nodes: [], replicas: 0 });
   #readyReplicas = new Map<readonly string[], readonly string[]>();
@@ -31,7 +31,7 @@ export class ReadyNodes {
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
   /** A node's rejection of the credentials during the current refresh. */
-  #denial: FulcrumError | undefined;
+  #accessError: FulcrumError | undefined;
 
   /**
    * @param addresses - seed nodes; the other nodes are discovered when needed
@@ -46,7 +46,7 @@ export class ReadyNodes {
   /** Closes the connections. Calls in flight fail without a retry. */
   close(): void {
     this.#isClosed = true;
-    for (const calls of [...this.#calls.values(), ...this.#indirect]) calls.close();
+    for (const calls of [...this.#connectionsByAddress.values(), ...this.#indirectConnections]) calls.close();
   }
 
   /** Returns the key's ready replicas, in ring order. Until the next refresh, equal lists are the same object. */
@@ -66,7 +66,7 @@ export class ReadyNodes {
 
   /** Waits briefly and looks for the nodes again. Throws `problem` if the connections have been closed. */
   async recoverFrom(problem: Error): Promise<void> {
-    await pause(PAUSE_MS);
+    await pause(RETRY_DELAY_MS);
     if (this.#isClosed) throw problem;
     await this.#refresh();
   }
@@ -77,11 +77,11 @@ export class ReadyNodes {
 
   /** Refreshes the hash ring and the set of ready nodes. Throws if every node that answers denies access. */
   async #refreshNodes(): Promise<void> {
-    const direct = await this.#reach(this.addresses.map((address) => this.#callsTo(address)));
-    const reached = await this.#reachOthers(direct);
+    const direct = await this.#fetchStatuses(this.addresses.map((address) => this.#connectionTo(address)));
+    const reached = await this.#addIndirectNodes(direct);
     const known = reached[0]?.report;
-    const denial = this.#denial;
-    this.#denial = undefined;
+    const denial = this.#accessError;
+    this.#accessError = undefined;
     if (known === undefined && denial !== undefined) throw denial;
     if (known === undefined) return;
     this.addresses = known.nodes.map(({ address }) => address);
@@ -100,42 +100,43 @@ export class ReadyNodes {
    * Adds the nodes that can be reached only through an entry address. A load balancer chooses a node for each
    * connection, so this connects repeatedly and keeps one connection per node.
    */
-  async #reachOthers(direct: readonly Reached[]): Promise<Reached[]> {
-    const reached = new Map<string, Reached>();
-    const add = (some: readonly Reached[]): void => {
+  async #addIndirectNodes(direct: readonly ReachedNode[]): Promise<ReachedNode[]> {
+    const reached = new Map<string, ReachedNode>();
+    const add = (some: readonly ReachedNode[]): void => {
       for (const one of some) if (!reached.has(one.report.node)) reached.set(one.report.node, one);
     };
-    add([...direct, ...(await this.#reach([...this.#indirect]))]);
+    add([...direct, ...(await this.#fetchStatuses([...this.#indirectConnections]))]);
     const members = (): number => [...reached.values()][0]?.report.nodes.length ?? Infinity;
     for (const entry of this.entries.filter((address) => !this.addresses.includes(address))) {
       for (let dials = 0; reached.size < members() && dials < DIALS_PER_NODE * members(); dials += 1) {
         if (this.#isClosed) break;
         const calls = this.open(entry);
-        this.#indirect.add(calls);
-        const answered = await this.#reach([calls]);
+        this.#indirectConnections.add(calls);
+        const answered = await this.#fetchStatuses([calls]);
         if (answered.length === 0) break;
         add(answered);
       }
     }
     const used = new Set([...reached.values()].map(({ calls }) => calls));
-    for (const calls of this.#indirect) if (!used.has(calls) && this.#indirect.delete(calls)) calls.close();
+    for (const calls of this.#indirectConnections)
+      if (!used.has(calls) && this.#indirectConnections.delete(calls)) calls.close();
     return [...reached.values()];
   }
 
   /** Asks each connection for its node's status, and omits those that fail. */
-  async #reach(connections: readonly AdminCalls[]): Promise<Reached[]> {
+  async #fetchStatuses(connections: readonly AdminCalls[]): Promise<ReachedNode[]> {
     const asked = connections.map(async (calls) => ({ calls, report: await calls.status(STATUS_TIMEOUT_MS) }));
-    const reached: Reached[] = [];
+    const reached: ReachedNode[] = [];
     for (const answer of await Promise.allSettled(asked)) {
       if (answer.status === 'fulfilled') reached.push(answer.value);
-      else if (isAccessDenied(answer.reason)) this.#denial = answer.reason;
+      else if (isAccessDenied(answer.reason)) this.#accessError = answer.reason;
     }
     return reached;
   }
 
-  #callsTo(address: string): AdminCalls {
-    const calls = this.#calls.get(address) ?? this.open(address);
-    this.#calls.set(address, calls);
+  #connectionTo(address: string): AdminCalls {
+    const calls = this.#connectionsByAddress.get(address) ?? this.open(address);
+    this.#connectionsByAddress.set(address, calls);
     return calls;
   }
 }

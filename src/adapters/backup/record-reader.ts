@@ -14,7 +14,7 @@ const BATCH_KEYS = { min: 32, max: 1_000 };
 const RECORDS_TIMEOUT_MS = 30_000;
 
 /** The records that have arrived and have not been yielded yet, by the index of their key. */
-type Found = (Uint8Array | undefined)[];
+type FetchedRecords = (Uint8Array | undefined)[];
 
 export class RecordReader {
   /** The highest clock value that any node has reported. */
@@ -43,7 +43,7 @@ export class RecordReader {
   /** Like {@link read}, but yields after each round of requests, which limits the memory that large values take. */
   async *batches(request: RecordsRequest): AsyncGenerator<readonly BackupEntry[], void> {
     const { keys } = request;
-    const found: Found = keys.map(() => undefined);
+    const found: FetchedRecords = keys.map(() => undefined);
     await this.nodes.discover();
     for (let next = 0; next < keys.length;) {
       await this.#readAtLeastOne(request, next, found);
@@ -57,7 +57,7 @@ export class RecordReader {
   }
 
   /** Repeats rounds of requests until `found` has the record at the index `first`. */
-  async #readAtLeastOne(request: RecordsRequest, first: number, found: Found): Promise<void> {
+  async #readAtLeastOne(request: RecordsRequest, first: number, found: FetchedRecords): Promise<void> {
     let endMs = Infinity;
     while (found[first] === undefined) {
       const replicaIndex = this.#replicaIndex;
@@ -72,7 +72,7 @@ export class RecordReader {
   }
 
   /** Sends one request to each node that has keys to read. Returns an error if some keys could not be read. */
-  async #readSome(request: RecordsRequest, first: number, found: Found): Promise<Error | undefined> {
+  async #readSome(request: RecordsRequest, first: number, found: FetchedRecords): Promise<Error | undefined> {
     const { keys } = request;
     const sources = new Map<readonly string[], AdminCalls | undefined>();
     const shares = new Map<AdminCalls, number[]>();
@@ -93,7 +93,12 @@ export class RecordReader {
     return problem;
   }
 
-  async #fetch(source: AdminCalls, request: RecordsRequest, share: readonly number[], found: Found): Promise<void> {
+  async #fetch(
+    source: AdminCalls,
+    request: RecordsRequest,
+    share: readonly number[],
+    found: FetchedRecords,
+  ): Promise<void> {
     const batchSize = this.#batchSizes.get(source) ?? BATCH_KEYS.max;
     const some = share.slice(0, batchSize);
     const keys = some.map((at) => request.keys[at]!);

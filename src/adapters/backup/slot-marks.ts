@@ -1,4 +1,7 @@
-/** One backup's marks on the transaction slots, and the keys that they have listed (docs/protocol.md rule T12). */
+/**
+ * Manages a backup's marks on the transaction slots. A marked slot records the keys that its transactions write, so
+ * that the backup can read those keys again (docs/protocol.md rule T12).
+ */
 import { randomBytes } from 'node:crypto';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -8,10 +11,13 @@ import type { AdminCalls } from '../../ports/admin.js';
 import { RETRY_TIMEOUT_MS, type ReadyNodes } from './ready-nodes.js';
 
 const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
-/** Longer than a node works on the call, and short enough to renew the marks through another node in time. */
+/**
+ * Timeout of a Marks call. It exceeds the time that a node spends on the call, yet leaves time to renew the marks
+ * through another node before they expire.
+ */
 const TIMEOUT_MS = 8_000;
 
-type Change = Omit<MarkChange, 'backup'>;
+type SlotMarkChange = Omit<MarkChange, 'backup'>;
 
 /** Transactions may have committed without the backup learning their keys. Only a new backup can be consistent. */
 export class UntrackedTransactions extends FulcrumError {
@@ -24,15 +30,15 @@ export class UntrackedTransactions extends FulcrumError {
 export class SlotMarks {
   /** The keys that the marks have listed. The caller removes a key before it reads the key again. */
   readonly written = new Set<string>();
-  readonly #backup = randomBytes(8).toString('hex');
-  readonly #held = new Map<number, { readonly createdAt: Micros; readonly sequence: number }>();
-  #isLost = false;
+  readonly #backupId = randomBytes(8).toString('hex');
+  readonly #marksBySlot = new Map<number, { readonly createdAt: Micros; readonly sequence: number }>();
+  #hasLostMark = false;
 
   constructor(private readonly nodes: ReadyNodes) {}
 
   /** Whether transactions had been enabled when this was called. Changes nothing. */
   async areNeeded(): Promise<boolean> {
-    const request = { action: 'take', backup: this.#backup, pauseMs: 0, slots: [] } as const;
+    const request = { action: 'take', backup: this.#backupId, pauseMs: 0, slots: [] } as const;
     const endMs = performance.now() + RETRY_TIMEOUT_MS;
     await this.nodes.discover();
     for (let tries = 0; ; tries += 1) {
@@ -47,32 +53,32 @@ export class SlotMarks {
 
   /** Marks every slot. Returns false, and marks none, while another backup holds the first slot. */
   async mark(): Promise<boolean> {
-    await this.#change({ action: 'mark', pauseMs: 0 }, [FIRST_SLOT]);
-    if (this.#held.size === 0) return false;
-    await this.#change({ action: 'mark', pauseMs: 0 }, ALL_SLOTS);
+    await this.#changeMarks({ action: 'mark', pauseMs: 0 }, [FIRST_SLOT]);
+    if (this.#marksBySlot.size === 0) return false;
+    await this.#changeMarks({ action: 'mark', pauseMs: 0 }, ALL_SLOTS);
     return true;
   }
 
   /** Adds the keys of all earlier commits to `written`, and pauses further commits. A `pauseMs` of 0 resumes them. */
   take(pauseMs: number): Promise<void> {
-    return this.#change({ action: 'take', pauseMs }, ALL_SLOTS);
+    return this.#changeMarks({ action: 'take', pauseMs }, ALL_SLOTS);
   }
 
   /** Like `take(0)`, but soon gives up on an unavailable slot, so that the next renewal of the others is not late. */
   async renew(): Promise<void> {
-    await this.#change({ action: 'take', pauseMs: 0 }, ALL_SLOTS, TIMEOUT_MS).catch(() => undefined);
+    await this.#changeMarks({ action: 'take', pauseMs: 0 }, ALL_SLOTS, TIMEOUT_MS).catch(() => undefined);
   }
 
   /** Tries once to remove the marks. Any that remain expire. */
   async remove(): Promise<void> {
-    if (this.#held.size > 0) await this.#send({ action: 'remove', pauseMs: 0 }, new Set(ALL_SLOTS), 0);
+    if (this.#marksBySlot.size > 0) await this.#send({ action: 'remove', pauseMs: 0 }, new Set(ALL_SLOTS), 0);
   }
 
   throwIfLost(): void {
-    if (this.#isLost) throw new UntrackedTransactions('The backup lost contact with the cluster for too long');
+    if (this.#hasLostMark) throw new UntrackedTransactions('The backup lost contact with the cluster for too long');
   }
 
-  async #change(change: Change, slots: readonly number[], retryMs = RETRY_TIMEOUT_MS): Promise<void> {
+  async #changeMarks(change: SlotMarkChange, slots: readonly number[], retryMs = RETRY_TIMEOUT_MS): Promise<void> {
     const left = new Set(slots);
     let endMs = performance.now() + retryMs;
     for (let failures = 0; left.size > 0;) {
@@ -81,14 +87,14 @@ export class SlotMarks {
       this.throwIfLost();
       if (left.size < before) endMs = performance.now() + retryMs;
       if (problem === undefined) continue;
-      if (performance.now() > endMs) throw notMarked(problem);
+      if (performance.now() > endMs) throw markingFailedError(problem);
       failures += 1;
       await this.nodes.recoverFrom(problem);
     }
   }
 
   /** Removes the slots that have a result from `left`. Returns an error if some node returned no result. */
-  async #send(change: Change, left: Set<number>, failures: number): Promise<Error | undefined> {
+  async #send(change: SlotMarkChange, left: Set<number>, failures: number): Promise<Error | undefined> {
     if (this.nodes.ready.size === 0) return noNodeReady();
     const shares = new Map<AdminCalls, number[]>();
     for (const slot of left) {
@@ -96,8 +102,8 @@ export class SlotMarks {
       if (!shares.get(node)?.push(slot)) shares.set(node, [slot]);
     }
     const asked = [...shares].map(async ([node, share]) => {
-      const slots = share.map((slot) => ({ slot, received: this.#held.get(slot)?.sequence ?? 0 }));
-      const { results } = await node.marks({ ...change, backup: this.#backup, slots }, TIMEOUT_MS);
+      const slots = share.map((slot) => ({ slot, received: this.#marksBySlot.get(slot)?.sequence ?? 0 }));
+      const { results } = await node.marks({ ...change, backup: this.#backupId, slots }, TIMEOUT_MS);
       if (results.length === 0) throw new Error('a node confirmed no change');
       for (const result of results) {
         left.delete(result.slot);
@@ -108,11 +114,11 @@ export class SlotMarks {
   }
 
   #receive({ slot, mark }: MarkResult): void {
-    const held = this.#held.get(slot);
-    if (held !== undefined && held.createdAt !== mark?.createdAt) this.#isLost = true;
+    const held = this.#marksBySlot.get(slot);
+    if (held !== undefined && held.createdAt !== mark?.createdAt) this.#hasLostMark = true;
     if (mark === null) return;
     for (const key of mark.taken) this.written.add(key);
-    this.#held.set(slot, { createdAt: mark.createdAt, sequence: mark.sequence });
+    this.#marksBySlot.set(slot, { createdAt: mark.createdAt, sequence: mark.sequence });
   }
 
   /** Prefers the slot's first replica, to which any other node would forward the write. */
@@ -127,7 +133,7 @@ function noNodeReady(): FulcrumError {
   return retryableRefusal('UNAVAILABLE', 'No node is ready and reachable. Run the backup again when a majority is');
 }
 
-function notMarked(cause: Error): FulcrumError {
+function markingFailedError(cause: Error): FulcrumError {
   const message =
     `The backup could not track transactions (${cause.message}). Any previous backup is unchanged. Run it again ` +
     'when the cluster accepts writes, or add --no-atomic.';

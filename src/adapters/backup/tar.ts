@@ -8,8 +8,8 @@ import { CodecError } from '../wire/codec-error.js';
 import type { BackupFile } from './part-files.js';
 
 const BLOCK_BYTES = 512;
-const TRUNCATED = 'The backup is truncated: the tar file ends too early';
-const DAMAGED = 'The input is not a tar file, or is damaged';
+const TRUNCATED_MESSAGE = 'The backup is truncated: the tar file ends too early';
+const DAMAGED_MESSAGE = 'The input is not a tar file, or is damaged';
 
 export async function* toTar(files: AsyncIterable<BackupFile>): AsyncGenerator<Uint8Array, void, undefined> {
   const archive = pack();
@@ -41,7 +41,7 @@ export async function* fromTar(stream: AsyncIterable<Uint8Array>): AsyncGenerato
 async function* extractFiles(input: Readable): AsyncGenerator<BackupFile, void, undefined> {
   // The option admits V7 archives. It is missing from the package's types.
   const archive = extract({ allowUnknownFormat: true } as Parameters<typeof extract>[0]);
-  const end = new EndMarker();
+  const end = new EndMarkerDetector();
   input.on('data', (bytes: Uint8Array) => end.add(bytes));
   input.on('error', (error) => archive.destroy(error));
   input.pipe(archive);
@@ -59,36 +59,36 @@ async function* extractFiles(input: Readable): AsyncGenerator<BackupFile, void, 
   } catch (error) {
     if (input.errored !== null) throw input.errored;
     // The errors of tar-stream have no codes.
-    if (!end.isFound && messageOf(error) !== 'Unexpected end of data') throw new CodecError(DAMAGED);
+    if (!end.isFound && messageOf(error) !== 'Unexpected end of data') throw new CodecError(DAMAGED_MESSAGE);
   }
-  if (!end.isFound) throw new CodecError(TRUNCATED);
+  if (!end.isFound) throw new CodecError(TRUNCATED_MESSAGE);
 }
 
 /**
  * Finds the zero block that ends an archive. tar-stream skips that block, so it would accept an archive that is
  * truncated between two files, and reject a complete one that other output follows.
  */
-class EndMarker {
+class EndMarkerDetector {
   #chunks: { readonly offset: number; readonly bytes: Uint8Array }[] = [];
-  #received = 0;
-  #expectedAt = 0;
+  #receivedBytes = 0;
+  #markerOffset = 0;
 
   add(bytes: Uint8Array): void {
     // Only padding follows the marker. Skipping it bounds the memory for an archive on a zero-filled device.
-    if (this.#received >= this.#expectedAt + BLOCK_BYTES && this.isFound) return;
-    this.#chunks.push({ offset: this.#received, bytes });
-    this.#received += bytes.length;
+    if (this.#receivedBytes >= this.#markerOffset + BLOCK_BYTES && this.isFound) return;
+    this.#chunks.push({ offset: this.#receivedBytes, bytes });
+    this.#receivedBytes += bytes.length;
   }
 
   /** Sets the offset at which the latest entry ends, and releases the input before it. */
   expectAt(position: number): void {
-    this.#expectedAt = position;
+    this.#markerOffset = position;
     this.#chunks = this.#chunks.filter(({ offset, bytes }) => offset + bytes.length > position);
   }
 
   get isFound(): boolean {
     const slices = this.#chunks.map(({ offset, bytes }) => {
-      const start = this.#expectedAt - offset;
+      const start = this.#markerOffset - offset;
       return bytes.subarray(Math.max(0, start), Math.max(0, start + BLOCK_BYTES));
     });
     return Buffer.concat(slices).equals(Buffer.alloc(BLOCK_BYTES));

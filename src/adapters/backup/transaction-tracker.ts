@@ -3,16 +3,22 @@ import { retryableRefusal } from '../../core/errors.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 import { PAUSE_MAX_MS } from '../../core/transaction/mark-change.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { DELETED, type BackupEntry } from './part-files.js';
+import { DELETED_RECORD, type BackupEntry } from './part-files.js';
 import { UntrackedTransactions, type SlotMarks } from './slot-marks.js';
 import type { RateLimit } from './rate-limit.js';
 
-const RENEW_MS = 3_000;
+const MARK_RENEW_INTERVAL_MS = 3_000;
 const WAIT_POLL_MS = 500;
-/** The limit of the first pause. It doubles after each pause that was too short. */
+/**
+ * How long the backup may pause transaction commits at first. The duration doubles whenever a pause was too short to
+ * read the remaining keys.
+ */
 const PAUSE_MIN_MS = 2_000;
-const PAUSES_MAX = 6;
-/** Commits are paused once a round leaves at least this share of the previous round's keys to read. */
+const COMMIT_PAUSES_MAX = 6;
+/**
+ * Each round rereads the keys that transactions wrote during the previous round. If their number does not fall below
+ * this share of the previous round's, the backup pauses commits to catch up.
+ */
 const SHRINK_FACTOR = 0.75;
 const PAGE_KEYS = 1_000;
 
@@ -27,8 +33,8 @@ export class TransactionTracker {
   #isTracking = false;
   #timer: Timer | undefined;
   /** The latest change of the marks. They run one at a time, so that a renewal cannot end a pause. */
-  #changing: Promise<unknown> = Promise.resolve();
-  #ended: Promise<void> | undefined;
+  #lastMarkChange: Promise<unknown> = Promise.resolve();
+  #markRemoval: Promise<void> | undefined;
 
   constructor(private readonly deps: TrackerDeps) {}
 
@@ -38,14 +44,17 @@ export class TransactionTracker {
     this.#isTracking = await marks.areNeeded();
     if (!this.#isTracking) return;
     const startedMs = clock.monotonicMs();
-    while (!(await this.#inTurn(() => marks.mark()))) {
+    while (!(await this.#runSerially(() => marks.mark()))) {
       onWait(clock.monotonicMs() - startedMs);
       await new Promise<void>((resolve) => void clock.setTimer(WAIT_POLL_MS, resolve));
     }
     this.#renewLater();
   }
 
-  /** Passes the copy through, but ends it as soon as it cannot become consistent. */
+  /**
+   * Yields the backup's pages unchanged. Throws once a slot mark is lost, because the backup can then no longer become
+   * consistent.
+   */
   async *guard<Page>(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
     for await (const page of pages) {
       this.deps.marks.throwIfLost();
@@ -64,17 +73,17 @@ export class TransactionTracker {
       return;
     }
     let previous = Infinity;
-    await this.#take(0);
+    await this.#collectWrittenKeys(0);
     for (let round = 0, pauses = 0; marks.written.size > 0; round += 1) {
       const { size } = marks.written;
       if (size >= previous * SHRINK_FACTOR) {
-        if (pauses === PAUSES_MAX) throw tooSlow(size);
-        await this.#take(Math.min(PAUSE_MIN_MS * 2 ** pauses, PAUSE_MAX_MS));
+        if (pauses === COMMIT_PAUSES_MAX) throw backupTooSlowError(size);
+        await this.#collectWrittenKeys(Math.min(PAUSE_MIN_MS * 2 ** pauses, PAUSE_MAX_MS));
         pauses += 1;
       }
       if (round > 0) previous = size;
-      yield* this.#readWritten(round === 0 ? limit : undefined);
-      await this.#take(0);
+      yield* this.#readWrittenKeys(round === 0 ? limit : undefined);
+      await this.#collectWrittenKeys(0);
     }
     await this.end();
   }
@@ -82,45 +91,45 @@ export class TransactionTracker {
   /** Removes the marks. Never rejects. */
   end(): Promise<void> {
     this.#timer?.cancel();
-    return (this.#ended ??= this.#inTurn(() => this.deps.marks.remove()));
+    return (this.#markRemoval ??= this.#runSerially(() => this.deps.marks.remove()));
   }
 
-  async *#readWritten(limit: RateLimit | undefined): AsyncGenerator<readonly BackupEntry[]> {
+  async *#readWrittenKeys(limit: RateLimit | undefined): AsyncGenerator<readonly BackupEntry[]> {
     const { marks, read } = this.deps;
     const keys = [...marks.written].sort(compareKeys);
     marks.written.clear();
     for (let at = 0; at < keys.length; at += PAGE_KEYS) {
       const some = keys.slice(at, at + PAGE_KEYS);
       const found = new Map((await read(some)).map(({ key, record }) => [key, record]));
-      const entries = some.map((key) => ({ key, record: found.get(key) ?? DELETED }));
+      const entries = some.map((key) => ({ key, record: found.get(key) ?? DELETED_RECORD }));
       await limit?.admit(entries);
       yield entries;
     }
   }
 
-  #take(pauseMs: number): Promise<void> {
-    return this.#inTurn(async () => {
+  #collectWrittenKeys(pauseMs: number): Promise<void> {
+    return this.#runSerially(async () => {
       this.#timer?.cancel();
       const startedMs = this.deps.clock.monotonicMs();
       await this.deps.marks.take(pauseMs);
-      this.#renewLater(Math.max(RENEW_MS, startedMs + pauseMs - this.deps.clock.monotonicMs()));
+      this.#renewLater(Math.max(MARK_RENEW_INTERVAL_MS, startedMs + pauseMs - this.deps.clock.monotonicMs()));
     });
   }
 
-  #renewLater(delayMs = RENEW_MS): void {
-    if (this.#ended !== undefined) return;
+  #renewLater(delayMs = MARK_RENEW_INTERVAL_MS): void {
+    if (this.#markRemoval !== undefined) return;
     const renew = (): Promise<void> => this.deps.marks.renew().then(() => this.#renewLater());
-    this.#timer = this.deps.clock.setTimer(delayMs, () => void this.#inTurn(renew));
+    this.#timer = this.deps.clock.setTimer(delayMs, () => void this.#runSerially(renew));
   }
 
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const result = this.#changing.then(change);
-    this.#changing = result.catch(() => undefined);
+  #runSerially<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#lastMarkChange.then(change);
+    this.#lastMarkChange = result.catch(() => undefined);
     return result;
   }
 }
 
-function tooSlow(keys: number): Error {
+function backupTooSlowError(keys: number): Error {
   const message =
     `The backup could not read the last ${keys} keys that transactions wrote within a pause of ${PAUSE_MAX_MS / 1_000} s. ` +
     'Any previous backup is unchanged. Run it closer to the cluster or under less load, or add --no-atomic.';

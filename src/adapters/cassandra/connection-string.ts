@@ -4,15 +4,24 @@ import { isIP } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions, type PeerCertificate } from 'node:tls';
 import { formatAddress, parseAddress } from '../../core/cluster-file/address.js';
 import {
-  decodedPart,
-  parametersOf,
+  decodeCredential,
+  parseQueryParameters,
   invalidConnectionString,
 } from '../../core/cluster-file/connection-string-parsing.js';
 import type { Policy } from '../../core/policy.js';
 
-const FORM = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
-const PARAMETERS: readonly string[] = ['datacenter', 'consistency', 'policy', 'tls', 'ca', 'cert', 'key', 'name'];
-const PORT = 9042;
+const URL_PATTERN = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
+const QUERY_PARAMETER_NAMES: readonly string[] = [
+  'datacenter',
+  'consistency',
+  'policy',
+  'tls',
+  'ca',
+  'cert',
+  'key',
+  'name',
+];
+const DEFAULT_PORT = 9042;
 /**
  * The consistency policies supported on Cassandra. PA/EL (favour availability and latency) is its native behaviour.
  * PC/EC (favour consistency) runs every QUORUM write as a lightweight transaction.
@@ -36,13 +45,13 @@ export interface CassandraConnection {
 
 /** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a password. */
 export async function parseCassandraUrl(text: string): Promise<CassandraConnection> {
-  const [, user, password, hosts = '', keyspace, query] = FORM.exec(text) ?? [];
+  const [, user, password, hosts = '', keyspace, query] = URL_PATTERN.exec(text) ?? [];
   if (keyspace === undefined) {
     throw invalidConnectionString(
       'expected cassandra://NAME:PASSWORD@HOST,HOST:PORT/KEYSPACE?datacenter=NAME (NAME:PASSWORD@ is optional)',
     );
   }
-  const parameters = parametersOf(query, PARAMETERS);
+  const parameters = parseQueryParameters(query, QUERY_PARAMETER_NAMES);
   const policy = (parameters.get('policy') ?? KEYSPACE_POLICIES[0]) as Policy;
   if (!KEYSPACE_POLICIES.includes(policy))
     throw invalidConnectionString(`Cassandra does not support policy ${policy}. Use ${KEYSPACE_POLICIES.join(' or ')}`);
@@ -53,8 +62,9 @@ export async function parseCassandraUrl(text: string): Promise<CassandraConnecti
     datacenter: parameters.get('datacenter') ?? undefined,
     isLocal: isLocal(parameters),
     policy,
-    login: user === undefined ? undefined : { username: decodedPart(user), password: decodedPart(password ?? '') },
-    tls: await tlsOf(parameters, addresses),
+    login:
+      user === undefined ? undefined : { username: decodeCredential(user), password: decodeCredential(password ?? '') },
+    tls: await loadTlsOptions(parameters, addresses),
   };
 }
 
@@ -67,17 +77,17 @@ function isLocal(parameters: URLSearchParams): boolean {
 }
 
 function addressOf(host: string): string {
-  const address = parseAddress(host) ?? parseAddress(`${host}:${PORT}`);
+  const address = parseAddress(host) ?? parseAddress(`${host}:${DEFAULT_PORT}`);
   if (address === undefined) throw invalidConnectionString(`${JSON.stringify(host)} is not a valid HOST or HOST:PORT`);
   return formatAddress(address);
 }
 
 /** `tls=true`, `ca`, `cert`, `key` or `name` enables TLS. */
-async function tlsOf(
+async function loadTlsOptions(
   parameters: URLSearchParams,
   addresses: readonly string[],
 ): Promise<ConnectionOptions | undefined> {
-  const [ca, cert, key] = await Promise.all(['ca', 'cert', 'key'].map((name) => fileIn(parameters, name)));
+  const [ca, cert, key] = await Promise.all(['ca', 'cert', 'key'].map((name) => readParameterFile(parameters, name)));
   const servername = parameters.get('name') ?? undefined;
   if (parameters.get('tls') !== 'true' && (ca ?? cert ?? key ?? servername) === undefined) {
     if (parameters.has('tls')) throw invalidConnectionString('tls must be "true" or omitted');
@@ -106,7 +116,7 @@ function identityCheck(hosts: readonly string[], hasOwnCa: boolean): typeof chec
   };
 }
 
-async function fileIn(parameters: URLSearchParams, name: string): Promise<Buffer | undefined> {
+async function readParameterFile(parameters: URLSearchParams, name: string): Promise<Buffer | undefined> {
   const path = parameters.get(name);
   if (path === null) return undefined;
   try {

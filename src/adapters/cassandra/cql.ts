@@ -5,7 +5,7 @@ import { formatAddress, parseAddress, type HostPort } from '../../core/cluster-f
 import { PIPE_RECONNECT_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import { timeout } from '../../core/requests/refusals.js';
-import { CONNECTING, serverFailure } from './failures.js';
+import { CONNECT_STATEMENT_INFO, fromDriverError } from './failures.js';
 import type { CassandraConnection } from './connection-string.js';
 
 /**
@@ -20,13 +20,13 @@ export interface Statement {
   readonly changes: boolean;
 }
 
-export interface CqlAnswer {
+export interface CqlResult {
   readonly rows: readonly Readonly<Record<string, unknown>>[];
   /** host:port of the coordinating Cassandra node. */
   readonly coordinator: string;
 }
 
-export interface Cql {
+export interface CqlSession {
   /** The replication factor, summed over all datacenters. */
   readonly replicas: number;
   /** The datacenter that receives this session's requests. */
@@ -34,7 +34,7 @@ export interface Cql {
   /** Set if the session uses the LOCAL_* levels: their datacenter and its replication factor. */
   readonly local?: { readonly datacenter: string; readonly replicas: number } | undefined;
   /** Executes a CQL statement. Rejects with a FulcrumError, marked `definite` if no value can have changed. */
-  run(statement: Statement, values: readonly unknown[], level: CqlLevel, timeoutMs: number): Promise<CqlAnswer>;
+  run(statement: Statement, values: readonly unknown[], level: CqlLevel, timeoutMs: number): Promise<CqlResult>;
   /** Returns whether all reachable Cassandra nodes have the same schema version. */
   agreesOnSchema(): Promise<boolean>;
   close(): Promise<void>;
@@ -57,10 +57,10 @@ const STATEMENTS_MAX = 512;
  * @param only - use only the listed hosts, not discovered ones
  * @param within - select the keyspace; pass false if it may not exist yet
  */
-export async function openCql(connection: CassandraConnection, only: boolean, within = true): Promise<Cql> {
+export async function openCql(connection: CassandraConnection, only: boolean, within = true): Promise<CqlSession> {
   const driver = await loadDriver();
   const addresses = await resolveHosts(connection.hosts);
-  const client = new driver.Client(optionsOf(driver, connection, addresses, { only, within }));
+  const client = new driver.Client(buildDriverOptions(driver, connection, addresses, { only, within }));
   try {
     await client.connect();
     const session = new DriverSession(client, driver, connection);
@@ -68,7 +68,7 @@ export async function openCql(connection: CassandraConnection, only: boolean, wi
     return session;
   } catch (error) {
     await client.shutdown().catch(() => undefined);
-    throw serverFailure(error, CONNECTING);
+    throw fromDriverError(error, CONNECT_STATEMENT_INFO);
   }
 }
 
@@ -103,11 +103,11 @@ async function resolveHosts(hosts: readonly string[]): Promise<HostPort[]> {
   const addresses = lookups.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   if (addresses.length > 0) return addresses;
   const cause = (lookups[0] as PromiseRejectedResult).reason as Error;
-  throw serverFailure(Object.assign(cause, { name: 'NoHostAvailableError' }), CONNECTING);
+  throw fromDriverError(Object.assign(cause, { name: 'NoHostAvailableError' }), CONNECT_STATEMENT_INFO);
 }
 
 /** Builds the driver options. Driver retries are disabled because the SDK retries with the same operation ID. */
-function optionsOf(
+function buildDriverOptions(
   { policies }: Driver,
   connection: CassandraConnection,
   addresses: readonly HostPort[],
@@ -143,7 +143,7 @@ function optionsOf(
 }
 
 /** A driver method that is missing from its type declarations. */
-interface SchemaWatch {
+interface SchemaAgreementChecker {
   checkSchemaAgreement(): Promise<boolean>;
 }
 
@@ -152,10 +152,10 @@ interface StoppableHost {
   shutdown(waits: boolean): Promise<void>;
 }
 
-class DriverSession implements Cql {
+class DriverSession implements CqlSession {
   readonly replicas: number;
   readonly datacenter: string;
-  readonly local: Cql['local'];
+  readonly local: CqlSession['local'];
   readonly #levels: Readonly<Record<CqlLevel, number>>;
   /**
    * Hosts that left the Cassandra cluster. The driver keeps reconnecting to them even after shutdown, so `close` shuts
@@ -163,7 +163,7 @@ class DriverSession implements Cql {
    */
   readonly #removedHosts: StoppableHost[] = [];
   #inFlight = 0;
-  readonly #waiting: (() => void)[] = [];
+  readonly #queuedStatements: (() => void)[] = [];
 
   constructor(
     private readonly client: Client,
@@ -186,10 +186,10 @@ class DriverSession implements Cql {
     values: readonly unknown[],
     level: CqlLevel,
     timeoutMs: number,
-  ): Promise<CqlAnswer> {
+  ): Promise<CqlResult> {
     const { SERIAL: serialConsistency, [level]: consistency } = this.#levels;
     const endMs = performance.now() + timeoutMs;
-    if (this.#inFlight >= STATEMENTS_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.#inFlight >= STATEMENTS_MAX) await new Promise<void>((resolve) => this.#queuedStatements.push(resolve));
     else this.#inFlight += 1;
     try {
       const leftMs = Math.ceil(endMs - performance.now());
@@ -199,10 +199,10 @@ class DriverSession implements Cql {
       return { rows: result.rows ?? [], coordinator: result.info?.queriedHost ?? '' };
     } catch (error) {
       const isLocal = this.local !== undefined && level !== 'ALL';
-      throw serverFailure(error, { text, changes, level: isLocal ? `LOCAL_${level}` : level });
+      throw fromDriverError(error, { text, changes, level: isLocal ? `LOCAL_${level}` : level });
     } finally {
       // Pass the free slot to the oldest queued statement.
-      const next = this.#waiting.shift();
+      const next = this.#queuedStatements.shift();
       if (next === undefined) this.#inFlight -= 1;
       else next();
     }
@@ -210,7 +210,7 @@ class DriverSession implements Cql {
 
   agreesOnSchema(): Promise<boolean> {
     const metadata: object = this.client.metadata;
-    return (metadata as SchemaWatch).checkSchemaAgreement();
+    return (metadata as SchemaAgreementChecker).checkSchemaAgreement();
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,5 @@
 /** Presents a Cassandra keyspace to the SDK as a single node. The driver chooses the server for each request. */
-import { isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { CLOCK_BOUND_MS, CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
 import { defaultLevel } from '../../core/policy.js';
@@ -10,14 +10,14 @@ import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Hello, NodeAddress, Pipe, PipeEvents, PipeTransport } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
-import { openCql, type Cql } from './cql.js';
-import { isUnprepared, noTransactions } from './failures.js';
+import { openCql, type CqlSession } from './cql.js';
+import { isMissingSchema, noTransactionsReply } from './failures.js';
 import { KeyIndex } from './key-index.js';
 import { IdempotentWrite } from './idempotent-write.js';
 import { parseCassandraUrl, type CassandraConnection } from './connection-string.js';
-import { Receipts } from './receipts.js';
+import { ReceiptBuilder } from './receipts.js';
 import { failureReply, KeyRows } from './key-rows.js';
-import { readSettings, unprepared } from './schema.js';
+import { readSettings, missingSchemaError } from './schema.js';
 import { ServerClock } from './server-clock.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
 
@@ -32,13 +32,13 @@ export const ATTEMPT_MS = 2_500;
 /** Executes SDK requests against an open keyspace. */
 export class Keyspace {
   readonly #rows: KeyRows;
-  readonly #order: KeyIndex;
-  readonly #receipts: Receipts;
-  readonly #mint: BallotGenerator;
+  readonly #keyIndex: KeyIndex;
+  readonly #receipts: ReceiptBuilder;
+  readonly #ballotGenerator: BallotGenerator;
   readonly time: ServerClock;
 
   constructor(
-    readonly cql: Cql,
+    readonly cql: CqlSession,
     readonly connection: Pick<CassandraConnection, 'keyspace' | 'policy' | 'hosts'>,
     buckets: number | undefined,
     private readonly deps: KeyspaceDeps,
@@ -46,31 +46,31 @@ export class Keyspace {
     const { clock, random } = deps;
     const { policy } = connection;
     this.time = new ServerClock(clock);
-    this.#receipts = new Receipts(policy, cql);
-    this.#order = new KeyIndex({ cql, clock, time: this.time, buckets });
+    this.#receipts = new ReceiptBuilder(policy, cql);
+    this.#keyIndex = new KeyIndex({ cql, clock, time: this.time, buckets });
     this.#rows = new KeyRows({
       ...deps,
       cql,
       policy,
       time: this.time,
       receipts: this.#receipts,
-      order: this.#order,
+      order: this.#keyIndex,
     });
     const self = { node: 'client', incarnation: random.hex64() };
-    this.#mint = new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64());
+    this.#ballotGenerator = new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64());
   }
 
   /** Executes a request. Failures resolve as error replies. */
   answer(request: Request): Promise<Reply> {
-    if (request.kind === 'list') return this.#order.page(request).catch(failureReply);
+    if (request.kind === 'list') return this.#keyIndex.page(request).catch(failureReply);
     if (request.kind === 'scan') return Promise.resolve(refusals.scanUnsupported());
     const mutation = request.kind === 'mutate' ? request.operation.mutation : undefined;
     if (mutation !== undefined && (isTransactional(mutation) || isTentative(mutation)))
-      return Promise.resolve(noTransactions());
-    if (isReserved(request.key)) return Promise.resolve(refusals.reservedKey());
+      return Promise.resolve(noTransactionsReply());
+    if (isReservedKey(request.key)) return Promise.resolve(refusals.reservedKey());
     if (request.kind === 'get') return this.#rows.get(request);
     const level = request.level ?? defaultLevel(this.connection.policy);
-    return this.#order.confirmed(request, level, () => this.#mutate(request));
+    return this.#keyIndex.confirmed(request, level, () => this.#mutate(request));
   }
 
   #mutate(request: MutateRequest): Promise<Reply> {
@@ -80,7 +80,7 @@ export class Keyspace {
       time: this.time,
       rows: this.#rows,
       receipts: this.#receipts,
-      mint: this.#mint,
+      mint: this.#ballotGenerator,
     };
     return new IdempotentWrite(deps, request, request.idempotencyKey).run();
   }
@@ -140,18 +140,18 @@ class KeyspacePipe implements Pipe {
 
 /** Uses the existing CQL session for the first connection and opens a new session for each reconnection. */
 class KeyspaceTransport implements PipeTransport {
-  #ready: Keyspace | undefined;
+  #initialKeyspace: Keyspace | undefined;
 
   constructor(
     first: Keyspace,
     private readonly reopen: () => Promise<Keyspace>,
   ) {
-    this.#ready = first;
+    this.#initialKeyspace = first;
   }
 
   open(_address: string, _client: unknown, events: PipeEvents): Pipe {
-    const opening = this.#ready === undefined ? this.reopen() : Promise.resolve(this.#ready);
-    this.#ready = undefined;
+    const opening = this.#initialKeyspace === undefined ? this.reopen() : Promise.resolve(this.#initialKeyspace);
+    this.#initialKeyspace = undefined;
     let pipe: KeyspacePipe | undefined;
     let isClosed = false;
     opening.then(
@@ -186,7 +186,7 @@ export async function openKeyspace(
   const connection = await parseCassandraUrl(url);
   const open = async (): Promise<Keyspace> => {
     const cql = await openCql(connection, !discover).catch((error: unknown) => {
-      throw isUnprepared(error) ? unprepared(connection.keyspace, error) : error;
+      throw isMissingSchema(error) ? missingSchemaError(connection.keyspace, error) : error;
     });
     try {
       const { buckets } = await readSettings(cql, connection.keyspace, CONNECT_TIMEOUT_MS);

@@ -1,5 +1,5 @@
 /** Maps Cassandra and driver errors to SDK errors. This is the only file that interprets their codes. */
-import { causeOnly } from '../../core/requests/nested-failure.js';
+import { extractCause } from '../../core/requests/error-cause-extraction.js';
 import { FulcrumError, messageOf, withoutFinalPeriod, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 
@@ -20,7 +20,7 @@ const ALREADY_EXISTS = 0x2400;
 const UNPREPARED = 0x2500;
 
 /** The errors with which Cassandra rejects a statement while it validates it. */
-const REJECTIONS: readonly number[] = [SYNTAX_ERROR, INVALID, CONFIG_ERROR, ALREADY_EXISTS];
+const VALIDATION_ERROR_CODES: readonly number[] = [SYNTAX_ERROR, INVALID, CONFIG_ERROR, ALREADY_EXISTS];
 /** The protocol's codes for SERIAL and LOCAL_SERIAL. */
 const SERIAL_LEVELS: readonly unknown[] = [0x08, 0x09];
 /** Cassandra denies access with this message if it cannot read its own tables of roles and permissions. */
@@ -28,8 +28,8 @@ const ROLES_UNREADABLE = /Unable to perform auth(entication|orization)/;
 /** Matches the codes of Node's certificate verification errors. */
 const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE/;
 
-const LOWER_LEVEL = 'retry, or use a lower consistency level';
-const SEE_LOGS = "if this repeats, look in the Cassandra nodes' logs for the cause";
+const LOWER_LEVEL_ADVICE = 'retry, or use a lower consistency level';
+const SEE_LOGS_ADVICE = "if this repeats, look in the Cassandra nodes' logs for the cause";
 
 /** The driver error fields that this module reads. */
 interface DriverError {
@@ -59,21 +59,21 @@ interface StatementInfo {
   readonly changes: boolean;
 }
 
-/** Describes the opening of a session to {@link serverFailure}. */
-export const CONNECTING: StatementInfo = { text: '', level: 'ONE', changes: false };
+/** Describes the opening of a session to {@link fromDriverError}. */
+export const CONNECT_STATEMENT_INFO: StatementInfo = { text: '', level: 'ONE', changes: false };
 
 /**
  * Converts a Cassandra driver error to a FulcrumError. A write's error is marked `definite` (not applied) only if the
  * driver never sent it, or Cassandra raises that error only before it contacts a replica with the new value.
  */
-export function serverFailure(error: unknown, asked: StatementInfo): FulcrumError {
+export function fromDriverError(error: unknown, asked: StatementInfo): FulcrumError {
   if (error instanceof FulcrumError) return error;
   const { driverError, why } = causeOf(error);
   return new FulcrumError(detailsOf(driverError, why, asked), { cause: error });
 }
 
 /** Returns whether the error indicates a missing keyspace or table. */
-export function isUnprepared(error: unknown): error is FulcrumError {
+export function isMissingSchema(error: unknown): error is FulcrumError {
   return error instanceof FulcrumError && (error.cause as DriverError | undefined)?.code === INVALID;
 }
 
@@ -92,56 +92,62 @@ function causeOf(error: unknown): { readonly driverError: DriverError; readonly 
 }
 
 function detailsOf(driverError: DriverError, why: string, asked: StatementInfo): ErrorDetails {
-  if (ROLES_UNREADABLE.test(why)) return notDone('UNAVAILABLE', why, 'retry when more Cassandra nodes are up');
-  if (typeof driverError.code !== 'number') return withoutCode(driverError, why, asked);
-  if (REJECTIONS.includes(driverError.code))
-    return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
+  if (ROLES_UNREADABLE.test(why))
+    return retryableErrorDetails('UNAVAILABLE', why, 'retry when more Cassandra nodes are up');
+  if (typeof driverError.code !== 'number') return clientSideErrorDetails(driverError, why, asked);
+  if (VALIDATION_ERROR_CODES.includes(driverError.code))
+    return permanentErrorDetails('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
   switch (driverError.code) {
     case UNAVAILABLE:
-      return unavailable(driverError, asked);
+      return unavailableDetails(driverError, asked);
     case BOOTSTRAPPING:
-      return notDone('UNAVAILABLE', 'the Cassandra coordinator is still starting');
+      return retryableErrorDetails('UNAVAILABLE', 'the Cassandra coordinator is still starting');
     case UNPREPARED:
-      return notDone('UNAVAILABLE', `the Cassandra coordinator has not prepared the statement: ${why}`);
+      return retryableErrorDetails('UNAVAILABLE', `the Cassandra coordinator has not prepared the statement: ${why}`);
     case BAD_CREDENTIALS:
-      return never('UNAUTHENTICATED', `Cassandra rejected the user name or password: ${why}`);
+      return permanentErrorDetails('UNAUTHENTICATED', `Cassandra rejected the user name or password: ${why}`);
     case UNAUTHORIZED:
-      return never(
+      return permanentErrorDetails(
         'PERMISSION_DENIED',
         `Cassandra denied access: ${why}. docs/interfaces/cassandra.md lists the required permissions`,
       );
     case OVERLOADED:
-      return asked.changes ? unknownOutcome(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`);
+      return asked.changes
+        ? unknownOutcome(why)
+        : retryableErrorDetails('OVERLOADED', `Cassandra is overloaded: ${why}`);
     case READ_TIMEOUT:
     case WRITE_TIMEOUT:
-      return unanswered(driverError, asked);
+      return replicaTimeoutDetails(driverError, asked);
     case READ_FAILURE:
     case WRITE_FAILURE:
-      return replicasFailed(driverError, asked);
+      return replicaFailureDetails(driverError, asked);
     default: {
       const failed = `Cassandra failed with error 0x${driverError.code.toString(16).padStart(4, '0')} (${why})`;
-      return asked.changes ? unknownOutcome(failed) : notDone('UNAVAILABLE', failed, SEE_LOGS);
+      return asked.changes ? unknownOutcome(failed) : retryableErrorDetails('UNAVAILABLE', failed, SEE_LOGS_ADVICE);
     }
   }
 }
 
-function withoutCode(driverError: DriverError, why: string, asked: StatementInfo): ErrorDetails {
+function clientSideErrorDetails(driverError: DriverError, why: string, asked: StatementInfo): ErrorDetails {
   if (driverError.name === 'AuthenticationError') {
     const refused = `Cassandra refused the login: ${withoutFinalPeriod(why)}`;
-    return never('UNAUTHENTICATED', `${refused}. Check NAME:PASSWORD@ in the connection string`);
+    return permanentErrorDetails('UNAUTHENTICATED', `${refused}. Check NAME:PASSWORD@ in the connection string`);
   }
   if (isBadCertificate(driverError)) {
     const refused = `Cassandra's certificate was not accepted: ${withoutFinalPeriod(why)}`;
-    return never('UNAUTHENTICATED', `${refused}. Check the host names, ca and name in the connection string`);
+    return permanentErrorDetails(
+      'UNAUTHENTICATED',
+      `${refused}. Check the host names, ca and name in the connection string`,
+    );
   }
   // The driver checks its arguments, such as the datacenter, before it sends anything.
   if (driverError.name === 'ArgumentError')
-    return never('INVALID_ARGUMENT', `${withoutFinalPeriod(why)}. Correct the connection string`);
+    return permanentErrorDetails('INVALID_ARGUMENT', `${withoutFinalPeriod(why)}. Correct the connection string`);
   if (driverError.name === 'NoHostAvailableError' || driverError.requestNotWritten === true)
-    return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${why}`);
-  if (driverError.name === 'BusyConnectionError') return notDone('OVERLOADED', why);
+    return retryableErrorDetails('UNAVAILABLE', `no Cassandra node is reachable: ${why}`);
+  if (driverError.name === 'BusyConnectionError') return retryableErrorDetails('OVERLOADED', why);
   if (asked.changes) return unknownOutcome(why);
-  return notDone(driverError.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', why);
+  return retryableErrorDetails(driverError.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', why);
 }
 
 function isBadCertificate({ code }: DriverError): boolean {
@@ -152,44 +158,54 @@ function isBadCertificate({ code }: DriverError): boolean {
  * Cassandra counts the live replicas before it sends a write. A transaction counts them again for its commit, when
  * Paxos has already accepted the value, so only a shortage at the serial level proves that a transaction had no effect.
  */
-function unavailable(driverError: DriverError, asked: StatementInfo): ErrorDetails {
+function unavailableDetails(driverError: DriverError, asked: StatementInfo): ErrorDetails {
   const counts = { required: driverError.required, received: driverError.alive };
   const mayBeAccepted =
     asked.changes && /\sIF\s/.test(asked.text) && !SERIAL_LEVELS.includes(driverError.consistencies);
-  const why = tooFew(driverError, asked);
-  return { ...(mayBeAccepted ? unknownOutcome(why) : notDone('UNAVAILABLE', why, LOWER_LEVEL)), ...counts };
+  const why = tooFewReplicasMessage(driverError, asked);
+  return {
+    ...(mayBeAccepted ? unknownOutcome(why) : retryableErrorDetails('UNAVAILABLE', why, LOWER_LEVEL_ADVICE)),
+    ...counts,
+  };
 }
 
-function unanswered({ blockFor: required, received }: DriverError, { level, changes }: StatementInfo): ErrorDetails {
+function replicaTimeoutDetails(
+  { blockFor: required, received }: DriverError,
+  { level, changes }: StatementInfo,
+): ErrorDetails {
   const why = `${received ?? 0} of the ${required ?? 0} replicas that ${level} requires responded in time`;
-  return { ...(changes ? unknownOutcome(why) : notDone('TIMEOUT', why, LOWER_LEVEL)), required, received };
+  return {
+    ...(changes ? unknownOutcome(why) : retryableErrorDetails('TIMEOUT', why, LOWER_LEVEL_ADVICE)),
+    required,
+    received,
+  };
 }
 
-function replicasFailed(driverError: DriverError, { level, changes }: StatementInfo): ErrorDetails {
+function replicaFailureDetails(driverError: DriverError, { level, changes }: StatementInfo): ErrorDetails {
   const { blockFor: required, received, failures = 1 } = driverError;
   const why = `the statement failed on ${failures} of the replicas, so ${level} was not met`;
-  const remedy = `${SEE_LOGS}, such as too many tombstones or a damaged file`;
-  return { ...(changes ? unknownOutcome(why) : notDone('UNAVAILABLE', why, remedy)), required, received };
+  const remedy = `${SEE_LOGS_ADVICE}, such as too many tombstones or a damaged file`;
+  return { ...(changes ? unknownOutcome(why) : retryableErrorDetails('UNAVAILABLE', why, remedy)), required, received };
 }
 
-function tooFew({ required, alive }: DriverError, { level }: StatementInfo): string {
+function tooFewReplicasMessage({ required, alive }: DriverError, { level }: StatementInfo): string {
   return `${level} needs ${required} replicas of this key and ${alive} can be reached`;
 }
 
-function notDone(code: ErrorCode, why: string, remedy = 'retry'): ErrorDetails {
+function retryableErrorDetails(code: ErrorCode, why: string, remedy = 'retry'): ErrorDetails {
   return { code, message: `${withoutFinalPeriod(why)}. Nothing was done; ${remedy}`, definite: true, retryable: true };
 }
 
-function never(code: ErrorCode, message: string): ErrorDetails {
+function permanentErrorDetails(code: ErrorCode, message: string): ErrorDetails {
   return { code, message: `${withoutFinalPeriod(message)}. Nothing was done`, definite: true, retryable: false };
 }
 
 function unknownOutcome(why: string): ErrorDetails {
-  const message = `${causeOnly(why)}: the write may have been applied, now or later. The same operation may be sent again`;
+  const message = `${extractCause(why)}: the write may have been applied, now or later. The same operation may be sent again`;
   return { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: true };
 }
 
-export function noTransactions(): ErrorReply {
+export function noTransactionsReply(): ErrorReply {
   const message =
     'the Cassandra back end has no transactions or snapshots. Nothing was done; use conditions on single keys, or a Fulcrum cluster';
   return { kind: 'error', error: { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } };

@@ -12,18 +12,18 @@ import {
 } from '../../core/idempotency/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/requests/idempotency-outcome.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
-import { isLookUp, makeOperation, receiptOperation, type Expectation } from '../../core/register/operation.js';
+import { isOutcomeLookup, makeOperation, receiptOperation, type Expectation } from '../../core/register/operation.js';
 import { NO_VERSION, type Version } from '../../core/register/version.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { withCounter, type ErrorReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Receipts } from './receipts.js';
+import type { ReceiptBuilder } from './receipts.js';
 import type { KeyRows } from './key-rows.js';
 import type { ServerClock } from './server-clock.js';
 
 interface IdempotentWriteDeps {
   readonly rows: KeyRows;
-  readonly receipts: Receipts;
+  readonly receipts: ReceiptBuilder;
   readonly clock: Clock;
   readonly time: ServerClock;
   readonly mint: BallotGenerator;
@@ -44,7 +44,7 @@ const NOT_APPLIED: RecordedOutcome = {
 };
 
 export class IdempotentWrite {
-  readonly #key: string;
+  readonly #recordKey: string;
   readonly #deadlineMs: number;
 
   constructor(
@@ -52,49 +52,51 @@ export class IdempotentWrite {
     private readonly request: MutateRequest,
     private readonly idempotencyKey: string,
   ) {
-    this.#key = idempotencyRecordKey(idempotencyKey);
+    this.#recordKey = idempotencyRecordKey(idempotencyKey);
     this.#deadlineMs = deps.clock.monotonicMs() + request.timeoutMs;
   }
 
   async run(): Promise<Reply> {
     const { key, operation } = this.request;
-    const isLookupOnly = isLookUp(operation.mutation);
+    const isLookupOnly = isOutcomeLookup(operation.mutation);
     const { id, fingerprint } = operation;
     // A lookup of an unused idempotency key records "not applied", which blocks any later write with that key.
     const outcome = isLookupOnly ? NOT_APPLIED : null;
     const own: IdempotencyRecord = { key, fingerprint, operation: id, shared: isLookupOnly, outcome };
-    const written = await this.#put(own, 'absent');
+    const written = await this.#putIdempotencyRecord(own, 'absent');
     if (written.kind === 'mutated') {
-      return isLookupOnly ? this.#recorded(NOT_APPLIED) : this.#execute({ claim: own, version: written.version }, true);
+      return isLookupOnly
+        ? this.#buildRecordedReply(NOT_APPLIED)
+        : this.#execute({ claim: own, version: written.version }, true);
     }
-    if (written.kind !== 'error' || written.error.code !== 'CONDITION_FAILED') return this.#notClaimed(written);
-    const held = await this.#held();
-    if ('kind' in held) return this.#notClaimed(held);
+    if (written.kind !== 'error' || written.error.code !== 'CONDITION_FAILED') return this.#claimFailedReply(written);
+    const held = await this.#readIdempotencyRecord();
+    if ('kind' in held) return this.#claimFailedReply(held);
     const isSame = isLookupOnly || held.claim.fingerprint === fingerprint;
     if (held.claim.key !== key || !isSame) return refusals.opMismatch();
-    if (held.claim.outcome !== null) return this.#recorded(held.claim.outcome);
-    return this.#join(held);
+    if (held.claim.outcome !== null) return this.#buildRecordedReply(held.claim.outcome);
+    return this.#joinPendingWrite(held);
   }
 
   /**
    * Marks another caller's unfinished write as shared, then executes it under the same operation ID so that it applies
    * once.
    */
-  async #join({ claim, version }: StoredIdempotencyRecord): Promise<Reply> {
+  async #joinPendingWrite({ claim, version }: StoredIdempotencyRecord): Promise<Reply> {
     if (claim.shared) return this.#execute({ claim, version }, false);
     const shared = { ...claim, shared: true };
-    const written = await this.#put(shared, version);
+    const written = await this.#putIdempotencyRecord(shared, version);
     if (written.kind === 'mutated') return this.#execute({ claim: shared, version: written.version }, false);
     // The idempotency record could not be updated, usually because another caller changed it. The client's retry
     // rereads it.
-    return this.#notClaimed(written);
+    return this.#claimFailedReply(written);
   }
 
   async #execute({ claim, version }: StoredIdempotencyRecord, isFirst: boolean): Promise<Reply> {
     const operation = makeOperation(claim.operation, 'consensus', this.request.operation.mutation);
-    const reply = await this.deps.rows.mutate({ ...this.request, operation, timeoutMs: this.#leftMs });
+    const reply = await this.deps.rows.mutate({ ...this.request, operation, timeoutMs: this.#remainingMs });
     if (reply.kind === 'error' && reply.error.code === 'TOO_OLD') {
-      if (isFirst) return this.#mintAgain({ claim, version }, reply.error.floor ?? 0);
+      if (isFirst) return this.#retryWithNewId({ claim, version }, reply.error.floor ?? 0);
       return refusals.outcomeUnknown(
         "the operation with this idempotency key is older than the key's deduplication window",
       );
@@ -103,7 +105,7 @@ export class IdempotentWrite {
     if (outcome === undefined) return isFirst ? reply : refusalAsUnknown(reply);
     // Ignore a failure to store the outcome: the written key lists its recent operations, so a prompt retry still finds
     // the result.
-    await this.#put({ ...claim, outcome }, version);
+    await this.#putIdempotencyRecord({ ...claim, outcome }, version);
     return reply;
   }
 
@@ -111,17 +113,23 @@ export class IdempotentWrite {
    * Retries a write under a new operation ID after the old ID was rejected as too old. Fails if another caller is
    * already using the old ID.
    */
-  async #mintAgain({ claim, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
+  async #retryWithNewId({ claim, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
     const { mint, time } = this.deps;
     const again = { ...claim, operation: mint.mint(this.request.key, time.now(), floor) };
-    const written = await this.#put(again, version);
-    if (written.kind !== 'mutated') return this.#notClaimed(written);
+    const written = await this.#putIdempotencyRecord(again, version);
+    if (written.kind !== 'mutated') return this.#claimFailedReply(written);
     return this.#execute({ claim: again, version: written.version }, true);
   }
 
-  async #held(): Promise<StoredIdempotencyRecord | Reply> {
+  async #readIdempotencyRecord(): Promise<StoredIdempotencyRecord | Reply> {
     const { rows } = this.deps;
-    const read = { kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs: this.#leftMs } as const;
+    const read = {
+      kind: 'get',
+      key: this.#recordKey,
+      level: 'QUORUM',
+      allowStale: false,
+      timeoutMs: this.#remainingMs,
+    } as const;
     const reply = await rows.get(read);
     const claim =
       reply.kind === 'value' && reply.value !== null
@@ -130,14 +138,25 @@ export class IdempotentWrite {
     return reply.kind === 'value' && claim !== undefined ? { claim, version: reply.version } : reply;
   }
 
-  #put(claim: IdempotencyRecord, expect: Expectation): Promise<Reply> {
+  #putIdempotencyRecord(claim: IdempotencyRecord, expect: Expectation): Promise<Reply> {
     const { mint, time, rows } = this.deps;
-    const operation = makeOperation(mint.mint(this.#key, time.now()), 'consensus', idempotencyRecordPut(claim, expect));
-    const timeoutMs = this.#leftMs;
-    return rows.mutate({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs });
+    const operation = makeOperation(
+      mint.mint(this.#recordKey, time.now()),
+      'consensus',
+      idempotencyRecordPut(claim, expect),
+    );
+    const timeoutMs = this.#remainingMs;
+    return rows.mutate({
+      kind: 'mutate',
+      key: this.#recordKey,
+      level: 'QUORUM',
+      operation,
+      idempotencyKey: null,
+      timeoutMs,
+    });
   }
 
-  #recorded({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
+  #buildRecordedReply({ applied, existed, version, accepted, guarantee, counter }: RecordedOutcome): Reply {
     const { level, operation, timeoutMs } = this.request;
     const receipt = this.deps.receipts.of({
       operation: receiptOperation(operation.mutation),
@@ -148,7 +167,7 @@ export class IdempotentWrite {
       rounds: 1,
       replayed: true,
     });
-    const serverMicros = Math.round((timeoutMs - this.#leftMs) * 1_000);
+    const serverMicros = Math.round((timeoutMs - this.#remainingMs) * 1_000);
     const found = withCounter({ version, accepted, receipt, serverMicros }, counter);
     return applied
       ? { kind: 'mutated', existed, ...found }
@@ -156,11 +175,11 @@ export class IdempotentWrite {
   }
 
   /** Reports a failure to acquire the idempotency record. This attempt did not execute the operation. */
-  #notClaimed(reply: Reply): ErrorReply {
+  #claimFailedReply(reply: Reply): ErrorReply {
     return refusals.idempotencyKeyNotRegistered(this.idempotencyKey, reply.kind === 'error' ? reply.error : undefined);
   }
 
-  get #leftMs(): number {
+  get #remainingMs(): number {
     return Math.max(1, this.#deadlineMs - this.deps.clock.monotonicMs());
   }
 }

@@ -3,17 +3,23 @@
  * migrate from schema 1, to recover a damaged index, and to add an index to a keyspace without one.
  */
 import { compareKeys } from '../../core/scan/key-range.js';
-import { BUCKETS_DEFAULT, directoryOf, SCHEMA_1, type Directory, type Rewrite } from './index-directory.js';
-import { boundariesOf, newSegments, targetKeys } from './index-plan.js';
+import {
+  BUCKETS_DEFAULT,
+  singleSegmentDirectory,
+  SCHEMA_1_SEGMENT_ID,
+  type Directory,
+  type SegmentRewrite,
+} from './index-directory.js';
+import { boundariesOf, newSegments, targetKeysPerSegment } from './index-plan.js';
 import { hasWorkLeft, Rewriter } from './index-rewrite.js';
 import { CREATE_DIRECTORY } from './index-tables.js';
 import { FIRST_TOKEN, liveKeysFrom } from './live-keys.js';
 import type { MaintenanceSession } from './maintenance-session.js';
 
-const SAMPLE_MIN = 2_000;
+const SAMPLE_KEYS_MIN = 2_000;
 const SAMPLES_PER_SEGMENT = 32;
 
-export interface Built {
+export interface IndexBuildResult {
   /** Keys that this run wrote to the index. */
   readonly indexed: number;
   readonly segments: number;
@@ -28,11 +34,15 @@ interface BuildOptions {
 }
 
 /** Continues an unfinished build, or starts one if the keyspace has schema 1 or `rebuild` is set. */
-export async function buildIndex(session: MaintenanceSession, options: BuildOptions): Promise<Built> {
+export async function buildIndex(session: MaintenanceSession, options: BuildOptions): Promise<IndexBuildResult> {
   const { oldBuckets, rebuild, leaseMs } = options;
   const rewriter = new Rewriter(session);
   if (oldBuckets !== undefined) {
-    const old = directoryOf({ id: SCHEMA_1, from: '', buckets: oldBuckets }, await session.nowMs(), leaseMs);
+    const old = singleSegmentDirectory(
+      { id: SCHEMA_1_SEGMENT_ID, from: '', buckets: oldBuckets },
+      await session.nowMs(),
+      leaseMs,
+    );
     const first = { ...old, buckets: BUCKETS_DEFAULT };
     await session.all(CREATE_DIRECTORY, [JSON.stringify({ ...first, rewrites: [await planBuild(session, first)] })]);
   }
@@ -50,7 +60,7 @@ export async function buildIndex(session: MaintenanceSession, options: BuildOpti
 }
 
 /** Chooses the segments from the start of the token ring, which is a uniform sample of the keys. */
-async function planBuild(session: MaintenanceSession, { segments, buckets }: Directory): Promise<Rewrite> {
+async function planBuild(session: MaintenanceSession, { segments, buckets }: Directory): Promise<SegmentRewrite> {
   const { random, onProgress, partitionKeysMax } = session.deps;
   const sizing = { buckets, partitionKeysMax };
   const sample = new Set<string>();
@@ -59,7 +69,7 @@ async function planBuild(session: MaintenanceSession, { segments, buckets }: Dir
     for (const key of keys) sample.add(key);
     live = sample.size / done;
     onProgress({ phase: 'examining', done: sample.size, unit: 'keys' });
-    if (sample.size >= Math.max(SAMPLE_MIN, (SAMPLES_PER_SEGMENT * live) / targetKeys(sizing))) break;
+    if (sample.size >= Math.max(SAMPLE_KEYS_MIN, (SAMPLES_PER_SEGMENT * live) / targetKeysPerSegment(sizing))) break;
   }
   const into = newSegments(['', ...boundariesOf([...sample].sort(compareKeys), live, sizing)], buckets, random);
   return { old: segments.map(({ id }) => id), into, token: String(FIRST_TOKEN) };

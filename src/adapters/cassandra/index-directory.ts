@@ -5,7 +5,7 @@
  * whole, so scans read no tombstones. A segment ID is never reused.
  */
 import { hashText } from '../../core/util/hash.js';
-import { compareEnds, compareKeys, narrowed, type KeyRange } from '../../core/scan/key-range.js';
+import { compareEnds, compareKeys, intersectRanges, type KeyRange } from '../../core/scan/key-range.js';
 
 /** The keys from `from` up to the next segment's `from`, hashed into `buckets` partitions. */
 export interface Segment {
@@ -15,7 +15,7 @@ export interface Segment {
 }
 
 /** Replaces adjacent segments with new ones that cover the same range. Once published, it is never cancelled. */
-export interface Rewrite {
+export interface SegmentRewrite {
   readonly old: readonly string[];
   readonly into: readonly Segment[];
   /** Set if the keys come from the values table, not from `old`: the token at which the copy continues. */
@@ -32,7 +32,7 @@ export interface Directory {
   readonly sweptAtMs: number;
   /** In key order. The first starts at ''. */
   readonly segments: readonly Segment[];
-  readonly rewrites: readonly Rewrite[];
+  readonly rewrites: readonly SegmentRewrite[];
   /** Replaced segments whose partitions are not dropped yet. */
   readonly retired: readonly Segment[];
 }
@@ -43,11 +43,11 @@ export const BUCKETS_DEFAULT = 8;
 export const PARTITION_KEYS_MAX = 50_000;
 
 /** The ID of the segment that stands for the schema 1 table `fulcrum_keys`. */
-export const SCHEMA_1 = 'schema-1';
+export const SCHEMA_1_SEGMENT_ID = 'schema-1';
 /** The only segment of a keyspace without an index. */
 export const NO_INDEX: Segment = { id: 'none', from: '', buckets: 0 };
 
-export function directoryOf(only: Segment, sweptAtMs: number, leaseMs = LEASE_MS): Directory {
+export function singleSegmentDirectory(only: Segment, sweptAtMs: number, leaseMs = LEASE_MS): Directory {
   const buckets = only.buckets || BUCKETS_DEFAULT;
   return { leaseMs, buckets, sweptAtMs, segments: [only], rewrites: [], retired: [] };
 }
@@ -57,7 +57,7 @@ export function bucketOf(key: string, buckets: number): number {
 }
 
 /** Returns the position of the last segment that starts at or before `key`. */
-export function positionOf(segments: readonly Segment[], key: string): number {
+export function findSegmentIndex(segments: readonly Segment[], key: string): number {
   let [low, high] = [0, segments.length - 1];
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
@@ -67,15 +67,15 @@ export function positionOf(segments: readonly Segment[], key: string): number {
   return low;
 }
 
-function rewriteOf({ rewrites }: Directory, { id }: Segment): Rewrite | undefined {
+function rewriteOf({ rewrites }: Directory, { id }: Segment): SegmentRewrite | undefined {
   return rewrites.find(({ old }) => old.includes(id));
 }
 
 /** Returns the segments that must list a key: during a rewrite, the old and the new one. */
 export function segmentsFor(directory: Directory, key: string): Segment[] {
-  const current = directory.segments[positionOf(directory.segments, key)]!;
+  const current = directory.segments[findSegmentIndex(directory.segments, key)]!;
   const into = rewriteOf(directory, current)?.into;
-  const all = into === undefined ? [current] : [current, into[positionOf(into, key)]!];
+  const all = into === undefined ? [current] : [current, into[findSegmentIndex(into, key)]!];
   return all.filter(({ id }) => id !== NO_INDEX.id);
 }
 
@@ -90,34 +90,34 @@ export interface Subrange {
  * reads the new segment, because a client with a newer directory may already write only there.
  */
 export function firstSubrange(directory: Directory, range: KeyRange): Subrange {
-  const current = firstIn(directory.segments, range);
+  const current = firstSegmentInRange(directory.segments, range);
   const into = rewriteOf(directory, current.segment)?.into;
   if (into === undefined) return { range: current.range, segments: [current.segment] };
-  const next = firstIn(into, current.range);
+  const next = firstSegmentInRange(into, current.range);
   return { range: next.range, segments: [current.segment, next.segment] };
 }
 
-function firstIn(segments: readonly Segment[], range: KeyRange): { segment: Segment; range: KeyRange } {
-  let at = positionOf(segments, range.reverse ? range.to : range.from);
+function firstSegmentInRange(segments: readonly Segment[], range: KeyRange): { segment: Segment; range: KeyRange } {
+  let at = findSegmentIndex(segments, range.reverse ? range.to : range.from);
   if (range.reverse && range.to === '') at = segments.length - 1;
   else if (range.reverse && compareEnds(segments[at]!.from, range.to) === 0) at -= 1;
   const segment = segments[at]!;
-  return { segment, range: narrowed(range, { from: segment.from, to: segments[at + 1]?.from ?? '' }) };
+  return { segment, range: intersectRanges(range, { from: segment.from, to: segments[at + 1]?.from ?? '' }) };
 }
 
 /** Adds a rewrite, unless another process has already taken one of its old segments. */
-export function withRewrite(directory: Directory, rewrite: Rewrite): Directory {
+export function withRewrite(directory: Directory, rewrite: SegmentRewrite): Directory {
   const old = directory.segments.filter(({ id }) => rewrite.old.includes(id));
   if (old.length < rewrite.old.length || old.some((one) => rewriteOf(directory, one) !== undefined)) return directory;
   return { ...directory, rewrites: [...directory.rewrites, rewrite] };
 }
 
-export function isSameRewrite(a: Rewrite, b: Rewrite): boolean {
+export function isSameRewrite(a: SegmentRewrite, b: SegmentRewrite): boolean {
   return a.into[0]!.id === b.into[0]!.id;
 }
 
 /** Replaces a rewrite's old segments with its new ones, unless another process has already done so. */
-export function withRewriteDone(directory: Directory, rewrite: Rewrite): Directory {
+export function withRewriteDone(directory: Directory, rewrite: SegmentRewrite): Directory {
   const { segments, rewrites, retired } = directory;
   if (!rewrites.some((one) => isSameRewrite(one, rewrite))) return directory;
   const first = segments.findIndex(({ id }) => id === rewrite.old[0]);

@@ -1,11 +1,11 @@
 /** Decides from samples which segments of the key index to split, merge or compact. */
 import type { Random } from '../../ports/random.js';
-import type { Rewrite, Segment } from './index-directory.js';
+import type { SegmentRewrite, Segment } from './index-directory.js';
 
 /** A segment is compacted once this fraction of its entries has no value. */
 const DEAD_SHARE_MAX = 0.2;
 
-export interface Survey {
+export interface SegmentEstimate {
   readonly segment: Segment;
   /** The estimated number of entries, and of those that have a value. */
   readonly entries: number;
@@ -14,27 +14,27 @@ export interface Survey {
   readonly boundaries: readonly string[];
 }
 
-export interface Sizing {
+export interface SegmentSizing {
   readonly buckets: number;
   readonly partitionKeysMax: number;
 }
 
 /** New segments are filled to half of the limit, which leaves them room to grow. */
-export function targetKeys({ buckets, partitionKeysMax }: Sizing): number {
+export function targetKeysPerSegment({ buckets, partitionKeysMax }: SegmentSizing): number {
   return (buckets * partitionKeysMax) / 2;
 }
 
 /** Returns the boundaries that divide about `live` keys evenly, given a sorted sample of distinct keys. */
-export function boundariesOf(sample: readonly string[], live: number, sizing: Sizing): string[] {
-  const pieces = Math.min(Math.ceil(live / targetKeys(sizing)), sample.length);
+export function boundariesOf(sample: readonly string[], live: number, sizing: SegmentSizing): string[] {
+  const pieces = Math.min(Math.ceil(live / targetKeysPerSegment(sizing)), sample.length);
   return Array.from({ length: Math.max(0, pieces - 1) }, (_, piece) => {
     const at = Math.floor(((piece + 1) * sample.length) / pieces);
-    return separator(sample[at - 1]!, sample[at]!);
+    return shortestSeparatorKey(sample[at - 1]!, sample[at]!);
   });
 }
 
 /** Returns the shortest prefix of `high` that sorts after `low`, which keeps the directory small. */
-function separator(low: string, high: string): string {
+function shortestSeparatorKey(low: string, high: string): string {
   const [below, above] = [Array.from(low), Array.from(high)];
   return above.slice(0, above.findIndex((character, at) => character !== below[at]) + 1).join('');
 }
@@ -44,9 +44,13 @@ export function newSegments(starts: readonly string[], buckets: number, random: 
 }
 
 /** Plans the rewrites for surveys of adjacent segments in key order. */
-export function planRewrites(surveys: readonly Survey[], sizing: Sizing, random: Random): Rewrite[] {
-  const target = targetKeys(sizing);
-  const groups: { readonly members: Survey[]; live: number }[] = [];
+export function planRewrites(
+  surveys: readonly SegmentEstimate[],
+  sizing: SegmentSizing,
+  random: Random,
+): SegmentRewrite[] {
+  const target = targetKeysPerSegment(sizing);
+  const groups: { readonly members: SegmentEstimate[]; live: number }[] = [];
   for (const survey of surveys) {
     const last = groups.at(-1);
     // Merging only up to half of the target size keeps a merge from undoing a split.

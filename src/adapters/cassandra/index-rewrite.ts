@@ -14,21 +14,21 @@ import { isReadFailure } from './failures.js';
 import {
   bucketOf,
   isSameRewrite,
-  positionOf,
-  SCHEMA_1,
+  findSegmentIndex,
+  SCHEMA_1_SEGMENT_ID,
   withRewrite,
   withRewriteDone,
   type Directory,
-  type Rewrite,
+  type SegmentRewrite,
   type Segment,
 } from './index-directory.js';
-import { ADD_ENTRY, DROP_PARTITION, DROP_SCHEMA_1_INDEX, RAISE_FORMAT, readEntries } from './index-tables.js';
-import { FIRST_TOKEN, liveAmong, liveKeysFrom } from './live-keys.js';
+import { ADD_ENTRY, DROP_PARTITION, DROP_SCHEMA_1_INDEX, UPGRADE_TO_SCHEMA_2, readEntries } from './index-tables.js';
+import { FIRST_TOKEN, filterLiveKeys, liveKeysFrom } from './live-keys.js';
 import type { MaintenanceSession } from './maintenance-session.js';
 
 /**
- * How many leases to wait. One is enough for acknowledged writes. The other two are the longest that a request can
- * take, so that a write whose client crashed has landed too.
+ * How many lease periods to wait after a directory change. One period covers all acknowledged writes. Two more cover
+ * the longest possible request, so that even a crashed client's write has arrived.
  */
 const LEASES_TO_WAIT = 3;
 const ENTRIES_PER_PAGE = 500;
@@ -37,7 +37,11 @@ const PARTITION_CONCURRENCY = 4;
 const CHECKPOINT_PAGES = 20;
 
 /** Lists one partition of a segment in key order. */
-export async function* entriesOf(session: MaintenanceSession, id: string, bucket: number): AsyncGenerator<string[]> {
+export async function* listPartitionKeys(
+  session: MaintenanceSession,
+  id: string,
+  bucket: number,
+): AsyncGenerator<string[]> {
   for (let from = ''; ;) {
     const range = { from, to: '', reverse: false, limit: ENTRIES_PER_PAGE };
     const keys = await readEntries(session, { id, bucket }, range, 'ALL', 0);
@@ -47,10 +51,10 @@ export async function* entriesOf(session: MaintenanceSession, id: string, bucket
   }
 }
 
-/** Lists a partition up to any damage, which must not stop the rebuild that replaces it. */
-async function* readableEntriesOf(session: MaintenanceSession, { id, bucket }: Partition): AsyncGenerator<string[]> {
+/** Lists a partition's keys and stops silently at damage, so that a damaged index can still be rebuilt. */
+async function* listReadableKeys(session: MaintenanceSession, { id, bucket }: Partition): AsyncGenerator<string[]> {
   try {
-    yield* entriesOf(session, id, bucket);
+    yield* listPartitionKeys(session, id, bucket);
   } catch (error) {
     const isDamaged =
       error instanceof FulcrumError && (!error.retryable || error.code === 'TIMEOUT' || isReadFailure(error));
@@ -72,19 +76,19 @@ export class Rewriter {
    * Publishes `planned`, waits once, and advances all unfinished work. Returns the rewrites that it completed, whose
    * old segments the next round drops.
    */
-  async round(planned: readonly Rewrite[] = []): Promise<readonly Rewrite[]> {
+  async round(planned: readonly SegmentRewrite[] = []): Promise<readonly SegmentRewrite[]> {
     const { session } = this;
     const directory = await session.publish((current) => planned.reduce(withRewrite, current));
     if (!hasWorkLeft(directory)) return [];
     // Clients of a schema 1 keyspace read the directory only once the format has changed.
-    if (directory.segments[0]!.id === SCHEMA_1) await session.all(RAISE_FORMAT);
+    if (directory.segments[0]!.id === SCHEMA_1_SEGMENT_ID) await session.all(UPGRADE_TO_SCHEMA_2);
     await this.#waitForClients(directory.leaseMs * LEASES_TO_WAIT);
-    await this.#drop(directory.retired);
+    await this.#dropSegments(directory.retired);
     for (const rewrite of directory.rewrites) {
       const old = partitionsOf(directory.segments.filter(({ id }) => rewrite.old.includes(id)));
       if (rewrite.token === String(FIRST_TOKEN)) await this.#commitAccepted(old);
-      if (rewrite.token === undefined) await this.#copy(old, rewrite.into);
-      else await this.#fill(rewrite, BigInt(rewrite.token));
+      if (rewrite.token === undefined) await this.#copyLiveKeys(old, rewrite.into);
+      else await this.#indexValuesTable(rewrite, BigInt(rewrite.token));
       await session.publish((current) => withRewriteDone(current, rewrite));
       this.counts.rewritten += rewrite.old.length;
     }
@@ -99,34 +103,37 @@ export class Rewriter {
     }
   }
 
-  async #drop(retired: readonly Segment[]): Promise<void> {
+  async #dropSegments(retired: readonly Segment[]): Promise<void> {
     const { session } = this;
     if (retired.length === 0) return;
-    if (retired.some(({ id }) => id === SCHEMA_1)) await session.all(DROP_SCHEMA_1_INDEX);
-    const partitions = partitionsOf(retired.filter(({ id }) => id !== SCHEMA_1));
+    if (retired.some(({ id }) => id === SCHEMA_1_SEGMENT_ID)) await session.all(DROP_SCHEMA_1_INDEX);
+    const partitions = partitionsOf(retired.filter(({ id }) => id !== SCHEMA_1_SEGMENT_ID));
     await session.each(partitions, ({ id, bucket }) => session.all(DROP_PARTITION, [id, bucket]));
     const dropped = new Set(retired.map(({ id }) => id));
     await session.publish((current) => ({ ...current, retired: current.retired.filter(({ id }) => !dropped.has(id)) }));
   }
 
-  /** Commits accepted values, so that the values table lists them. Only the old index names their keys. */
+  /**
+   * Commits the values that Paxos has accepted but not committed, by reading their keys at SERIAL. A scan of the values
+   * table would miss those keys, so they are taken from the old index.
+   */
   async #commitAccepted(old: readonly Partition[]): Promise<void> {
     const { session } = this;
     let done = 0;
     const readPartition = async (partition: Partition): Promise<void> => {
-      for await (const keys of readableEntriesOf(session, partition)) {
-        await liveAmong(session, keys);
+      for await (const keys of listReadableKeys(session, partition)) {
+        await filterLiveKeys(session, keys);
         session.deps.onProgress({ phase: 'examining', done: (done += keys.length), unit: 'keys' });
       }
     };
     await session.each(old, readPartition, PARTITION_CONCURRENCY);
   }
 
-  async #copy(old: readonly Partition[], into: readonly Segment[]): Promise<void> {
+  async #copyLiveKeys(old: readonly Partition[], into: readonly Segment[]): Promise<void> {
     const { session, counts } = this;
     const copyPartition = async ({ id, bucket }: Partition): Promise<void> => {
-      for await (const keys of entriesOf(session, id, bucket)) {
-        const live = await liveAmong(session, keys);
+      for await (const keys of listPartitionKeys(session, id, bucket)) {
+        const live = await filterLiveKeys(session, keys);
         await this.#write(into, live);
         counts.removed += keys.length - live.length;
         session.deps.onProgress({ phase: 'copying', done: (counts.read += keys.length), unit: 'keys' });
@@ -135,14 +142,14 @@ export class Rewriter {
     await session.each(old, copyPartition, PARTITION_CONCURRENCY);
   }
 
-  async #fill(rewrite: Rewrite, start: bigint): Promise<void> {
+  async #indexValuesTable(rewrite: SegmentRewrite, start: bigint): Promise<void> {
     const { session } = this;
     let pages = 0;
     for await (const { keys, next, done } of liveKeysFrom(session, start)) {
       await this.#write(rewrite.into, keys);
       session.deps.onProgress({ phase: 'indexing values', done: Math.floor(100 * done), total: 100, unit: '%' });
       if ((pages += 1) % CHECKPOINT_PAGES !== 0) continue;
-      const advanced = (one: Rewrite): Rewrite =>
+      const advanced = (one: SegmentRewrite): SegmentRewrite =>
         isSameRewrite(one, rewrite) && BigInt(one.token!) < next ? { ...one, token: String(next) } : one;
       await session.publish((current) => ({ ...current, rewrites: current.rewrites.map(advanced) }));
     }
@@ -151,7 +158,7 @@ export class Rewriter {
   async #write(into: readonly Segment[], keys: readonly string[]): Promise<void> {
     const partitions = new Map<string, unknown[][]>();
     for (const key of keys) {
-      const { id, buckets } = into[positionOf(into, key)]!;
+      const { id, buckets } = into[findSegmentIndex(into, key)]!;
       const bucket = bucketOf(key, buckets);
       const name = `${id}/${bucket}`;
       if (!partitions.has(name)) partitions.set(name, []);

@@ -1,27 +1,40 @@
 /** The CQL statements of the key index and its directory. None of them changes a key's value. */
 import { permanentRefusal, retryableRefusal } from '../../core/errors.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
-import type { Cql, CqlLevel } from './cql.js';
+import type { CqlSession, CqlLevel } from './cql.js';
 import { isReadFailure } from './failures.js';
-import { SCHEMA_1, type Directory, type Segment } from './index-directory.js';
-import { reads } from './schema.js';
+import { SCHEMA_1_SEGMENT_ID, type Directory, type Segment } from './index-directory.js';
+import { valuePreservingStatement } from './schema.js';
 
-export const READ_FORMAT = reads("SELECT value FROM fulcrum_settings WHERE name = 'format'");
-export const RAISE_FORMAT = reads("UPDATE fulcrum_settings SET value = '2' WHERE name = 'format' IF EXISTS");
+export const READ_FORMAT = valuePreservingStatement("SELECT value FROM fulcrum_settings WHERE name = 'format'");
+export const UPGRADE_TO_SCHEMA_2 = valuePreservingStatement(
+  "UPDATE fulcrum_settings SET value = '2' WHERE name = 'format' IF EXISTS",
+);
 
-export const READ_DIRECTORY_REVISION = reads("SELECT revision FROM fulcrum_directory WHERE name = 'index'");
-export const READ_DIRECTORY = reads("SELECT revision, content FROM fulcrum_directory WHERE name = 'index'");
-export const CREATE_DIRECTORY = reads(
+export const READ_DIRECTORY_REVISION = valuePreservingStatement(
+  "SELECT revision FROM fulcrum_directory WHERE name = 'index'",
+);
+export const READ_DIRECTORY = valuePreservingStatement(
+  "SELECT revision, content FROM fulcrum_directory WHERE name = 'index'",
+);
+export const CREATE_DIRECTORY = valuePreservingStatement(
   "INSERT INTO fulcrum_directory (name, revision, content) VALUES ('index', 1, ?) IF NOT EXISTS",
 );
-export const SWAP_DIRECTORY = reads(
+export const SWAP_DIRECTORY = valuePreservingStatement(
   "UPDATE fulcrum_directory SET revision = ?, content = ? WHERE name = 'index' IF revision = ?",
 );
 
-/** The timestamp is constant, so a dropped partition also hides entries that arrive late, whatever the clocks say. */
-export const ADD_ENTRY = reads('INSERT INTO fulcrum_index (segment, bucket, key) VALUES (?, ?, ?) USING TIMESTAMP 1');
-export const DROP_PARTITION = reads('DELETE FROM fulcrum_index USING TIMESTAMP 2 WHERE segment = ? AND bucket = ?');
-export const DROP_SCHEMA_1_INDEX = reads('DROP TABLE IF EXISTS fulcrum_keys');
+/**
+ * Adds a key to the index. The fixed timestamp is lower than that of DROP_PARTITION, so an insert that arrives after
+ * the drop stays deleted, regardless of clocks.
+ */
+export const ADD_ENTRY = valuePreservingStatement(
+  'INSERT INTO fulcrum_index (segment, bucket, key) VALUES (?, ?, ?) USING TIMESTAMP 1',
+);
+export const DROP_PARTITION = valuePreservingStatement(
+  'DELETE FROM fulcrum_index USING TIMESTAMP 2 WHERE segment = ? AND bucket = ?',
+);
+export const DROP_SCHEMA_1_INDEX = valuePreservingStatement('DROP TABLE IF EXISTS fulcrum_keys');
 
 export interface StoredDirectory {
   readonly revision: number;
@@ -29,7 +42,7 @@ export interface StoredDirectory {
 }
 
 export async function readDirectory(
-  cql: Pick<Cql, 'run'>,
+  cql: Pick<CqlSession, 'run'>,
   level: CqlLevel,
   timeoutMs: number,
 ): Promise<StoredDirectory> {
@@ -46,16 +59,16 @@ export async function readDirectory(
 
 /** Reads up to `limit` keys of a range from one partition of a segment. */
 export async function readEntries(
-  cql: Pick<Cql, 'run'>,
+  cql: Pick<CqlSession, 'run'>,
   { id, bucket }: Pick<Segment, 'id'> & { readonly bucket: number },
   { from, to, reverse, limit }: KeyRange & { readonly limit: number },
   level: CqlLevel,
   timeoutMs: number,
 ): Promise<string[]> {
-  const isOld = id === SCHEMA_1;
+  const isOld = id === SCHEMA_1_SEGMENT_ID;
   const partition = isOld ? 'fulcrum_keys WHERE' : 'fulcrum_index WHERE segment = ? AND';
   const rest = `${to === '' ? '' : ' AND key < ?'}${reverse ? ' ORDER BY key DESC' : ''}`;
-  const statement = reads(`SELECT key FROM ${partition} bucket = ? AND key >= ?${rest} LIMIT ?`);
+  const statement = valuePreservingStatement(`SELECT key FROM ${partition} bucket = ? AND key >= ?${rest} LIMIT ?`);
   const values = [...(isOld ? [] : [id]), bucket, from, ...(to === '' ? [] : [to]), limit];
   try {
     return (await cql.run(statement, values, level, timeoutMs)).rows.map(({ key }) => key as string);

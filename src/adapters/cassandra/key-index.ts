@@ -6,15 +6,15 @@ import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { ListReply, ListRequest, MutateRequest, Reply } from '../../core/requests/request.js';
-import { compareIn, publicRange, type KeyRange } from '../../core/scan/key-range.js';
+import { compareInScanOrder, publicRange, type KeyRange } from '../../core/scan/key-range.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Cql } from './cql.js';
+import type { CqlSession } from './cql.js';
 import {
   bucketOf,
   firstSubrange,
   NO_INDEX,
   PARTITION_KEYS_MAX,
-  SCHEMA_1,
+  SCHEMA_1_SEGMENT_ID,
   segmentsFor,
   type Directory,
   type Segment,
@@ -22,25 +22,25 @@ import {
 } from './index-directory.js';
 import { DirectoryLease } from './index-lease.js';
 import { ADD_ENTRY, readEntries } from './index-tables.js';
-import { LIST_KEY } from './schema.js';
+import { ADD_SCHEMA_1_ENTRY } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 
 /** How long a client assumes that a key it indexed is still in the index. A schema 1 sweep relies on this limit. */
-export const LISTED_FOR_MS = 600_000;
+export const INDEX_CACHE_TTL_MS = 600_000;
 /** Capacity of the cache of recently indexed keys. */
 const CACHED_KEYS_MAX = 100_000;
 /**
  * Extra keys that a scan fetches from each index partition. Keys are spread unevenly, and a page of results ends as
  * soon as one partition's keys run out.
  */
-const SPARE = 4;
+const EXTRA_KEYS_PER_PARTITION = 4;
 /** A writing client warns if the last sweep is older than this, and repeats the warning at the same interval. */
 const SWEEP_OVERDUE_MS = 24 * 3_600_000;
 
-const RANKS: Readonly<Record<Level, number>> = { ONE: 1, QUORUM: 2, ALL: 3 };
+const LEVEL_RANKS: Readonly<Record<Level, number>> = { ONE: 1, QUORUM: 2, ALL: 3 };
 
 interface KeyIndexDeps {
-  readonly cql: Cql;
+  readonly cql: CqlSession;
   readonly clock: Clock;
   readonly time: Pick<ServerClock, 'now'>;
   /** The bucket count of a schema 1 keyspace; undefined for schema 2. */
@@ -48,17 +48,17 @@ interface KeyIndexDeps {
   readonly warn?: (message: string) => void;
 }
 
-interface Listed {
+interface CachedIndexEntry {
   readonly segments: readonly Segment[];
   readonly rank: number;
   readonly atMs: number;
 }
 
 export class KeyIndex {
-  readonly #listed = new Map<string, Listed>();
+  readonly #recentlyIndexed = new Map<string, CachedIndexEntry>();
   readonly #lease: DirectoryLease;
   /** Entries that this client has added since the sweep at `sweptAtMs`. */
-  #added = { sweptAtMs: 0, count: 0 };
+  #addedSinceSweep = { sweptAtMs: 0, count: 0 };
   #warnedAtMs = -Infinity;
 
   constructor(private readonly deps: KeyIndexDeps) {
@@ -67,7 +67,7 @@ export class KeyIndex {
 
   /** Adds a key to the index. Await this before writing the key's value at the same level. */
   add(key: string, level: Level, timeoutMs: number): Promise<void> {
-    return this.#underLease(timeoutMs, (directory, leftMs) => this.#insert(directory, key, level, leftMs()));
+    return this.#runUnderLease(timeoutMs, (directory, leftMs) => this.#insert(directory, key, level, leftMs()));
   }
 
   /**
@@ -91,12 +91,12 @@ export class KeyIndex {
   async page({ level = 'QUORUM', limit, timeoutMs, ...asked }: ListRequest): Promise<ListReply> {
     const fullRange = publicRange(asked);
     if (fullRange === undefined) return { kind: 'keys', keys: [], deleted: [], through: null };
-    return this.#underLease(timeoutMs, async (directory, leftMs) => {
-      if (directory.segments[0]!.id === NO_INDEX.id) throw noIndex(directory);
+    return this.#runUnderLease(timeoutMs, async (directory, leftMs) => {
+      if (directory.segments[0]!.id === NO_INDEX.id) throw missingIndexError(directory);
       for (let range = fullRange; ;) {
         const subrange = firstSubrange(directory, range);
         const { keys, through } = await this.#read(subrange, limit, level, leftMs());
-        const rest = restOf(range, subrange.range);
+        const rest = remainingRange(range, subrange.range);
         if (keys.length > 0 || rest === undefined) {
           const end = through ?? (rest === undefined ? null : keys.at(-1)!);
           return { kind: 'keys', keys, deleted: [], through: end, doubtful: true };
@@ -107,7 +107,7 @@ export class KeyIndex {
   }
 
   /** Runs `work`, and repeats it if the directory may have changed without the client knowing. */
-  async #underLease<T>(
+  async #runUnderLease<T>(
     timeoutMs: number,
     work: (directory: Directory, leftMs: () => number) => Promise<T>,
   ): Promise<T> {
@@ -127,31 +127,34 @@ export class KeyIndex {
 
   async #insert(directory: Directory, key: string, level: Level, timeoutMs: number): Promise<void> {
     const { cql, clock, time } = this.deps;
-    const [rank, atMs] = [RANKS[level], clock.monotonicMs()];
-    const known = this.#listed.get(key);
-    const have = known !== undefined && known.rank >= rank && atMs - known.atMs < LISTED_FOR_MS ? known.segments : [];
+    const [rank, atMs] = [LEVEL_RANKS[level], clock.monotonicMs()];
+    const known = this.#recentlyIndexed.get(key);
+    const have =
+      known !== undefined && known.rank >= rank && atMs - known.atMs < INDEX_CACHE_TTL_MS ? known.segments : [];
     const segments = segmentsFor(directory, key);
     if (segments.every(({ id }) => have.some((one) => one.id === id))) return;
     await Promise.all(
       segments.map(({ id, buckets }) =>
-        id === SCHEMA_1
-          ? cql.run(LIST_KEY, [bucketOf(key, buckets), key, BigInt(time.now())], level, timeoutMs)
+        id === SCHEMA_1_SEGMENT_ID
+          ? cql.run(ADD_SCHEMA_1_ENTRY, [bucketOf(key, buckets), key, BigInt(time.now())], level, timeoutMs)
           : cql.run(ADD_ENTRY, [id, bucketOf(key, buckets), key], level, timeoutMs),
       ),
     );
-    this.#listed.delete(key);
-    if (this.#listed.size >= CACHED_KEYS_MAX) this.#listed.delete(this.#listed.keys().next().value!);
-    this.#listed.set(key, { segments, rank, atMs });
+    this.#recentlyIndexed.delete(key);
+    if (this.#recentlyIndexed.size >= CACHED_KEYS_MAX)
+      this.#recentlyIndexed.delete(this.#recentlyIndexed.keys().next().value!);
+    this.#recentlyIndexed.set(key, { segments, rank, atMs });
     this.#warnIfOverdue(directory);
   }
 
   #warnIfOverdue({ sweptAtMs, buckets, segments }: Directory): void {
     const { time, warn = emitWarning } = this.deps;
-    if (segments[0]!.id === SCHEMA_1) return;
-    if (this.#added.sweptAtMs !== sweptAtMs) this.#added = { sweptAtMs, count: 0 };
-    this.#added.count += 1;
+    if (segments[0]!.id === SCHEMA_1_SEGMENT_ID) return;
+    if (this.#addedSinceSweep.sweptAtMs !== sweptAtMs) this.#addedSinceSweep = { sweptAtMs, count: 0 };
+    this.#addedSinceSweep.count += 1;
     const nowMs = time.now() / 1_000;
-    const isOverdue = nowMs - sweptAtMs > SWEEP_OVERDUE_MS || this.#added.count > 2 * PARTITION_KEYS_MAX * buckets;
+    const isOverdue =
+      nowMs - sweptAtMs > SWEEP_OVERDUE_MS || this.#addedSinceSweep.count > 2 * PARTITION_KEYS_MAX * buckets;
     if (!isOverdue || nowMs - this.#warnedAtMs < SWEEP_OVERDUE_MS) return;
     this.#warnedAtMs = nowMs;
     warn(
@@ -160,7 +163,10 @@ export class KeyIndex {
     );
   }
 
-  /** Merges the partitions of a stretch. The result ends at the last key that every partition's results cover. */
+  /**
+   * Reads a subrange from all its index partitions and merges the keys. The result ends at the last key that every
+   * partition's results cover.
+   */
   async #read(
     { range, segments }: Subrange,
     limit: number,
@@ -170,17 +176,19 @@ export class KeyIndex {
     let through: string | null = null;
     const parts = await Promise.all(
       segments.flatMap(({ id, buckets }) => {
-        const share = Math.ceil((2 * limit) / buckets) + SPARE;
+        const share = Math.ceil((2 * limit) / buckets) + EXTRA_KEYS_PER_PARTITION;
         return Array.from({ length: buckets }, async (_, bucket) => {
           const keys = await readEntries(this.deps.cql, { id, bucket }, { ...range, limit: share }, level, timeoutMs);
           const last = keys[share - 1];
-          if (last !== undefined && (through === null || compareIn(range, last, through) < 0)) through = last;
+          if (last !== undefined && (through === null || compareInScanOrder(range, last, through) < 0)) through = last;
           return keys;
         });
       }),
     );
-    const keys = [...new Set(parts.flat())].filter((key) => through === null || compareIn(range, key, through) <= 0);
-    return { keys: keys.sort((a, b) => compareIn(range, a, b)), through };
+    const keys = [...new Set(parts.flat())].filter(
+      (key) => through === null || compareInScanOrder(range, key, through) <= 0,
+    );
+    return { keys: keys.sort((a, b) => compareInScanOrder(range, a, b)), through };
   }
 }
 
@@ -189,12 +197,12 @@ function emitWarning(message: string): void {
 }
 
 /** Returns what remains of `range` after its first part, or undefined if nothing does. */
-function restOf(range: KeyRange, first: KeyRange): KeyRange | undefined {
+function remainingRange(range: KeyRange, first: KeyRange): KeyRange | undefined {
   if (range.reverse) return first.from === range.from ? undefined : { ...range, to: first.from };
   return first.to === range.to ? undefined : { ...range, from: first.to };
 }
 
-function noIndex({ rewrites }: Directory): FulcrumError {
+function missingIndexError({ rewrites }: Directory): FulcrumError {
   return invalidArgument(
     rewrites.length > 0
       ? 'this keyspace cannot be scanned until "fulcrum cassandra migrate --rebuild" has finished building its key index'

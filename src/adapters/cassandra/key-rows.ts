@@ -10,13 +10,13 @@ import type { ErrorReply, GetRequest, MutateRequest, Reply } from '../../core/re
 import { valueReply } from '../../core/requests/value-reply.js';
 import { LwtWrite, type LwtWriteDeps } from './lwt-write.js';
 import { LwtQueue } from './lwt-queue.js';
-import { acceptedAt, revisionOf, secondsToKeep, stateCell, type StoredRow } from './rows.js';
-import { WRITE } from './schema.js';
+import { ballotFromTimestamp, revisionOf, secondsToKeep, encodeStateCell, type StoredRow } from './rows.js';
+import { WRITE_VALUE } from './schema.js';
 import { RequestContext } from './request-context.js';
 import { receiptOperation } from '../../core/register/operation.js';
 
 export class KeyRows {
-  readonly #turns = new LwtQueue();
+  readonly #lwtQueue = new LwtQueue();
 
   constructor(private readonly deps: LwtWriteDeps) {}
 
@@ -29,14 +29,14 @@ export class KeyRows {
   mutate(request: MutateRequest): Promise<Reply> {
     const { key, operation } = request;
     if (operation.form !== 'consensus') return this.#write(request).catch(failureReply);
-    const write = new LwtWrite(this.deps, request, this.#work(request));
+    const write = new LwtWrite(this.deps, request, this.#createRequestContext(request));
     const identity = `${revisionOf(operation)}.${operation.fingerprint}.${key}`;
-    return this.#turns.enqueue(key, identity, () => write.run()).catch(failureReply);
+    return this.#lwtQueue.enqueue(key, identity, () => write.run()).catch(failureReply);
   }
 
   async #read(request: GetRequest): Promise<Reply> {
     const { policy, time } = this.deps;
-    const work = this.#work(request);
+    const work = this.#createRequestContext(request);
     const isDecided = prefersConsistency(policy) && work.level === 'QUORUM';
     const asked = isDecided ? 'SERIAL' : work.level;
     const stale = (error: unknown): Promise<StoredRow> => {
@@ -60,19 +60,19 @@ export class KeyRows {
   /** Performs a last-writer-wins write. The statement depends only on the request, so retries are idempotent. */
   async #write(request: MutateRequest): Promise<Reply> {
     const { key, operation, above } = request;
-    const work = this.#work(request);
+    const work = this.#createRequestContext(request);
     const state = lwwState(operation);
-    const accepted = acceptedAt(Math.max(operation.id.time, (above?.time ?? 0) + 1));
+    const accepted = ballotFromTimestamp(Math.max(operation.id.time, (above?.time ?? 0) + 1));
     if (state.hasValue) await this.deps.order.add(key, work.level, work.leftMs);
     const kept = secondsToKeep(state, operation.id.time);
-    await work.run(WRITE, [kept, BigInt(accepted.time), stateCell(state), revisionOf(operation), key]);
+    await work.run(WRITE_VALUE, [kept, BigInt(accepted.time), encodeStateCell(state), revisionOf(operation), key]);
     const guarantee = work.level === 'ONE' ? 'eventual' : 'quorum';
     const receipt = this.deps.receipts.of({ ...work.receiptFields(receiptOperation(operation.mutation)), guarantee });
     const { serverMicros } = work;
     return { kind: 'mutated', version: state.version, accepted, existed: null, receipt, serverMicros };
   }
 
-  #work({ level, timeoutMs }: GetRequest | MutateRequest): RequestContext {
+  #createRequestContext({ level, timeoutMs }: GetRequest | MutateRequest): RequestContext {
     return new RequestContext(this.deps, level ?? defaultLevel(this.deps.policy), timeoutMs);
   }
 }

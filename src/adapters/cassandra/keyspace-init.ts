@@ -1,16 +1,25 @@
-/** `fulcrum cassandra init`: creates what is missing of a keyspace, and reports what the keyspace then has. */
+/**
+ * Implements `fulcrum cassandra init`: creates the keyspace and its tables if they are missing, and reports the
+ * resulting settings.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { invalidArgument, retryableRefusal, type FulcrumError } from '../../core/errors.js';
 import { systemRandom } from '../system/system-random.js';
 import { parseCassandraUrl } from './connection-string.js';
-import { openCql, type Cql, type CqlAnswer } from './cql.js';
-import { BUCKETS_DEFAULT, directoryOf, NO_INDEX, type Directory } from './index-directory.js';
-import { keyspaceStatement, READ_CLOCK, reads, tableStatements, type SchemaVersion } from './schema.js';
+import { openCql, type CqlSession, type CqlResult } from './cql.js';
+import { BUCKETS_DEFAULT, singleSegmentDirectory, NO_INDEX, type Directory } from './index-directory.js';
+import {
+  keyspaceStatement,
+  READ_CLOCK,
+  valuePreservingStatement,
+  tableStatements,
+  type SchemaVersion,
+} from './schema.js';
 
 /** Timeout for a schema change, and for all nodes to agree on it. */
-const SCHEMA_MS = 30_000;
+const SCHEMA_TIMEOUT_MS = 30_000;
 const SCHEMA_PAUSE_MS = 250;
-const COPIES_DEFAULT = 3;
+const REPLICATION_DEFAULT = 3;
 const SCHEMA_1_BUCKETS_DEFAULT = 16;
 
 /** An option that is left out takes its default in a new keyspace, and accepts whatever an existing one has. */
@@ -27,44 +36,44 @@ export interface InitOptions {
   readonly leaseMs?: number | undefined;
 }
 
-interface Layout {
+interface KeyspaceLayout {
   readonly schema: number;
   readonly index: boolean;
   /** Partitions of the whole index in schema 1, and per segment in schema 2. 0 without an index. */
   readonly buckets: number;
 }
 
-type Copies = Readonly<Record<string, number>>;
+type ReplicationFactors = Readonly<Record<string, number>>;
 
-interface Initialized extends Layout {
+interface KeyspaceInitResult extends KeyspaceLayout {
   /** The statements that were executed. Empty if the keyspace was complete. */
   readonly statements: readonly string[];
-  readonly copies: Copies;
+  readonly copies: ReplicationFactors;
 }
 
 /** Creates any missing parts of the schema. Throws INVALID_ARGUMENT if the keyspace contradicts an option. */
-export async function initKeyspace(url: string, options: InitOptions = {}): Promise<Initialized> {
+export async function initKeyspace(url: string, options: InitOptions = {}): Promise<KeyspaceInitResult> {
   if (options.index === false && (options.buckets !== undefined || options.schema === 1))
     throw invalidArgument('--no-index cannot be combined with --buckets or --schema 1. Nothing was changed');
   const connection = await parseCassandraUrl(url);
   const { keyspace } = connection;
   const cql = await openCql({ ...connection, isLocal: false }, false, false);
   try {
-    const [copiesBefore, before] = [await copiesOf(cql, keyspace), await layoutOf(cql, keyspace)];
+    const [copiesBefore, before] = [await readReplication(cql, keyspace), await readLayout(cql, keyspace)];
     if (copiesBefore === undefined && options.tablesOnly === true)
       throw invalidArgument(
         `keyspace ${keyspace} does not exist. Nothing was changed. Create it, or omit --tables-only`,
       );
     refuseConflicts(keyspace, options, copiesBefore, before);
-    const { copies = COPIES_DEFAULT } = options;
+    const { copies = REPLICATION_DEFAULT } = options;
     const replication = typeof copies === 'number' ? new Map([[cql.datacenter, copies]]) : copies;
     const statements = [
       ...(copiesBefore === undefined ? [keyspaceStatement(keyspace, replication)] : []),
-      ...(before === undefined ? await contentStatements(cql, keyspace, options) : []),
+      ...(before === undefined ? await tableSetupStatements(cql, keyspace, options) : []),
     ];
     await changeSchema(cql, statements);
     // Read the result back, because an interrupted or concurrent init may have stored other settings.
-    const [copiesNow, layout] = [await copiesOf(cql, keyspace), await layoutOf(cql, keyspace)];
+    const [copiesNow, layout] = [await readReplication(cql, keyspace), await readLayout(cql, keyspace)];
     if (copiesNow === undefined || layout === undefined)
       throw retryableRefusal('UNAVAILABLE', `keyspace ${keyspace} is not complete yet. Run the command again`);
     refuseConflicts(keyspace, options, copiesNow, layout);
@@ -74,12 +83,15 @@ export async function initKeyspace(url: string, options: InitOptions = {}): Prom
   }
 }
 
-/** The format is inserted last, because it marks the keyspace as complete. */
-async function contentStatements(cql: Cql, keyspace: string, options: InitOptions): Promise<string[]> {
+/**
+ * Returns the statements that create the tables and their initial rows. The `format` setting comes last, because it
+ * marks the keyspace as complete.
+ */
+async function tableSetupStatements(cql: CqlSession, keyspace: string, options: InitOptions): Promise<string[]> {
   const { schema = 2, buckets = schema === 1 ? SCHEMA_1_BUCKETS_DEFAULT : BUCKETS_DEFAULT } = options;
   const first = options.index === false ? NO_INDEX : { id: systemRandom.hex64(), from: '', buckets };
-  const nowMs = Number((await cql.run(READ_CLOCK, [], 'ONE', SCHEMA_MS)).rows[0]!['now']);
-  const directory = JSON.stringify(directoryOf(first, nowMs, options.leaseMs));
+  const nowMs = Number((await cql.run(READ_CLOCK, [], 'ONE', SCHEMA_TIMEOUT_MS)).rows[0]!['now']);
+  const directory = JSON.stringify(singleSegmentDirectory(first, nowMs, options.leaseMs));
   const rows = [
     ...(schema === 2 ? [`fulcrum_directory (name, revision, content) VALUES ('index', 1, '${directory}')`] : []),
     // Schema 2 does not use this row, but an older SDK needs it to report that it must be upgraded.
@@ -89,18 +101,18 @@ async function contentStatements(cql: Cql, keyspace: string, options: InitOption
   return [...tableStatements(keyspace, schema), ...rows.map((row) => `INSERT INTO ${keyspace}.${row} IF NOT EXISTS`)];
 }
 
-async function copiesOf(cql: Cql, keyspace: string): Promise<Copies | undefined> {
+async function readReplication(cql: CqlSession, keyspace: string): Promise<ReplicationFactors | undefined> {
   const text = `SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = '${keyspace}'`;
-  const [row] = (await cql.run(reads(text), [], 'ONE', SCHEMA_MS)).rows;
+  const [row] = (await cql.run(valuePreservingStatement(text), [], 'ONE', SCHEMA_TIMEOUT_MS)).rows;
   if (row === undefined) return undefined;
   const factors = Object.entries(row['replication'] as Record<string, string>).filter(([name]) => name !== 'class');
   return Object.fromEntries(factors.map(([name, count]) => [name, parseInt(count, 10)]));
 }
 
 /** Returns undefined if the keyspace is not completely initialized. */
-async function layoutOf(cql: Cql, keyspace: string): Promise<Layout | undefined> {
+async function readLayout(cql: CqlSession, keyspace: string): Promise<KeyspaceLayout | undefined> {
   const text = `SELECT table_name FROM system_schema.tables WHERE keyspace_name = '${keyspace}' AND table_name = 'fulcrum_settings'`;
-  if ((await cql.run(reads(text), [], 'ONE', SCHEMA_MS)).rows.length === 0) return undefined;
+  if ((await cql.run(valuePreservingStatement(text), [], 'ONE', SCHEMA_TIMEOUT_MS)).rows.length === 0) return undefined;
   const rows = await runWithRetries(cql, `SELECT name, value FROM ${keyspace}.fulcrum_settings`);
   const settings = new Map(rows.map(({ name, value }) => [name, Number(value)]));
   const [schema, buckets] = [settings.get('format'), settings.get('buckets')];
@@ -117,12 +129,20 @@ async function layoutOf(cql: Cql, keyspace: string): Promise<Layout | undefined>
   return { schema, index, buckets: index ? directory.buckets : 0 };
 }
 
-function refuseConflicts(keyspace: string, asked: InitOptions, copies?: Copies, layout?: Layout): void {
+function refuseConflicts(
+  keyspace: string,
+  asked: InitOptions,
+  copies?: ReplicationFactors,
+  layout?: KeyspaceLayout,
+): void {
   const refuse = (has: string, remedy: string): never => {
     throw invalidArgument(`keyspace ${keyspace} already has ${has}, and init does not change that. ${remedy}`);
   };
-  if (copies !== undefined && asked.copies !== undefined && !isSameCopies(asked.copies, copies))
-    refuse(`the replication ${describeCopies(copies)}`, 'Omit --copies, or use ALTER KEYSPACE and nodetool repair');
+  if (copies !== undefined && asked.copies !== undefined && !isSameReplication(asked.copies, copies))
+    refuse(
+      `the replication ${describeReplication(copies)}`,
+      'Omit --copies, or use ALTER KEYSPACE and nodetool repair',
+    );
   if (layout === undefined) return;
   const migrate = 'run "fulcrum cassandra migrate"';
   if (asked.schema !== undefined && asked.schema !== layout.schema)
@@ -137,20 +157,20 @@ function refuseConflicts(keyspace: string, asked: InitOptions, copies?: Copies, 
   );
 }
 
-function isSameCopies(asked: ReadonlyMap<string, number> | number, copies: Copies): boolean {
+function isSameReplication(asked: ReadonlyMap<string, number> | number, copies: ReplicationFactors): boolean {
   const factors = Object.entries(copies);
   if (typeof asked === 'number') return factors.every(([, count]) => count === asked);
   return factors.length === asked.size && factors.every(([name, count]) => asked.get(name) === count);
 }
 
-export function describeCopies(copies: Copies): string {
+export function describeReplication(copies: ReplicationFactors): string {
   return Object.entries(copies)
     .map(([name, count]) => `${name}=${count}`)
     .join(',');
 }
 
 /** Executes the statements in order, waiting for schema agreement after each. Throws UNAVAILABLE if that times out. */
-export async function changeSchema(cql: Cql, statements: readonly string[]): Promise<void> {
+export async function changeSchema(cql: CqlSession, statements: readonly string[]): Promise<void> {
   for (const text of statements) {
     await runWithRetries(cql, text);
     await awaitSchemaAgreement(cql);
@@ -161,11 +181,11 @@ export async function changeSchema(cql: Cql, statements: readonly string[]): Pro
  * Retries an idempotent schema statement. The coordinator may be busy, or may not yet know the table that the previous
  * statement created.
  */
-async function runWithRetries(cql: Cql, text: string): Promise<CqlAnswer['rows']> {
-  const untilMs = performance.now() + SCHEMA_MS;
+async function runWithRetries(cql: CqlSession, text: string): Promise<CqlResult['rows']> {
+  const untilMs = performance.now() + SCHEMA_TIMEOUT_MS;
   for (;;) {
     try {
-      return (await cql.run(reads(text), [], 'QUORUM', SCHEMA_MS)).rows;
+      return (await cql.run(valuePreservingStatement(text), [], 'QUORUM', SCHEMA_TIMEOUT_MS)).rows;
     } catch (error) {
       const { code, retryable } = error as Partial<FulcrumError>;
       const isTransient = retryable === true || (code === 'INVALID_ARGUMENT' && !text.startsWith('CREATE'));
@@ -176,8 +196,8 @@ async function runWithRetries(cql: Cql, text: string): Promise<CqlAnswer['rows']
 }
 
 /** Waits for schema agreement, because a node with the old schema would reject the next request. */
-async function awaitSchemaAgreement(cql: Cql): Promise<void> {
-  const untilMs = performance.now() + SCHEMA_MS;
+async function awaitSchemaAgreement(cql: CqlSession): Promise<void> {
+  const untilMs = performance.now() + SCHEMA_TIMEOUT_MS;
   while (!(await cql.agreesOnSchema())) {
     if (performance.now() > untilMs)
       throw retryableRefusal(

@@ -1,20 +1,20 @@
 /** The CQL session of a maintenance command. Its statements are idempotent, so it retries them. */
 import { FulcrumError } from '../../core/errors.js';
 import type { Random } from '../../ports/random.js';
-import type { Cql, CqlAnswer, CqlLevel, Statement } from './cql.js';
+import type { CqlSession, CqlResult, CqlLevel, Statement } from './cql.js';
 import { isReadFailure } from './failures.js';
 import type { Directory } from './index-directory.js';
 import { readDirectory, SWAP_DIRECTORY, type StoredDirectory } from './index-tables.js';
-import { READ_CLOCK, reads } from './schema.js';
+import { READ_CLOCK, valuePreservingStatement } from './schema.js';
 
-const STATEMENT_MS = 15_000;
+const STATEMENT_TIMEOUT_MS = 15_000;
 const ATTEMPTS = 5;
-const PAUSE_MS = 250;
+const RETRY_DELAY_MS = 250;
 const CONCURRENCY = 8;
 const BATCH_MAX = 64;
 
 /** What a maintenance command is doing. `done` counts up to `total`, if that is known. */
-export interface Step {
+export interface MaintenanceProgress {
   readonly phase: 'examining' | 'waiting for clients' | 'copying' | 'indexing values';
   readonly done: number;
   readonly total?: number;
@@ -24,7 +24,7 @@ export interface Step {
 export interface MaintenanceDeps {
   readonly random: Random;
   readonly sleep: (ms: number) => Promise<void>;
-  readonly onProgress: (step: Step) => void;
+  readonly onProgress: (step: MaintenanceProgress) => void;
   /** A sweep splits a segment whose partitions have more entries than this. */
   readonly partitionKeysMax: number;
 }
@@ -35,24 +35,24 @@ export function groupsOf<T>(items: readonly T[], size: number): T[][] {
 
 export class MaintenanceSession {
   constructor(
-    private readonly cql: Pick<Cql, 'run'>,
+    private readonly cql: Pick<CqlSession, 'run'>,
     readonly deps: MaintenanceDeps,
   ) {}
 
-  async run(statement: Statement, values: readonly unknown[], level: CqlLevel): Promise<CqlAnswer> {
+  async run(statement: Statement, values: readonly unknown[], level: CqlLevel): Promise<CqlResult> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.cql.run(statement, values, level, STATEMENT_MS);
+        return await this.cql.run(statement, values, level, STATEMENT_TIMEOUT_MS);
       } catch (error) {
         if (!(error instanceof FulcrumError) || !error.retryable || isReadFailure(error)) throw error;
-        if (attempt === ATTEMPTS) throw interrupted(error);
-        await this.deps.sleep(attempt * PAUSE_MS);
+        if (attempt === ATTEMPTS) throw withMaintenanceAdvice(error);
+        await this.deps.sleep(attempt * RETRY_DELAY_MS);
       }
     }
   }
 
   /** Runs a statement on every replica and returns its rows. */
-  async all(statement: Statement, values: readonly unknown[] = []): Promise<CqlAnswer['rows']> {
+  async all(statement: Statement, values: readonly unknown[] = []): Promise<CqlResult['rows']> {
     return (await this.run(statement, values, 'ALL')).rows;
   }
 
@@ -63,7 +63,7 @@ export class MaintenanceSession {
       // Repeat a row up to a power of two, so that Cassandra prepares only a few statements.
       const size = 2 ** Math.ceil(Math.log2(rows.length));
       const values = Array.from({ length: size }, (_, at) => rows[at] ?? rows[0]!).flat();
-      return this.all(reads(`BEGIN UNLOGGED BATCH ${`${text}; `.repeat(size)}APPLY BATCH`), values);
+      return this.all(valuePreservingStatement(`BEGIN UNLOGGED BATCH ${`${text}; `.repeat(size)}APPLY BATCH`), values);
     });
   }
 
@@ -81,7 +81,7 @@ export class MaintenanceSession {
   }
 
   directory(): Promise<StoredDirectory> {
-    return readDirectory(this, 'ALL', STATEMENT_MS);
+    return readDirectory(this, 'ALL', STATEMENT_TIMEOUT_MS);
   }
 
   /**
@@ -94,13 +94,13 @@ export class MaintenanceSession {
       const changed = change(directory);
       const [row] = await this.all(SWAP_DIRECTORY, [revision + 1, JSON.stringify(changed), revision]);
       if (row?.['[applied]'] === true) return changed;
-      await this.deps.sleep(this.deps.random.unit() * PAUSE_MS);
+      await this.deps.sleep(this.deps.random.unit() * RETRY_DELAY_MS);
     }
   }
 }
 
 /** Replaces the advice for ordinary calls, such as a lower consistency level, with the advice for maintenance. */
-function interrupted(error: FulcrumError): FulcrumError {
+function withMaintenanceAdvice(error: FulcrumError): FulcrumError {
   const [why] = error.message.split('. Nothing was done');
   const message = `${why}. No key is lost. Maintenance needs every replica: run the command again when all are up, and it continues`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });

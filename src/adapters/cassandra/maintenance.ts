@@ -3,17 +3,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { invalidArgument } from '../../core/errors.js';
 import { systemRandom } from '../system/system-random.js';
 import { parseCassandraUrl } from './connection-string.js';
-import { openCql, type Cql } from './cql.js';
-import { isUnprepared } from './failures.js';
-import { buildIndex, type Built } from './index-build.js';
+import { openCql, type CqlSession } from './cql.js';
+import { isMissingSchema } from './failures.js';
+import { buildIndex, type IndexBuildResult } from './index-build.js';
 import { PARTITION_KEYS_MAX } from './index-directory.js';
-import { sweepSegments, type Swept } from './index-sweep.js';
+import { sweepSegments, type SweepResult } from './index-sweep.js';
 import { changeSchema } from './keyspace-init.js';
 import { MaintenanceSession, type MaintenanceDeps } from './maintenance-session.js';
-import { readSettings, tableStatements, unprepared } from './schema.js';
+import { readSettings, tableStatements, missingSchemaError } from './schema.js';
 import { sweepBuckets } from './schema-1-sweep.js';
 
-const SETTINGS_MS = 10_000;
+const SETTINGS_TIMEOUT_MS = 10_000;
 
 interface SweepOptions extends Partial<MaintenanceDeps> {
   /** A new number of partitions per segment. */
@@ -21,8 +21,8 @@ interface SweepOptions extends Partial<MaintenanceDeps> {
 }
 
 /** Removes keys without a value from the index, and in schema 2 also splits and merges its segments. */
-export function sweepKeyspace(url: string, { buckets, ...deps }: SweepOptions = {}): Promise<Swept> {
-  return maintain(url, deps, async ({ session, keyspace, oldBuckets }) => {
+export function sweepKeyspace(url: string, { buckets, ...deps }: SweepOptions = {}): Promise<SweepResult> {
+  return withMaintenanceSession(url, deps, async ({ session, keyspace, oldBuckets }) => {
     if (oldBuckets === undefined) return sweepSegments(session, buckets);
     if (buckets === undefined) return sweepBuckets(session, oldBuckets);
     throw invalidArgument(
@@ -40,9 +40,9 @@ interface MigrateOptions extends Partial<MaintenanceDeps> {
 }
 
 /** Moves a keyspace to schema 2, or continues an interrupted migration. */
-export function migrateKeyspace(url: string, options: MigrateOptions = {}): Promise<Built> {
+export function migrateKeyspace(url: string, options: MigrateOptions = {}): Promise<IndexBuildResult> {
   const { clientsUpgraded = false, rebuild = false, leaseMs, ...deps } = options;
-  return maintain(url, deps, async ({ cql, session, keyspace, oldBuckets }) => {
+  return withMaintenanceSession(url, deps, async ({ cql, session, keyspace, oldBuckets }) => {
     if (oldBuckets !== undefined && !clientsUpgraded)
       throw invalidArgument(
         `keyspace ${keyspace} has schema 1. An older SDK cannot connect to schema 2, and scans would miss the keys that a connected one ` +
@@ -53,27 +53,27 @@ export function migrateKeyspace(url: string, options: MigrateOptions = {}): Prom
   });
 }
 
-interface Opened {
-  readonly cql: Cql;
+interface MaintenanceContext {
+  readonly cql: CqlSession;
   readonly session: MaintenanceSession;
   readonly keyspace: string;
   /** The bucket count if the keyspace has schema 1. */
   readonly oldBuckets: number | undefined;
 }
 
-async function maintain<T>(
+async function withMaintenanceSession<T>(
   url: string,
   deps: Partial<MaintenanceDeps>,
-  work: (opened: Opened) => Promise<T>,
+  work: (opened: MaintenanceContext) => Promise<T>,
 ): Promise<T> {
   const connection = await parseCassandraUrl(url);
   const { keyspace } = connection;
   // Changes to the directory must be serialized across all datacenters, even if the URL asks for local consistency.
   const cql = await openCql({ ...connection, isLocal: false }, false).catch((error: unknown) => {
-    throw isUnprepared(error) ? unprepared(keyspace, error) : error;
+    throw isMissingSchema(error) ? missingSchemaError(keyspace, error) : error;
   });
   try {
-    const { buckets: oldBuckets } = await readSettings(cql, keyspace, SETTINGS_MS);
+    const { buckets: oldBuckets } = await readSettings(cql, keyspace, SETTINGS_TIMEOUT_MS);
     const defaults = { random: systemRandom, sleep, onProgress: () => undefined, partitionKeysMax: PARTITION_KEYS_MAX };
     return await work({ cql, session: new MaintenanceSession(cql, { ...defaults, ...deps }), keyspace, oldBuckets });
   } finally {

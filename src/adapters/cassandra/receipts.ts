@@ -5,7 +5,7 @@
 import { requiredReplicas, type Level } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
 import type { Guarantee, OperationKind, ReceiptShape } from '../../core/receipt.js';
-import type { Cql } from './cql.js';
+import type { CqlSession } from './cql.js';
 
 interface ReceiptInput {
   readonly operation: OperationKind;
@@ -21,10 +21,10 @@ interface ReceiptInput {
   readonly afterLatencyWrite?: boolean;
 }
 
-export class Receipts {
+export class ReceiptBuilder {
   constructor(
     private readonly policy: Policy,
-    private readonly cql: Pick<Cql, 'replicas' | 'local'>,
+    private readonly cql: Pick<CqlSession, 'replicas' | 'local'>,
   ) {}
 
   of(input: ReceiptInput): ReceiptShape {
@@ -35,7 +35,7 @@ export class Receipts {
       operation,
       level,
       policy: this.policy,
-      ...this.#claims(input),
+      ...this.#guaranteeFields(input),
       acks: degraded ? 1 : required,
       required,
       replicas: [],
@@ -55,7 +55,7 @@ export class Receipts {
    * Quorums of different datacenters do not overlap, so a LOCAL_* level guarantees only `eventual` for the keyspace as a
    * whole. ALL reaches every datacenter, but a transaction at ALL still checks its condition in one.
    */
-  #claims({ guarantee, level, isTransaction }: ReceiptInput): Pick<ReceiptShape, 'guarantee' | 'local'> {
+  #guaranteeFields({ guarantee, level, isTransaction }: ReceiptInput): Pick<ReceiptShape, 'guarantee' | 'local'> {
     const { local } = this.cql;
     if (local === undefined || guarantee === 'eventual') return { guarantee };
     if (level === 'ALL' && isTransaction !== true) return { guarantee };

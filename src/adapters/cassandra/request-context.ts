@@ -5,13 +5,13 @@ import type { Level } from '../../core/level.js';
 import type { OperationKind } from '../../core/receipt.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Cql, CqlAnswer, CqlLevel, Statement } from './cql.js';
-import { rowOf, seenFrom, type StoredRow } from './rows.js';
-import { READ } from './schema.js';
+import type { CqlSession, CqlResult, CqlLevel, Statement } from './cql.js';
+import { decodeRow, rowSeenFromDatacenter, type StoredRow } from './rows.js';
+import { READ_VALUE } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 
 interface RequestContextDeps {
-  readonly cql: Cql;
+  readonly cql: CqlSession;
   readonly clock: Clock;
   readonly time: ServerClock;
 }
@@ -42,7 +42,7 @@ export class RequestContext {
     return Math.round((this.deps.clock.monotonicMs() - this.#startedMs) * 1_000);
   }
 
-  async run(statement: Statement, values: readonly unknown[], level: CqlLevel = this.level): Promise<CqlAnswer> {
+  async run(statement: Statement, values: readonly unknown[], level: CqlLevel = this.level): Promise<CqlResult> {
     const answer = await this.deps.cql.run(statement, values, level, Math.max(1, this.leftMs));
     this.rounds += 1;
     this.coordinator = answer.coordinator;
@@ -52,9 +52,9 @@ export class RequestContext {
   async read(key: string, level: CqlLevel): Promise<StoredRow> {
     const { cql, clock, time } = this.deps;
     const sentMs = clock.monotonicMs();
-    const { rows } = await this.run(READ, [key], level);
+    const { rows } = await this.run(READ_VALUE, [key], level);
     time.observe(rows[0]?.['now'], sentMs);
-    return seenFrom(cql.local?.datacenter, rowOf(rows[0]));
+    return rowSeenFromDatacenter(cql.local?.datacenter, decodeRow(rows[0]));
   }
 
   /** Sleeps for `ms`. Throws TIMEOUT instead if the sleep would end after the request's deadline. */

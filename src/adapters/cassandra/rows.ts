@@ -6,7 +6,7 @@ import { formatVersion, versionOf } from '../../core/register/version.js';
 import { decodeState, encodeState } from '../wire/state-codec.js';
 
 /** Seconds to retain a deleted or expired value's row. This is much longer than an operation can be retried. */
-const DELETED_FOR_S = 3_600;
+const TOMBSTONE_RETENTION_S = 3_600;
 const DAY_S = 24 * 3_600;
 /** Cassandra's maximum TTL. */
 const TTL_S_MAX = 20 * 365 * DAY_S;
@@ -17,7 +17,7 @@ const TTL_S_MAX = 20 * 365 * DAY_S;
 const EXPIRY_S_MAX = 2 ** 31 - DAY_S;
 
 /** Separates the operation from the datacenter in a revision. */
-const IN_DATACENTER = ' in ';
+const DATACENTER_SEPARATOR = ' in ';
 
 /** The decoded row of one key. */
 export interface StoredRow {
@@ -30,20 +30,20 @@ export interface StoredRow {
 }
 
 /** Converts a write timestamp to a ballot. The other fields are constant because Cassandra orders by timestamp only. */
-export function acceptedAt(time: Micros): Ballot {
+export function ballotFromTimestamp(time: Micros): Ballot {
   return time === 0 ? NO_BALLOT : { time, node: 'row', incarnation: '0000000000000001', sub: 0 };
 }
 
-export function rowOf(columns: Readonly<Record<string, unknown>> | undefined): StoredRow {
+export function decodeRow(columns: Readonly<Record<string, unknown>> | undefined): StoredRow {
   const { state, revision = null, written } = columns ?? {};
   return {
     state: state == null ? null : decodeState(state as Uint8Array),
     revision: revision as string | null,
-    accepted: acceptedAt(Number(written ?? 0)),
+    accepted: ballotFromTimestamp(Number(written ?? 0)),
   };
 }
 
-export function stateCell(state: State): Buffer {
+export function encodeStateCell(state: State): Buffer {
   const { buffer, byteOffset, length } = encodeState(state);
   return Buffer.from(buffer, byteOffset, length);
 }
@@ -55,7 +55,7 @@ export function stateCell(state: State): Buffer {
 export function secondsToKeep({ hasValue, expiresAt }: State, now: Micros): number {
   if (hasValue && expiresAt === 0) return 0;
   const livesS = hasValue ? Math.max(0, Math.ceil((expiresAt - now) / 1e6)) : 0;
-  const keptS = livesS + DELETED_FOR_S;
+  const keptS = livesS + TOMBSTONE_RETENTION_S;
   return keptS > TTL_S_MAX || now / 1e6 + keptS > EXPIRY_S_MAX ? 0 : keptS;
 }
 
@@ -65,17 +65,17 @@ export function secondsToKeep({ hasValue, expiresAt }: State, now: Micros): numb
  */
 export function revisionOf({ id }: Pick<Operation, 'id'>, datacenter?: string): string {
   const revision = formatVersion(versionOf(id, 0));
-  return datacenter === undefined ? revision : `${revision}${IN_DATACENTER}${datacenter}`;
+  return datacenter === undefined ? revision : `${revision}${DATACENTER_SEPARATOR}${datacenter}`;
 }
 
 /**
  * Returns the row as it counts for a client whose transactions run in `datacenter`, or in all datacenters if undefined.
  * Paxos does not order transactions of different scopes, so a write from another scope counts as last-writer-wins.
  */
-export function seenFrom(datacenter: string | undefined, row: StoredRow): StoredRow {
+export function rowSeenFromDatacenter(datacenter: string | undefined, row: StoredRow): StoredRow {
   const { state, revision } = row;
   if (state === null || state.lww || revision === null) return row;
-  const at = revision.indexOf(IN_DATACENTER);
-  const scope = at < 0 ? undefined : revision.slice(at + IN_DATACENTER.length);
+  const at = revision.indexOf(DATACENTER_SEPARATOR);
+  const scope = at < 0 ? undefined : revision.slice(at + DATACENTER_SEPARATOR.length);
   return scope === datacenter ? row : { ...row, state: state.with({ lww: true }) };
 }

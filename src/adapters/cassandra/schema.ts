@@ -6,32 +6,38 @@
  * partition, so scans use a separate key index, whose statements are in index-tables.ts.
  */
 import { invalidArgument } from '../../core/errors.js';
-import type { Cql, CqlAnswer, Statement } from './cql.js';
-import { isUnprepared } from './failures.js';
+import type { CqlSession, CqlResult, Statement } from './cql.js';
+import { isMissingSchema } from './failures.js';
 
 /** Schema 1 has a key index of fixed hash buckets. Schema 2 has key-range segments, or no index. */
 export type SchemaVersion = 1 | 2;
 export const BUCKETS_MAX = 1_024;
 
-export const reads = (text: string): Statement => ({ text, changes: false });
-const changes = (text: string): Statement => ({ text, changes: true });
+export const valuePreservingStatement = (text: string): Statement => ({ text, changes: false });
+const valueChangingStatement = (text: string): Statement => ({ text, changes: true });
 
-export const READ = reads(
+export const READ_VALUE = valuePreservingStatement(
   'SELECT state, revision, writetime(revision) AS written, toUnixTimestamp(now()) AS now FROM fulcrum_values WHERE key = ?',
 );
 /** A last-writer-wins write. It uses UPDATE because INSERT would leave a row marker after the cells expire. */
-export const WRITE = changes(
+export const WRITE_VALUE = valueChangingStatement(
   'UPDATE fulcrum_values USING TTL ? AND TIMESTAMP ? SET state = ?, revision = ? WHERE key = ?',
 );
 /** A lightweight transaction. The expected `revision` is null if the row does not exist. */
-export const COMPARE_AND_SET = changes(
+export const COMPARE_AND_SET = valueChangingStatement(
   'UPDATE fulcrum_values USING TTL ? SET state = ?, revision = ? WHERE key = ? IF revision = ?',
 );
-export const READ_REVISION = reads('SELECT revision, writetime(revision) AS written FROM fulcrum_values WHERE key = ?');
+export const READ_REVISION = valuePreservingStatement(
+  'SELECT revision, writetime(revision) AS written FROM fulcrum_values WHERE key = ?',
+);
 
-export const LIST_KEY = reads('INSERT INTO fulcrum_keys (bucket, key, listed) VALUES (?, ?, true) USING TIMESTAMP ?');
-export const READ_CLOCK = reads('SELECT toUnixTimestamp(now()) AS now FROM system.local');
-const SETTINGS = reads('SELECT name, value, toUnixTimestamp(now()) AS now FROM fulcrum_settings');
+export const ADD_SCHEMA_1_ENTRY = valuePreservingStatement(
+  'INSERT INTO fulcrum_keys (bucket, key, listed) VALUES (?, ?, true) USING TIMESTAMP ?',
+);
+export const READ_CLOCK = valuePreservingStatement('SELECT toUnixTimestamp(now()) AS now FROM system.local');
+const READ_SETTINGS = valuePreservingStatement(
+  'SELECT name, value, toUnixTimestamp(now()) AS now FROM fulcrum_settings',
+);
 
 /** Returns the statement that creates a keyspace with a replication factor per datacenter. */
 export function keyspaceStatement(keyspace: string, replication: ReadonlyMap<string, number>): string {
@@ -63,12 +69,12 @@ interface KeyspaceSettings {
 }
 
 /** Throws INVALID_ARGUMENT if the keyspace is not initialized or has an unsupported schema version. */
-export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number): Promise<KeyspaceSettings> {
-  const ask = async (level: 'ONE' | 'QUORUM'): Promise<CqlAnswer['rows']> => {
+export async function readSettings(cql: CqlSession, keyspace: string, timeoutMs: number): Promise<KeyspaceSettings> {
+  const ask = async (level: 'ONE' | 'QUORUM'): Promise<CqlResult['rows']> => {
     try {
-      return (await cql.run(SETTINGS, [], level, timeoutMs)).rows;
+      return (await cql.run(READ_SETTINGS, [], level, timeoutMs)).rows;
     } catch (error) {
-      throw isUnprepared(error) ? unprepared(keyspace, error) : error;
+      throw isMissingSchema(error) ? missingSchemaError(keyspace, error) : error;
     }
   };
   // Fall back to QUORUM if the first replica has not received the settings yet.
@@ -76,7 +82,7 @@ export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number
   const rows = first.length > 1 ? first : await ask('QUORUM');
   const settings = new Map(rows.map(({ name, value }) => [name as string, value as string]));
   const [format, buckets] = [settings.get('format'), Number(settings.get('buckets'))];
-  if (format === undefined || !(buckets > 0)) throw unprepared(keyspace);
+  if (format === undefined || !(buckets > 0)) throw missingSchemaError(keyspace);
   if (format === '1' || format === '2')
     return { buckets: format === '1' ? buckets : undefined, now: rows[0]!['now'] as bigint };
   throw invalidArgument(
@@ -84,7 +90,7 @@ export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number
   );
 }
 
-export function unprepared(keyspace: string, cause?: unknown): Error {
+export function missingSchemaError(keyspace: string, cause?: unknown): Error {
   const message = `keyspace ${keyspace} has no Fulcrum tables. Create them by running "fulcrum cassandra init" with the same URL`;
   return invalidArgument(message, cause);
 }

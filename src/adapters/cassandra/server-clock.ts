@@ -6,7 +6,7 @@
  */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Cql } from './cql.js';
+import type { CqlSession } from './cql.js';
 import { READ_CLOCK } from './schema.js';
 
 const MICROS_PER_MS = 1_000;
@@ -17,41 +17,41 @@ const CALIBRATION = { readingsMin: 2, readingsMax: 8, budgetMs: 50 };
 
 export class ServerClock {
   /** The server's clock minus the local monotonic clock. */
-  #offset: number;
-  #checkedMs = -Infinity;
+  #offsetMicros: number;
+  #lastCheckedAtMs = -Infinity;
 
   constructor(private readonly clock: Clock) {
-    this.#offset = clock.physicalMicros() - clock.monotonicMs() * MICROS_PER_MS;
+    this.#offsetMicros = clock.physicalMicros() - clock.monotonicMs() * MICROS_PER_MS;
   }
 
   /** Records `now`, the server's time in whole milliseconds, from the response to a request sent at `sentMs`. */
   observe(now: unknown, sentMs: number): void {
     if (typeof now !== 'bigint') return;
-    this.#checkedMs = this.clock.monotonicMs();
-    const lowest = (Number(now) - this.#checkedMs) * MICROS_PER_MS;
+    this.#lastCheckedAtMs = this.clock.monotonicMs();
+    const lowest = (Number(now) - this.#lastCheckedAtMs) * MICROS_PER_MS;
     const highest = (Number(now) + 1 - sentMs) * MICROS_PER_MS;
-    this.#offset = Math.min(Math.max(this.#offset, lowest), highest);
+    this.#offsetMicros = Math.min(Math.max(this.#offsetMicros, lowest), highest);
   }
 
   now(): Micros {
-    return Math.round(this.clock.monotonicMs() * MICROS_PER_MS + this.#offset);
+    return Math.round(this.clock.monotonicMs() * MICROS_PER_MS + this.#offsetMicros);
   }
 
   /** Reads the server's clock once. Rejects if no Cassandra node responds. */
-  async check(cql: Cql, timeoutMs: number): Promise<void> {
-    const sentMs = (this.#checkedMs = this.clock.monotonicMs());
+  async check(cql: CqlSession, timeoutMs: number): Promise<void> {
+    const sentMs = (this.#lastCheckedAtMs = this.clock.monotonicMs());
     const { rows } = await cql.run(READ_CLOCK, [], 'ONE', timeoutMs);
     this.observe(rows[0]?.['now'], sentMs);
   }
 
   /** Starts a background check if there has been no recent one. */
-  keepFresh(cql: Cql): void {
-    if (this.clock.monotonicMs() - this.#checkedMs < FRESH_FOR_MS) return;
+  keepFresh(cql: CqlSession): void {
+    if (this.clock.monotonicMs() - this.#lastCheckedAtMs < FRESH_FOR_MS) return;
     this.check(cql, FRESH_FOR_MS).catch(() => undefined);
   }
 
   /** Corrects the estimate before the first write. */
-  async calibrate(cql: Cql, timeoutMs: number): Promise<void> {
+  async calibrate(cql: CqlSession, timeoutMs: number): Promise<void> {
     const { readingsMin, readingsMax, budgetMs } = CALIBRATION;
     const untilMs = this.clock.monotonicMs() + budgetMs;
     for (let taken = 0; taken < readingsMax; taken += 1) {

@@ -8,7 +8,7 @@ import type { ClusterFile } from './cluster-file.js';
 
 const DAY_MS = 86_400_000;
 /** Warn about certificates that expire within this many days. */
-const RENEW_DAYS = 30;
+const EXPIRY_WARNING_DAYS = 30;
 
 /** Default certificate paths, relative to the cluster file. */
 export const CERTIFICATE_FILES: TlsFiles = {
@@ -19,9 +19,9 @@ export const CERTIFICATE_FILES: TlsFiles = {
 };
 
 /** Returns the expiry time (Unix milliseconds) of each of the cluster's certificates that is on this machine. */
-export async function expiries({ file, topology }: ClusterFile): Promise<ReadonlyMap<string, number>> {
+export async function readCertificateExpiries({ file, topology }: ClusterFile): Promise<ReadonlyMap<string, number>> {
   const ends = await Promise.all(
-    certificatesOf(topology).map(async (path): Promise<[string, number] | undefined> => {
+    certificatePaths(topology).map(async (path): Promise<[string, number] | undefined> => {
       try {
         return [path, certificateExpiryMs(await readFile(resolve(dirname(file), path)))];
       } catch {
@@ -38,7 +38,7 @@ export function certificateExpiryMs(cert: Uint8Array): number {
 }
 
 /** Returns the certificate's DNS subject alternative names. */
-export function hostsIn(cert: Uint8Array): string[] {
+export function certificateHostNames(cert: Uint8Array): string[] {
   const { subjectAltName = '' } = new X509Certificate(cert);
   return Array.from(subjectAltName.matchAll(/DNS:([^,\s]+)/g), ([, host]) => host!);
 }
@@ -46,14 +46,14 @@ export function hostsIn(cert: Uint8Array): string[] {
 /** Returns a warning for each certificate that has expired or expires soon. */
 export function expiryWarnings(ends: ReadonlyMap<string, number>, nowMs: number): string[] {
   return [...ends]
-    .filter(([, endMs]) => endMs - nowMs < RENEW_DAYS * DAY_MS)
+    .filter(([, endMs]) => endMs - nowMs < EXPIRY_WARNING_DAYS * DAY_MS)
     .map(([path, endMs]) => {
       const when = endMs <= nowMs ? 'has expired' : `expires in ${Math.floor((endMs - nowMs) / DAY_MS)} days`;
       return `The certificate ${path} ${when}: renew it with \`npx fulcrum certs renew\`. No restart is needed.`;
     });
 }
 
-function certificatesOf({ tls, nodes }: Topology): string[] {
+function certificatePaths({ tls, nodes }: Topology): string[] {
   if (tls === undefined) return [];
   return [tls.ca, ...new Set(nodes.map(({ id }) => tls.cert.replaceAll('{id}', id))), tls.client.cert];
 }

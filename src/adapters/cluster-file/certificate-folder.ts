@@ -3,10 +3,16 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { invalidArgument } from '../../core/errors.js';
 import { exists, PRIVATE_FOLDER, writeFileAtomic } from '../disk/private-files.js';
-import { newAuthority, newCertificate, renewed, upgradedAuthority, type Certificate } from '../system/certificates.js';
+import {
+  newAuthority,
+  newCertificate,
+  renewCertificate,
+  upgradeAuthority,
+  type Certificate,
+} from '../system/certificates.js';
 
-const AUTHORITY = 'ca';
-const AUTHORITY_DAYS = 3_650;
+const CA_FILE_STEM = 'ca';
+const CA_VALIDITY_DAYS = 3_650;
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 
 export class CertificateFolder {
@@ -17,24 +23,24 @@ export class CertificateFolder {
   }
 
   has(name: string): boolean {
-    return exists(this.#file(name, 'pem'));
+    return exists(this.#filePath(name, 'pem'));
   }
 
   /** Returns the certificate authority (CA), creating it if necessary. */
   async authority(title: string): Promise<Certificate> {
-    if (this.has(AUTHORITY)) return this.#authority();
+    if (this.has(CA_FILE_STEM)) return this.#readAuthority();
     await mkdir(this.path, { recursive: true, mode: PRIVATE_FOLDER });
-    return this.#write(AUTHORITY, await newAuthority(title, AUTHORITY_DAYS));
+    return this.#write(CA_FILE_STEM, await newAuthority(title, CA_VALIDITY_DAYS));
   }
 
   /** Issues a node certificate that is valid for the given hosts and for loopback. */
   async addNode(id: string, hosts: readonly string[], days: number): Promise<void> {
     const names = [...new Set([...hosts, ...LOOPBACK])];
-    await this.#write(id, await newCertificate(await this.#authority(), id, names, days));
+    await this.#write(id, await newCertificate(await this.#readAuthority(), id, names, days));
   }
 
   async addClient(name: string, days: number): Promise<void> {
-    await this.#write(name, await newCertificate(await this.#authority(), name, [], days));
+    await this.#write(name, await newCertificate(await this.#readAuthority(), name, [], days));
   }
 
   /**
@@ -42,29 +48,29 @@ export class CertificateFolder {
    * earlier release created it without a key identifier. Returns the renewed names.
    */
   async renew(days: number): Promise<readonly string[]> {
-    const stored = await this.#authority();
-    const upgraded = upgradedAuthority(stored);
-    if (upgraded !== undefined) await writeFileAtomic(this.#file(AUTHORITY, 'pem'), upgraded);
+    const stored = await this.#readAuthority();
+    const upgraded = upgradeAuthority(stored);
+    if (upgraded !== undefined) await writeFileAtomic(this.#filePath(CA_FILE_STEM, 'pem'), upgraded);
     const authority = { ...stored, cert: upgraded ?? stored.cert };
     const files = await readdir(this.path);
     const names = files.filter((file) => file.endsWith('.pem')).map((file) => file.slice(0, -'.pem'.length));
-    const leaves = names.filter((name) => name !== AUTHORITY).sort();
+    const leaves = names.filter((name) => name !== CA_FILE_STEM).sort();
     for (const name of leaves) {
-      const cert = await readFile(this.#file(name, 'pem'), 'utf8');
-      await writeFileAtomic(this.#file(name, 'pem'), renewed(authority, cert, days));
+      const cert = await readFile(this.#filePath(name, 'pem'), 'utf8');
+      await writeFileAtomic(this.#filePath(name, 'pem'), renewCertificate(authority, cert, days));
     }
-    return upgraded === undefined ? leaves : [AUTHORITY, ...leaves];
+    return upgraded === undefined ? leaves : [CA_FILE_STEM, ...leaves];
   }
 
-  async #authority(): Promise<Certificate> {
+  async #readAuthority(): Promise<Certificate> {
     try {
       const [cert, key] = await Promise.all(
-        ['pem', 'key'].map((form) => readFile(this.#file(AUTHORITY, form), 'utf8')),
+        ['pem', 'key'].map((form) => readFile(this.#filePath(CA_FILE_STEM, form), 'utf8')),
       );
       return { cert: cert!, key: key! };
     } catch (cause) {
       const message =
-        `Issuing certificates requires the CA, but ${this.#file(AUTHORITY, 'key')} or its certificate cannot be ` +
+        `Issuing certificates requires the CA, but ${this.#filePath(CA_FILE_STEM, 'key')} or its certificate cannot be ` +
         'read. Nothing was changed. Use the machine that has the CA, or create one with `npx fulcrum certs create`.';
       throw invalidArgument(message, cause);
     }
@@ -72,12 +78,12 @@ export class CertificateFolder {
 
   /** Writes the key, then the certificate. A reader in between detects the mismatch and ignores the pair. */
   async #write(name: string, made: Certificate): Promise<Certificate> {
-    await writeFileAtomic(this.#file(name, 'key'), made.key);
-    await writeFileAtomic(this.#file(name, 'pem'), made.cert);
+    await writeFileAtomic(this.#filePath(name, 'key'), made.key);
+    await writeFileAtomic(this.#filePath(name, 'pem'), made.cert);
     return made;
   }
 
-  #file(name: string, form: string): string {
+  #filePath(name: string, form: string): string {
     return join(this.path, `${name}.${form}`);
   }
 }

@@ -21,11 +21,11 @@ export interface ClusterFile {
 /** Returns undefined if the file does not exist. Throws INVALID_ARGUMENT if it is unreadable or invalid. */
 export async function readClusterFile(path: string): Promise<ClusterFile | undefined> {
   const file = resolve(path);
-  const text = await textOf(file);
+  const text = await readTextIfExists(file);
   return text === undefined ? undefined : { file, topology: parseClusterFile(text, file, warnOnce) };
 }
 
-function textOf(file: string): Promise<string | undefined> {
+function readTextIfExists(file: string): Promise<string | undefined> {
   return readText(file).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw invalidArgument(`The cluster file ${file} cannot be read: ${messageOf(error)}`, error);
@@ -33,11 +33,11 @@ function textOf(file: string): Promise<string | undefined> {
 }
 
 /** Warnings already emitted. A process may read the same file many times. */
-const warned = new Set<string>();
+const emittedWarnings = new Set<string>();
 
 function warnOnce(warning: string): void {
-  if (warned.has(warning)) return;
-  warned.add(warning);
+  if (emittedWarnings.has(warning)) return;
+  emittedWarnings.add(warning);
   process.emitWarning(escapeControls(warning), { code: 'FULCRUM_UNKNOWN_FIELD' });
 }
 
@@ -54,7 +54,7 @@ export function reloadTopology({ file, topology }: ClusterFile): Topology {
 export async function writeClusterFile(path: string, topology: Topology): Promise<ClusterFile> {
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  const previous = await textOf(file);
+  const previous = await readTextIfExists(file);
   // If the file is a symbolic link, replace its target.
   await writeFileAtomic(previous === undefined ? file : await realpath(file), formatTopology(topology, previous));
   await clusterSecret(file);

@@ -10,10 +10,10 @@ import { JsonProblem, readJson, type JsonDocument } from './json-document.js';
  * INVALID_ARGUMENT listing every line to fix.
  */
 export function parseClusterFile(text: string, source: string, warn?: (warning: string) => void): Topology {
-  const document = documentIn(text, source);
+  const document = parseDocument(text, source);
   const problems = topologyProblems(document.value);
   const lines = problems.map(({ path, text: problem }) => `line ${document.lineOf(path)}: ${problem}`);
-  if (problems.some(isFatal)) throw refusal(source, lines);
+  if (problems.some(isFatal)) throw invalidClusterFileError(source, lines);
   for (const line of lines.slice(0, PROBLEMS_MAX)) warn?.(`${source}, ${line}. The field is ignored.`);
   if (lines.length > PROBLEMS_MAX) warn?.(`${source} has ${lines.length - PROBLEMS_MAX} more unknown fields.`);
   return parseTopology(withoutUnknownFields(document.value, CLUSTER_SCHEMA));
@@ -31,19 +31,19 @@ export function formatTopology(topology: Topology, previousText = '{}'): string 
   return `${JSON.stringify(withUnknownFields(topology, previous, CLUSTER_SCHEMA), null, 2)}\n`;
 }
 
-function documentIn(text: string, source: string): JsonDocument {
+function parseDocument(text: string, source: string): JsonDocument {
   try {
     return readJson(text);
   } catch (error) {
     if (!(error instanceof JsonProblem)) throw error;
-    throw refusal(source, [`line ${error.line}: ${error.message}`], error);
+    throw invalidClusterFileError(source, [`line ${error.line}: ${error.message}`], error);
   }
 }
 
 /** The maximum number of problems listed in one error. */
 const PROBLEMS_MAX = 10;
 
-function refusal(source: string, lines: readonly string[], cause?: unknown): FulcrumError {
+function invalidClusterFileError(source: string, lines: readonly string[], cause?: unknown): FulcrumError {
   const more = lines.length > PROBLEMS_MAX ? [`and ${lines.length - PROBLEMS_MAX} more`] : [];
   const list = [...lines.slice(0, PROBLEMS_MAX), ...more].map((line) => `\n  ${line}`).join('');
   const advice =

@@ -16,14 +16,14 @@ const SECRET_BYTES = 32;
 /** Returns the cluster secret, creating it if necessary. Throws INVALID_ARGUMENT if it cannot be read. */
 export async function clusterSecret(clusterFile: string): Promise<Uint8Array> {
   const file = join(dirname(clusterFile), SECRET_FILE);
-  const secret = (await read(file)) ?? (await make(file));
+  const secret = (await readSecretFile(file)) ?? (await createSecretFile(file));
   await restrictToOwner(file);
   return secret;
 }
 
 /** Returns undefined if the secret file does not exist. */
 export function readSecret(clusterFile: string): Promise<Uint8Array | undefined> {
-  return read(join(dirname(clusterFile), SECRET_FILE));
+  return readSecretFile(join(dirname(clusterFile), SECRET_FILE));
 }
 
 /** Derives the root user's token. Anyone who can read the cluster secret already has full access. */
@@ -31,19 +31,19 @@ export function rootToken(secret: Uint8Array): string {
   return `${ROOT}:${createHmac('sha256', secret).update('fulcrum root').digest('base64url')}`;
 }
 
-async function read(file: string): Promise<Uint8Array | undefined> {
+async function readSecretFile(file: string): Promise<Uint8Array | undefined> {
   try {
     const secret = Buffer.from((await readFile(file, 'utf8')).trim(), 'base64url');
     if (secret.length === SECRET_BYTES) return secret;
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw unusable(file, (cause as Error).message, cause);
+    throw unusableSecretError(file, (cause as Error).message, cause);
   }
-  throw unusable(file, 'the file does not contain a valid secret');
+  throw unusableSecretError(file, 'the file does not contain a valid secret');
 }
 
 /** Creates the secret atomically. If processes race, the first hard link wins and all of them read that file. */
-async function make(file: string): Promise<Uint8Array> {
+async function createSecretFile(file: string): Promise<Uint8Array> {
   const beside = `${file}.${randomBytes(6).toString('hex')}.tmp`;
   try {
     await writeFile(beside, `${randomBytes(SECRET_BYTES).toString('base64url')}\n`, {
@@ -52,14 +52,15 @@ async function make(file: string): Promise<Uint8Array> {
     });
     await link(beside, file);
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw unusable(file, (cause as Error).message, cause);
+    if ((cause as NodeJS.ErrnoException).code !== 'EEXIST')
+      throw unusableSecretError(file, (cause as Error).message, cause);
   } finally {
     await rm(beside, { force: true });
   }
-  return (await read(file))!;
+  return (await readSecretFile(file))!;
 }
 
-function unusable(file: string, why: string, cause?: unknown): FulcrumError {
+function unusableSecretError(file: string, why: string, cause?: unknown): FulcrumError {
   const message = `The cluster secret ${file} cannot be used: ${why}. Copy the file from another node.`;
   return invalidArgument(message, cause);
 }

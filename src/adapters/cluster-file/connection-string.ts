@@ -6,16 +6,16 @@
 import { join, resolve } from 'node:path';
 import { parseAddress } from '../../core/cluster-file/address.js';
 import {
-  decodedPart,
-  parametersOf,
+  decodeCredential,
+  parseQueryParameters,
   invalidConnectionString,
 } from '../../core/cluster-file/connection-string-parsing.js';
 import { ROOT } from '../../core/access/permissions.js';
 import type { Credentials } from '../../ports/tls.js';
 import { readTls } from './tls-files.js';
 
-const FORM = /^fulcrum:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
-const PARAMETERS: readonly string[] = ['tls', 'cert', 'name'];
+const URL_PATTERN = /^fulcrum:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
+const QUERY_PARAMETER_NAMES: readonly string[] = ['tls', 'cert', 'name'];
 
 interface Connection extends Credentials {
   readonly nodes: readonly string[];
@@ -28,18 +28,18 @@ export function isConnectionString(text: string): boolean {
 
 /** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a token. */
 export async function readConnectionString(text: string): Promise<Connection> {
-  const [, user, secret, hosts = '', query] = FORM.exec(text) ?? [];
+  const [, user, secret, hosts = '', query] = URL_PATTERN.exec(text) ?? [];
   const nodes = hosts.split(',');
   if (nodes.some((node) => parseAddress(node) === undefined)) {
     throw invalidConnectionString(
       'expected fulcrum://NAME:SECRET@HOST:PORT,HOST:PORT/?tls=FOLDER (the credentials and tls are optional)',
     );
   }
-  const parameters = parametersOf(query, PARAMETERS);
-  const token = user === undefined ? undefined : `${decodedPart(user)}:${decodedPart(secret ?? '')}`;
+  const parameters = parseQueryParameters(query, QUERY_PARAMETER_NAMES);
+  const token = user === undefined ? undefined : `${decodeCredential(user)}:${decodeCredential(secret ?? '')}`;
   const folder = parameters.get('tls');
   if (folder === null) return { nodes, token };
-  const named = parameters.get('cert') ?? (user === undefined ? ROOT : decodedPart(user));
+  const named = parameters.get('cert') ?? (user === undefined ? ROOT : decodeCredential(user));
   const at = (file: string): string => join(resolve(folder), file);
   const files = { ca: at('ca.pem'), cert: at(`${named}.pem`), key: at(`${named}.key`) };
   return { nodes, token, tls: await readTls({ ...files, name: parameters.get('name') ?? undefined }, folder) };

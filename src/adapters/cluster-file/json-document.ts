@@ -35,9 +35,9 @@ interface Location {
 
 const NESTING_MAX = 32;
 /** The most characters of the input that an error repeats. */
-const QUOTED_MAX = 80;
-const BAD_STRING = 'in a string, write a backslash as \\\\ and a tab as \\t';
-const WORD = /"(?:[^"\\\n]|\\.)*"|[-+.\w]+/y;
+const EXCERPT_LENGTH_MAX = 80;
+const STRING_ESCAPE_HINT = 'in a string, write a backslash as \\\\ and a tab as \\t';
+const TOKEN_PATTERN = /"(?:[^"\\\n]|\\.)*"|[-+.\w]+/y;
 const CHARACTER_HINTS: readonly (readonly [RegExp, string])[] = [
   [/[/#]/, 'JSON does not allow comments'],
   [/\u00a0/, 'a no-break space (U+00A0) is not allowed; use ordinary spaces'],
@@ -48,10 +48,10 @@ const CHARACTER_HINTS: readonly (readonly [RegExp, string])[] = [
 /** The parser calls these handlers unbound, and with 0-based lines. */
 class DocumentVisitor implements JSONVisitor {
   root: Location | undefined;
-  readonly #open: Required<Location>[] = [];
+  readonly #openContainers: Required<Location>[] = [];
   /** The kind of the last valid token, which determines how an error is explained. */
-  #previous: 'bracket' | 'name' | 'colon' | 'value' | 'comma' | undefined;
-  #name = '';
+  #previousToken: 'bracket' | 'name' | 'colon' | 'value' | 'comma' | undefined;
+  #fieldName = '';
   #valueEndLine = 1;
 
   constructor(private readonly text: string) {}
@@ -60,23 +60,23 @@ class DocumentVisitor implements JSONVisitor {
     const closer = this.text[offset] === '{' ? '}' : ']';
     const container: Required<Location> = { line: line + 1, children: new Map(), closer };
     this.#add(container);
-    this.#open.push(container);
-    this.#previous = 'bracket';
+    this.#openContainers.push(container);
+    this.#previousToken = 'bracket';
   };
   onArrayBegin = this.onObjectBegin;
 
   onObjectEnd = (offset: number, _length: number, line: number): void => {
     // The parser also ends an unclosed container, just before it reports the error.
     if (offset >= this.text.length) return;
-    this.#open.pop();
+    this.#openContainers.pop();
     this.#endValue(line + 1);
   };
   onArrayEnd = this.onObjectEnd;
 
   onObjectProperty = (name: string, _offset: number, _length: number, line: number): void => {
-    if (this.#open.at(-1)!.children.has(name)) throw new JsonProblem(line + 1, `"${name}" is given twice`);
-    this.#name = name;
-    this.#previous = 'name';
+    if (this.#openContainers.at(-1)!.children.has(name)) throw new JsonProblem(line + 1, `"${name}" is given twice`);
+    this.#fieldName = name;
+    this.#previousToken = 'name';
   };
 
   onLiteralValue = (_value: unknown, offset: number, length: number, line: number): void => {
@@ -87,7 +87,7 @@ class DocumentVisitor implements JSONVisitor {
   };
 
   onSeparator = (character: string): void => {
-    this.#previous = character === ',' ? 'comma' : 'colon';
+    this.#previousToken = character === ',' ? 'comma' : 'colon';
   };
 
   onError = (_code: number, offset: number, _length: number, line: number): never => {
@@ -98,10 +98,10 @@ class DocumentVisitor implements JSONVisitor {
     const next = this.text.charAt(isKeyword ? offset + word.length : offset);
     const hint = CHARACTER_HINTS.find(([pattern]) => pattern.test(next));
     if (hint !== undefined) throw new JsonProblem(line + 1, hint[1]);
-    const closer = this.#open.at(-1)?.closer;
-    if (this.#previous === 'comma' && next === closer)
+    const closer = this.#openContainers.at(-1)?.closer;
+    if (this.#previousToken === 'comma' && next === closer)
       throw new JsonProblem(this.#valueEndLine, `a trailing comma is not allowed before ${closer}`);
-    if (this.#previous !== 'value') throw new JsonProblem(line + 1, this.#explain(offset));
+    if (this.#previousToken !== 'value') throw new JsonProblem(line + 1, this.#explain(offset));
     if (closer === undefined) throw new JsonProblem(line + 1, 'nothing may follow the end of the document');
     if (next === '') throw new JsonProblem(line + 1, `the JSON input ends without a closing ${closer}`);
     throw new JsonProblem(this.#valueEndLine, `expected a comma or ${closer} at the end of the line`);
@@ -109,33 +109,35 @@ class DocumentVisitor implements JSONVisitor {
 
   /** Explains an error where a field name, a colon or a value should be. */
   #explain(offset: number): string {
-    if (this.#previous === 'name') return `a colon is missing after "${this.#name}"`;
+    if (this.#previousToken === 'name') return `a colon is missing after "${this.#fieldName}"`;
     const isQuoted = this.text[offset] === '"';
     if (!this.#expectsValue && !isQuoted) return 'expected a field name in double quotes';
     const word = this.#wordAt(offset);
     if (word === '') return offset >= this.text.length ? 'unexpected end of the JSON input' : 'expected a JSON value';
-    return `${word.slice(0, QUOTED_MAX)} is not valid JSON: ${isQuoted ? BAD_STRING : 'strings need double quotes'}`;
+    return `${word.slice(0, EXCERPT_LENGTH_MAX)} is not valid JSON: ${isQuoted ? STRING_ESCAPE_HINT : 'strings need double quotes'}`;
   }
 
   get #expectsValue(): boolean {
-    return this.#open.at(-1)?.closer === '}' ? this.#previous === 'colon' : this.#previous !== 'value';
+    return this.#openContainers.at(-1)?.closer === '}'
+      ? this.#previousToken === 'colon'
+      : this.#previousToken !== 'value';
   }
 
   #add(location: Location): void {
-    if (this.#open.length > NESTING_MAX)
+    if (this.#openContainers.length > NESTING_MAX)
       throw new JsonProblem(location.line, `the document is nested too deeply, beyond ${NESTING_MAX} levels`);
-    const parent = this.#open.at(-1);
+    const parent = this.#openContainers.at(-1);
     if (parent === undefined) this.root = location;
-    else parent.children.set(parent.closer === '}' ? this.#name : parent.children.size, location);
+    else parent.children.set(parent.closer === '}' ? this.#fieldName : parent.children.size, location);
   }
 
   #endValue(line: number): void {
-    this.#previous = 'value';
+    this.#previousToken = 'value';
     this.#valueEndLine = line;
   }
 
   #wordAt(offset: number): string {
-    WORD.lastIndex = offset;
-    return WORD.exec(this.text)?.[0] ?? '';
+    TOKEN_PATTERN.lastIndex = offset;
+    return TOKEN_PATTERN.exec(this.text)?.[0] ?? '';
   }
 }

@@ -30,64 +30,67 @@ export interface TlsOptions {
 /** The option names or file paths to use in error messages. */
 type TlsNames = Readonly<Record<'ca' | 'cert' | 'key', string>>;
 
-const TLS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true, name: true };
+const ALLOWED_TLS_OPTIONS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true, name: true };
 const OPTION_NAMES: TlsNames = { ca: 'tls.ca', cert: 'tls.cert', key: 'tls.key' };
 
 /** Validates TLS options. Throws INVALID_ARGUMENT with the invalid option and the remedy. */
-export function checkedTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): Tls {
+export function validateTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): Tls {
   if (given instanceof ReloadingTls) return given;
-  if (!isObject(given)) throw refusal('tls must be { ca, cert, key, name? }, each in PEM form');
-  checkOptions('tls', given, TLS);
+  if (!isObject(given)) throw invalidTlsError('tls must be { ca, cert, key, name? }, each in PEM form');
+  checkOptions('tls', given, ALLOWED_TLS_OPTIONS);
   const { name } = given;
   if (name !== undefined && (typeof name !== 'string' || name === '')) {
-    throw refusal("tls.name must be the host name in the nodes' certificates, or omitted");
+    throw invalidTlsError("tls.name must be the host name in the nodes' certificates, or omitted");
   }
   const tls = {
     ca: bytesOf(given.ca, names.ca),
     cert: bytesOf(given.cert, names.cert),
     key: bytesOf(given.key, names.key),
   };
-  certificateIn(tls.ca, names.ca);
-  if (!certificateIn(tls.cert, names.cert).checkPrivateKey(keyIn(tls.key, names.key))) {
-    throw refusal(`${names.key} is not the key of ${names.cert}: use a matching key and certificate`);
+  parseCertificate(tls.ca, names.ca);
+  if (!parseCertificate(tls.cert, names.cert).checkPrivateKey(parsePrivateKey(tls.key, names.key))) {
+    throw invalidTlsError(`${names.key} is not the key of ${names.cert}: use a matching key and certificate`);
   }
-  refuseUnusable(tls, names);
+  checkSecureContext(tls, names);
   return name === undefined ? tls : { ...tls, name };
 }
 
 /** Runs OpenSSL's own checks, which reject a weak key or a malformed intermediate certificate, for example. */
-function refuseUnusable({ ca, cert, key }: Tls, names: TlsNames): void {
+function checkSecureContext({ ca, cert, key }: Tls, names: TlsNames): void {
   const [caPem, certPem, keyPem] = [ca, cert, key].map((pem) => Buffer.from(pem));
   try {
     createSecureContext({ ca: caPem, cert: certPem, key: keyPem });
   } catch (cause) {
     const why = (cause as Error).message;
-    throw refusal(`${names.cert}, ${names.key} and ${names.ca} cannot be used together: ${why}`, cause);
+    throw invalidTlsError(`${names.cert}, ${names.key} and ${names.ca} cannot be used together: ${why}`, cause);
   }
 }
 
 function bytesOf(pem: unknown, name: string): Uint8Array {
   if (typeof pem === 'string') return Buffer.from(pem);
   if (types.isUint8Array(pem)) return pem;
-  throw refusal(`${name} is missing: TLS takes ca, cert and key together, each in PEM form, as text or bytes`);
+  throw invalidTlsError(`${name} is missing: TLS takes ca, cert and key together, each in PEM form, as text or bytes`);
 }
 
-function certificateIn(pem: Uint8Array, name: string): X509Certificate {
+function parseCertificate(pem: Uint8Array, name: string): X509Certificate {
   try {
     // X509Certificate also accepts DER, but TLS connections require PEM.
     if (!Buffer.from(pem).includes('-----BEGIN ')) throw new Error('the -----BEGIN line is missing');
     return new X509Certificate(pem);
   } catch (cause) {
-    throw refusal(`${name} holds no certificate in PEM form, which begins with -----BEGIN CERTIFICATE-----`, cause);
+    throw invalidTlsError(
+      `${name} holds no certificate in PEM form, which begins with -----BEGIN CERTIFICATE-----`,
+      cause,
+    );
   }
 }
 
-function keyIn(pem: Uint8Array, name: string): KeyObject {
+function parsePrivateKey(pem: Uint8Array, name: string): KeyObject {
   try {
     return createPrivateKey(Buffer.from(pem));
   } catch (cause) {
     const form = 'The key must begin with -----BEGIN PRIVATE KEY----- and need no passphrase';
-    throw refusal(`${name} holds no private key in PEM form. ${form}`, cause);
+    throw invalidTlsError(`${name} holds no private key in PEM form. ${form}`, cause);
   }
 }
 
@@ -95,7 +98,7 @@ function isObject(value: unknown): boolean {
   return typeof value === 'object' && value !== null;
 }
 
-function refusal(problem: string, cause?: unknown): FulcrumError {
+function invalidTlsError(problem: string, cause?: unknown): FulcrumError {
   return invalidArgument(`${problem}. No connection was attempted.`, cause);
 }
 
@@ -105,7 +108,7 @@ interface TlsPaths extends TlsNames {
 }
 
 /** Loads a node's certificate for inbound and outbound connections. Returns undefined if the cluster has no TLS. */
-export async function nodeTls({ file, topology: { tls } }: ClusterFile, id: string): Promise<Tls | undefined> {
+export async function loadNodeTls({ file, topology: { tls } }: ClusterFile, id: string): Promise<Tls | undefined> {
   if (tls === undefined) return undefined;
   const own = (path: string): string => path.replaceAll('{id}', id);
   return readTls({ ca: tls.ca, cert: own(tls.cert), key: own(tls.key), name: tls.name }, dirname(file));
@@ -126,7 +129,7 @@ export async function readTls({ ca, cert, key, name }: TlsPaths, folder: string)
   const paths = { ca: resolve(folder, ca), cert: resolve(folder, cert), key: resolve(folder, key) };
   // Read sequentially so that the error is deterministic if several files are missing.
   const files = { ca: await read(paths.ca), cert: await read(paths.cert), key: await read(paths.key), name };
-  return new ReloadingTls(checkedTls(files, paths), paths);
+  return new ReloadingTls(validateTls(files, paths), paths);
 }
 
 /** Reloads the TLS files when they change. Keeps the previous content if an update is partial or invalid. */
@@ -134,13 +137,13 @@ class ReloadingTls implements Tls {
   readonly name: string | undefined;
   readonly #paths: TlsNames;
   #tls: Tls;
-  #seen: string;
+  #lastModifiedTimes: string;
 
   constructor(tls: Tls, paths: TlsNames) {
     this.name = tls.name;
     this.#tls = tls;
     this.#paths = paths;
-    this.#seen = changesOf(paths);
+    this.#lastModifiedTimes = readModifiedTimes(paths);
   }
 
   get ca(): Uint8Array {
@@ -156,23 +159,24 @@ class ReloadingTls implements Tls {
   }
 
   refresh(): void {
-    const now = changesOf(this.#paths);
-    if (now === this.#seen) return;
-    this.#seen = now;
+    const now = readModifiedTimes(this.#paths);
+    if (now === this.#lastModifiedTimes) return;
+    this.#lastModifiedTimes = now;
     const { ca, cert, key } = this.#paths;
     try {
       const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key), name: this.name };
-      this.#tls = checkedTls(files, this.#paths);
+      this.#tls = validateTls(files, this.#paths);
     } catch (error) {
       // The files may be fine, so the next refresh reads them again.
-      if (['EMFILE', 'ENFILE'].includes((error as NodeJS.ErrnoException).code ?? '')) return void (this.#seen = '');
+      if (['EMFILE', 'ENFILE'].includes((error as NodeJS.ErrnoException).code ?? ''))
+        return void (this.#lastModifiedTimes = '');
       const message = `The changed TLS files were not loaded, so the previous certificate stays in use until ${cert}, its key or the CA file changes again.`;
       process.emitWarning(message, { code: 'FULCRUM_TLS_RELOAD', detail: (error as Error).message });
     }
   }
 }
 
-function changesOf({ ca, cert, key }: TlsNames): string {
+function readModifiedTimes({ ca, cert, key }: TlsNames): string {
   return [ca, cert, key].map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs).join(' ');
 }
 

@@ -52,8 +52,8 @@ interface IdentityFile {
 
 const IDENTITY_FILE = 'identity.json';
 const DAMAGE_FILE = 'damaged.txt';
-export const ASIDE_PREFIX = 'damaged-';
-const DATA_PARTS = ['store', 'log'];
+export const DAMAGED_FOLDER_PREFIX = 'damaged-';
+const DATA_SUBFOLDERS = ['store', 'log'];
 
 export interface DataFolder {
   /**
@@ -77,14 +77,14 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     await makePrivate(folder);
     const file = join(folder, IDENTITY_FILE);
     // A folder with data but no identity file may be an outdated copy, so it is not treated as new.
-    const isNew = ![IDENTITY_FILE, ...DATA_PARTS].some((part) => exists(join(folder, part)));
+    const isNew = ![IDENTITY_FILE, ...DATA_SUBFOLDERS].some((part) => exists(join(folder, part)));
     if (isNew) {
       await writeIdentity(file, options);
       await syncFolder(folder);
       await syncFolder(dirname(folder));
     }
     let known = await readIdentity(file);
-    if (known !== undefined) refuseForeign(folder, known.text, options);
+    if (known !== undefined) checkFolderOwner(folder, known.text, options);
     const stamp = async (): Promise<void> => {
       // A changed identity file may mean that a copy replaced the folder while the node was running. Never mark that
       // copy as the original.
@@ -119,10 +119,10 @@ export async function readDamageMarker(folder: string): Promise<string | undefin
 }
 
 /** Moves the damaged data into a new `damaged-<time>` subfolder and returns its path. */
-export async function setAside(folder: string): Promise<string> {
-  const aside = join(folder, `${ASIDE_PREFIX}${new Date().toISOString().replaceAll(/[:.]/g, '-')}`);
+export async function quarantineDamagedData(folder: string): Promise<string> {
+  const aside = join(folder, `${DAMAGED_FOLDER_PREFIX}${new Date().toISOString().replaceAll(/[:.]/g, '-')}`);
   await mkdir(aside, { mode: PRIVATE_FOLDER });
-  for (const part of [...DATA_PARTS, DAMAGE_FILE]) {
+  for (const part of [...DATA_SUBFOLDERS, DAMAGE_FILE]) {
     await rename(join(folder, part), join(aside, part)).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     });
@@ -174,10 +174,10 @@ function stampOf(ino: bigint, birthtimeNs: bigint): Omit<IdentityFile, 'text'> {
   return { inode: String(ino), stamp: hashOf([String(ino), String(birthtimeNs)]) };
 }
 
-function refuseForeign(folder: string, text: string, owner: Identity): void {
+function checkFolderOwner(folder: string, text: string, owner: Identity): void {
   const found = parseIdentity(text);
-  if (isNamed(found, owner) || hasTraceOf(owner, text)) return;
-  throw found === undefined ? unreadable(folder) : wrongFolder(folder, found, owner);
+  if (isSameOwner(found, owner) || mentionsOwner(owner, text)) return;
+  throw found === undefined ? damagedIdentityError(folder) : wrongFolderError(folder, found, owner);
 }
 
 function isOriginal({ text, inode, stamp }: IdentityFile, owner: Identity): boolean {
@@ -187,10 +187,10 @@ function isOriginal({ text, inode, stamp }: IdentityFile, owner: Identity): bool
   if (text === formatIdentity(owner, inode)) return true;
   const found = parseIdentity(text);
   if (found === undefined || found.fingerprint !== undefined || found.stamp !== undefined) return false;
-  return isNamed(found, owner) && (found.inode ?? inode) === inode;
+  return isSameOwner(found, owner) && (found.inode ?? inode) === inode;
 }
 
-function isNamed(found: Identity | undefined, { cluster, node }: Identity): boolean {
+function isSameOwner(found: Identity | undefined, { cluster, node }: Identity): boolean {
   return found?.cluster === cluster && found.node === node;
 }
 
@@ -200,7 +200,7 @@ function formatIdentity({ cluster, node }: Identity, inode: string, stamp?: stri
 }
 
 /** Returns whether a damaged identity file still contains this node's names or their fingerprint. */
-function hasTraceOf({ cluster, node }: Identity, text: string): boolean {
+function mentionsOwner({ cluster, node }: Identity, text: string): boolean {
   const names = JSON.stringify({ cluster, node }, null, 2).slice(0, -'\n}'.length);
   return text.startsWith(names) || text.includes(hashOf([cluster, node]));
 }
@@ -223,14 +223,14 @@ function parseIdentity(text: string): Identity | undefined {
   return { cluster, node, inode: ifText(inode), fingerprint: ifText(fingerprint), stamp: ifText(stamp) };
 }
 
-function wrongFolder(folder: string, found: Identity, wanted: Identity): FulcrumError {
+function wrongFolderError(folder: string, found: Identity, wanted: Identity): FulcrumError {
   return invalidArgument(
     `The data folder ${folder} belongs to node ${found.node} of cluster ${found.cluster}, not to node ${wanted.node} ` +
       `of cluster ${wanted.cluster}. Nothing was changed. Give this node its own folder.`,
   );
 }
 
-function unreadable(folder: string): FulcrumError {
+function damagedIdentityError(folder: string): FulcrumError {
   return invalidArgument(
     `The data folder ${folder} is damaged: its ${IDENTITY_FILE} does not identify a node. ` +
       `Nothing was changed. If the folder belongs to this node, delete ${IDENTITY_FILE} and start the node again.`,

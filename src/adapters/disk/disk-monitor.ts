@@ -53,7 +53,10 @@ export class DiskMonitor implements CompactionListener {
   }
 }
 
-/** Handles one file at a time, to leave the thread pool to the write-ahead log. */
+/**
+ * Returns the total size of a folder's files. Checks one file at a time, to keep the thread pool free for the
+ * write-ahead log.
+ */
 async function folderBytes(folder: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder)) {

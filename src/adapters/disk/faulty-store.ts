@@ -4,7 +4,7 @@ import type { Expiry, LoggedStore, Store, StoreBatch } from '../../ports/store.j
 
 const HEALTHY: DiskFault = { stalled: false, writeDelayMs: 0 };
 
-interface Held {
+interface DelayedWrite {
   /** When to pass the write to the real store, on the monotonic clock. */
   readonly dueMs: number;
   readonly deliver: () => void;
@@ -16,8 +16,8 @@ interface Held {
  */
 export class FaultyStore implements LoggedStore {
   #fault = HEALTHY;
-  #held: Held[] = [];
-  #waiting = false;
+  #delayedWrites: DelayedWrite[] = [];
+  #isTimerSet = false;
 
   constructor(
     private readonly real: LoggedStore,
@@ -53,20 +53,20 @@ export class FaultyStore implements LoggedStore {
   }
 
   get heldWrites(): number {
-    return this.#held.length;
+    return this.#delayedWrites.length;
   }
 
   set(fault: DiskFault): void {
     this.#fault = fault;
-    this.#release();
+    this.#deliverDueWrites();
   }
 
   write(batch: StoreBatch, done: (error: Error | null) => void): void {
-    this.#hold(() => this.real.write(batch, done));
+    this.#delayWrite(() => this.real.write(batch, done));
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: (error: Error | null) => void): void {
-    this.#hold(() => this.real.forgetExpiries(expiries, done));
+    this.#delayWrite(() => this.real.forgetExpiries(expiries, done));
   }
 
   readonly read: Store['read'] = (...asked) => this.real.read(...asked);
@@ -82,28 +82,28 @@ export class FaultyStore implements LoggedStore {
     return this.real.close();
   }
 
-  #hold(deliver: () => void): void {
+  #delayWrite(deliver: () => void): void {
     const { stalled, writeDelayMs } = this.#fault;
-    if (!stalled && writeDelayMs === 0 && this.#held.length === 0) deliver();
+    if (!stalled && writeDelayMs === 0 && this.#delayedWrites.length === 0) deliver();
     else {
-      this.#held.push({ dueMs: this.clock.monotonicMs() + writeDelayMs, deliver });
-      this.#release();
+      this.#delayedWrites.push({ dueMs: this.clock.monotonicMs() + writeDelayMs, deliver });
+      this.#deliverDueWrites();
     }
   }
 
   /** Passes on the writes that are due, in order, or all writes if the fault has been cleared. */
-  #release(): void {
+  #deliverDueWrites(): void {
     const { stalled, writeDelayMs } = this.#fault;
     if (stalled) return;
     const nowMs = this.clock.monotonicMs();
-    while (this.#held.length > 0 && (writeDelayMs === 0 || this.#held[0]!.dueMs <= nowMs))
-      this.#held.shift()!.deliver();
-    const next = this.#held[0];
-    if (next === undefined || this.#waiting) return;
-    this.#waiting = true;
+    while (this.#delayedWrites.length > 0 && (writeDelayMs === 0 || this.#delayedWrites[0]!.dueMs <= nowMs))
+      this.#delayedWrites.shift()!.deliver();
+    const next = this.#delayedWrites[0];
+    if (next === undefined || this.#isTimerSet) return;
+    this.#isTimerSet = true;
     this.clock.setTimer(next.dueMs - nowMs, () => {
-      this.#waiting = false;
-      this.#release();
+      this.#isTimerSet = false;
+      this.#deliverDueWrites();
     });
   }
 }

@@ -1,4 +1,7 @@
-/** Shrinks a node's files on a small disk, so that the work on a few of them fits into the reserve. */
+/**
+ * Chooses a node's file sizes. A small disk gets smaller files, so that rewriting a few of them fits in the reserved
+ * disk space.
+ */
 import { SEGMENT_BYTES_MIN, reserveBytesOf } from '../../core/storage/disk-space.js';
 
 const MEBIBYTE = 1024 * 1024;

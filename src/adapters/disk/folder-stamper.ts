@@ -8,8 +8,8 @@ import type { Log } from '../../ports/log.js';
 import type { DataFolder } from './data-folder.js';
 
 export class FolderStamper {
-  #last: Promise<void> | undefined;
-  #next: Timer | undefined;
+  #lastRewrite: Promise<void> | undefined;
+  #rewriteTimer: Timer | undefined;
 
   constructor(
     private readonly folder: Pick<DataFolder, 'stamp'>,
@@ -18,22 +18,22 @@ export class FolderStamper {
   ) {}
 
   start(): void {
-    this.#last ??= this.#renew();
+    this.#lastRewrite ??= this.#rewriteIdentity();
   }
 
   /** Stops the periodic rewrites of the identity file, after waiting for the one in flight. */
   async stop(): Promise<void> {
-    await this.#last;
-    this.#next?.cancel();
+    await this.#lastRewrite;
+    this.#rewriteTimer?.cancel();
   }
 
-  async #renew(): Promise<void> {
+  async #rewriteIdentity(): Promise<void> {
     // Client writes do not depend on rewriting the identity file, so a failure such as a full disk is only logged.
     await this.folder.stamp().catch((error: unknown) => {
       this.log.warn({ error: String(error) }, "Failed to update the data folder's identity file; will retry");
     });
-    this.#next = this.clock.setTimer(FOLDER_STAMP_PERIOD_MS, () => {
-      this.#last = this.#renew();
+    this.#rewriteTimer = this.clock.setTimer(FOLDER_STAMP_PERIOD_MS, () => {
+      this.#lastRewrite = this.#rewriteIdentity();
     });
   }
 }

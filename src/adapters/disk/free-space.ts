@@ -43,7 +43,7 @@ const RESERVE_FILE_BYTES = { min: 4 * MEBIBYTE, max: 256 * MEBIBYTE, perPeriod: 
 /** Covers the file system's own blocks for a write. */
 const SLACK_BYTES = 128 * 1024;
 
-const MESSAGES: Readonly<Record<DiskLevel, readonly [keyof Log, string]>> = {
+const DISK_LEVEL_MESSAGES: Readonly<Record<DiskLevel, readonly [keyof Log, string]>> = {
   ok: ['info', 'The disk has enough free space again'],
   low: ['warn', 'The disk is nearly full; the node accepts writes until only its reserve is free'],
   full: ['error', 'The disk is full; the node refuses writes that add data. Delete data or free disk space'],
@@ -54,71 +54,74 @@ export class FreeSpace implements DiskSpace {
   level: DiskLevel = 'ok';
   headroomBytes = Infinity;
   readonly #options: FreeSpaceOptions;
-  readonly #file: ReserveFile;
-  readonly #stop = new AbortController();
-  #sizes: StoreSizes | undefined;
+  readonly #reserveFile: ReserveFile;
+  readonly #abortController = new AbortController();
+  #storeSizes: StoreSizes | undefined;
   /** Undefined if the file system reports no size, in which case the disk never counts as full. */
-  #measured: FileSystemSpace | undefined;
-  #fileBytes = 0;
+  #measuredSpace: FileSystemSpace | undefined;
+  #reserveFileBytes = 0;
   #writtenSinceMeasured = 0;
-  /** Measurements and changes of the reserve file take turns, so that each sees both sizes at one time. */
+  /**
+   * Serializes disk measurements and resizes of the reserve file, so that the measured free space always matches the
+   * file's measured size.
+   */
   #queue: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  #waiterCount = 0;
   #hasFailed = false;
 
   constructor(options: FreeSpaceOptions) {
     this.#options = options;
-    this.#file = new ReserveFile(options.folder);
+    this.#reserveFile = new ReserveFile(options.folder);
   }
 
   get stats(): SpaceStats | undefined {
-    if (this.#measured === undefined) return undefined;
-    const { capacityBytes } = this.#measured;
+    if (this.#measuredSpace === undefined) return undefined;
+    const { capacityBytes } = this.#measuredSpace;
     const [level, freeBytes] = [this.level, this.#usableBytes];
     return { level, freeBytes, capacityBytes, reserveBytes: reserveBytesOf(capacityBytes) };
   }
 
   /** Whether even a small write might fail unless the reserve file shrinks first. */
   get mustShrinkFile(): boolean {
-    return this.#measured !== undefined && this.#measured.freeBytes < MEBIBYTE && this.#fileBytes > 0;
+    return this.#measuredSpace !== undefined && this.#measuredSpace.freeBytes < MEBIBYTE && this.#reserveFileBytes > 0;
   }
 
   /** Starts the periodic measurement and the reserve file. Call it once the node has locked its folder. */
   start(sizes: StoreSizes): void {
-    this.#sizes = sizes;
+    this.#storeSizes = sizes;
     void this.#run();
   }
 
   /** Ends all waits for space. Resolves once the reserve file is no longer in use. */
   async stop(): Promise<void> {
-    this.#stop.abort();
+    this.#abortController.abort();
     await this.#queue;
   }
 
   /** Counts an append to the write-ahead log, which can fill a small disk between two periodic measurements. */
   logged(bytes: number): void {
     this.#writtenSinceMeasured += bytes;
-    this.#update();
+    this.#updateDiskLevel();
     if (this.#writtenSinceMeasured < Math.max(MEBIBYTE / 2, this.headroomBytes / 64)) return;
     this.#writtenSinceMeasured = 0;
-    void this.#inTurn(() => this.#measure());
+    void this.#runSerially(() => this.#measure());
   }
 
   /**
-   * Shrinks the reserve file as far as a write of `bytes` needs, and returns the space that is then free. LevelDB
-   * compacts without asking, so some more is released. The rest stays, in case another program takes that too.
+   * Shrinks the reserve file so that a write of `bytes` fits, and returns the free space. Releases some extra space for
+   * LevelDB's background compactions, but keeps the rest so that other programs cannot take it.
    */
   makeRoom(bytes: number): Promise<number> {
-    return this.#inTurn(async () => {
+    return this.#runSerially(async () => {
       await this.#measure();
-      if (this.#measured === undefined) return Infinity;
-      const { freeBytes, capacityBytes } = this.#measured;
-      const spare = Math.max(0, freeBytes + this.#fileBytes - bytes - SLACK_BYTES);
+      if (this.#measuredSpace === undefined) return Infinity;
+      const { freeBytes, capacityBytes } = this.#measuredSpace;
+      const spare = Math.max(0, freeBytes + this.#reserveFileBytes - bytes - SLACK_BYTES);
       const kept = Math.floor(spare - Math.min(reserveBytesOf(capacityBytes) / 4, spare / 2));
-      if (kept >= this.#fileBytes) return freeBytes;
-      await this.#file.shrinkTo(kept).catch((error: unknown) => this.#failed(error));
+      if (kept >= this.#reserveFileBytes) return freeBytes;
+      await this.#reserveFile.shrinkTo(kept).catch((error: unknown) => this.#logFailureOnce(error));
       await this.#measure();
-      return this.#measured.freeBytes;
+      return this.#measuredSpace.freeBytes;
     });
   }
 
@@ -126,76 +129,89 @@ export class FreeSpace implements DiskSpace {
   async waitFor(bytes: number): Promise<boolean> {
     const fits = async (): Promise<boolean> => (await this.makeRoom(bytes)) >= bytes + SLACK_BYTES;
     if (await fits()) return true;
-    if (this.#waiting++ === 0)
+    if (this.#waiterCount++ === 0)
       this.#options.log.error({ neededBytes: bytes }, 'The disk has no space left; the node waits until some is freed');
     try {
       while (await this.pause()) if (await fits()) return true;
       return false;
     } finally {
-      this.#waiting -= 1;
+      this.#waiterCount -= 1;
     }
   }
 
   /** Waits for one period. Resolves with false if the node stops. */
   pause(ref = true): Promise<boolean> {
-    return sleep(this.#options.periodMs ?? PERIOD_MS, true, { signal: this.#stop.signal, ref }).catch(() => false);
+    return sleep(this.#options.periodMs ?? PERIOD_MS, true, { signal: this.#abortController.signal, ref }).catch(
+      () => false,
+    );
   }
 
   async #run(): Promise<void> {
     do
-      await this.#inTurn(async () => {
+      await this.#runSerially(async () => {
         await this.#measure();
-        await this.#growFile().catch((error: unknown) => this.#failed(error));
+        await this.#growFile().catch((error: unknown) => this.#logFailureOnce(error));
       });
     while (await this.pause(false));
   }
 
   async #growFile(): Promise<void> {
-    if (this.#measured === undefined || isFull(this.level) || this.#waiting > 0 || this.#stop.signal.aborted) return;
+    if (
+      this.#measuredSpace === undefined ||
+      isFull(this.level) ||
+      this.#waiterCount > 0 ||
+      this.#abortController.signal.aborted
+    )
+      return;
     const { min, max, perPeriod } = RESERVE_FILE_BYTES;
-    const reserve = reserveBytesOf(this.#measured.capacityBytes);
-    const wanted = Math.min(min + this.#sizes!.storedBytes(), max, reserve / 2);
-    // The file must not make the disk full for another node on it.
-    const bytes = Math.floor(Math.min(wanted - this.#fileBytes, perPeriod, this.#measured.freeBytes - reserve));
-    if (bytes >= Math.min(MEBIBYTE, wanted / 2)) await this.#file.grow(bytes);
+    const reserve = reserveBytesOf(this.#measuredSpace.capacityBytes);
+    const wanted = Math.min(min + this.#storeSizes!.storedBytes(), max, reserve / 2);
+    // Limit the reserve file's growth, so that another node on the same disk does not see the disk as full.
+    const bytes = Math.floor(
+      Math.min(wanted - this.#reserveFileBytes, perPeriod, this.#measuredSpace.freeBytes - reserve),
+    );
+    if (bytes >= Math.min(MEBIBYTE, wanted / 2)) await this.#reserveFile.grow(bytes);
   }
 
   async #measure(): Promise<void> {
     const { folder, measure } = this.#options;
     try {
-      const [measured, fileBytes] = await Promise.all([measure(folder), this.#file.size()]);
-      if (measured.capacityBytes > 0) this.#measured = measured;
-      this.#fileBytes = fileBytes;
-      this.#update();
+      const [measured, fileBytes] = await Promise.all([measure(folder), this.#reserveFile.size()]);
+      if (measured.capacityBytes > 0) this.#measuredSpace = measured;
+      this.#reserveFileBytes = fileBytes;
+      this.#updateDiskLevel();
     } catch (error) {
-      this.#failed(error);
+      this.#logFailureOnce(error);
     }
   }
 
   get #usableBytes(): number {
-    const unflushed = this.#sizes?.unflushedBytes() ?? 0;
-    return Math.max(0, (this.#measured?.freeBytes ?? Infinity) + this.#fileBytes - unflushed);
+    const unflushed = this.#storeSizes?.unflushedBytes() ?? 0;
+    return Math.max(0, (this.#measuredSpace?.freeBytes ?? Infinity) + this.#reserveFileBytes - unflushed);
   }
 
-  #update(): void {
-    const capacityBytes = this.#measured?.capacityBytes ?? 0;
+  #updateDiskLevel(): void {
+    const capacityBytes = this.#measuredSpace?.capacityBytes ?? 0;
     const level = diskLevelOf(this.#usableBytes, capacityBytes, this.level);
     this.headroomBytes = Math.max(0, this.#usableBytes - reserveBytesOf(capacityBytes) / 2);
     if (level === this.level) return;
     this.level = level;
-    const [severity, message] = MESSAGES[level];
+    const [severity, message] = DISK_LEVEL_MESSAGES[level];
     this.#options.log[severity]({ ...this.stats, level: undefined, disk: level }, message);
   }
 
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+  #runSerially<T>(run: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(run);
     this.#queue = result;
     return result;
   }
 
-  /** Before the start, opening the store reports an unusable folder. */
-  #failed(error: unknown): void {
-    if (this.#hasFailed || this.#sizes === undefined || this.#stop.signal.aborted) return;
+  /**
+   * Logs the first failure after `start`. Earlier failures are ignored, because opening the store reports an unusable
+   * folder.
+   */
+  #logFailureOnce(error: unknown): void {
+    if (this.#hasFailed || this.#storeSizes === undefined || this.#abortController.signal.aborted) return;
     this.#hasFailed = true;
     this.#options.log.warn({ error }, 'The free disk space could not be measured or reserved; the node keeps trying');
   }

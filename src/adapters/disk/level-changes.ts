@@ -8,27 +8,27 @@ import type { LevelChange } from './level-writer.js';
 import { recordCodec } from './record-codec.js';
 import type { ValueFiles } from './value-files.js';
 import {
-  headerIn,
-  pointerIn,
+  headerAsDamagedRecord,
+  decodePointer,
   pointerWithHeader,
   pointerWithNewerHeader,
   pointerWithoutHeader,
 } from './value-pointer.js';
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 
 /** Each change is valid until the next is requested. An expiry index entry is written atomically with its record. */
-export function* changesOf(
+export function* toLevelChanges(
   { records, metadata }: StoreBatch,
   database: LevelDatabase,
   values: ValueFiles | undefined,
 ): Generator<LevelChange> {
   for (const { key, record } of records) {
     if (record === null) yield { key: RECORD_PREFIX + key, value: null };
-    else if (isDamaged(record)) yield { key: RECORD_PREFIX + key, value: damagedForm(database, key, record) };
-    else yield intactChange(key, record, values);
+    else if (isDamaged(record)) yield { key: RECORD_PREFIX + key, value: encodeDamagedRecord(database, key, record) };
+    else yield changeForIntactRecord(key, record, values);
     const expiresAt = record?.state?.sweepAt ?? 0;
-    if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: NOTHING };
+    if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: EMPTY_VALUE };
   }
   for (const { space, name, bytes } of metadata) yield { key: metadataKey(space, name), value: bytes };
 }
@@ -37,7 +37,7 @@ export function metadataKey(space: MetadataSpace, name: string): string {
   return `${METADATA_ENTRY_PREFIX}${METADATA_SPACES.indexOf(space)}${name}`;
 }
 
-function intactChange(key: string, record: ReplicaRecord, values: ValueFiles | undefined): LevelChange {
+function changeForIntactRecord(key: string, record: ReplicaRecord, values: ValueFiles | undefined): LevelChange {
   const encoded = recordCodec.encode(record);
   if (values === undefined || !hasLargeValue(record)) return { key: RECORD_PREFIX + key, value: encoded };
   const location = values.add(key, encoded);
@@ -45,10 +45,13 @@ function intactChange(key: string, record: ReplicaRecord, values: ValueFiles | u
   return { key: RECORD_PREFIX + key, value, encodedBytes: encoded.length };
 }
 
-/** Keeps the stored content of the same ballot. It may be the last copy, and its file may only be missing for now. */
-function damagedForm(database: LevelDatabase, key: string, record: ReplicaRecord): Uint8Array {
-  const pointer = pointerIn(key, database.getSync(RECORD_PREFIX + key));
-  return pointer?.hasHeader === true && sameBallot(headerIn(pointer).accepted, record.accepted)
+/**
+ * Encodes a damaged record. If the stored pointer has the same accepted ballot, only its header is replaced: the value
+ * it points to may be the last copy, and a missing value file may come back.
+ */
+function encodeDamagedRecord(database: LevelDatabase, key: string, record: ReplicaRecord): Uint8Array {
+  const pointer = decodePointer(key, database.getSync(RECORD_PREFIX + key));
+  return pointer?.hasHeader === true && sameBallot(headerAsDamagedRecord(pointer).accepted, record.accepted)
     ? pointerWithNewerHeader(key, pointer, record)
     : recordCodec.encode(record);
 }

@@ -5,36 +5,39 @@
  */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closedFailure } from '../../core/errors.js';
+import { storeClosedError } from '../../core/errors.js';
 import type { StoreBatch } from '../../ports/store.js';
 import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
 import { diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
 import type { MakeChanges } from './level-writer.js';
-import type { ValueCollector } from './value-collector.js';
+import type { ValueFileGc } from './value-file-gc.js';
 
 const MEBIBYTE = 1024 * 1024;
 
 /** LevelDB cannot interrupt a compaction, so the size of a range also bounds the delay of a shutdown. */
-const RANGE_TABLES = 2;
+const TABLES_PER_RANGE = 2;
 /** The least garbage for which a range is compacted, as a share of a table. */
 const GARBAGE_TABLES_MIN = 1 / 4;
 /** The share of a range or a value file that must be garbage. On a full disk, space matters more than the rewriting. */
 const GARBAGE_SHARE_MIN = { normal: 1 / 2, full: 1 / 10 };
-/** Live data that one pass reads to find garbage. A large store exceeds this by the minimum per range. */
+/**
+ * How much live data one compaction pass samples to estimate garbage. A large store reads more, because each key range
+ * has a minimum sample size.
+ */
 const PASS_SAMPLE_BYTES = 32 * MEBIBYTE;
 const RANGE_SAMPLE_BYTES_MIN = 256 * 1024;
 /** A compaction also rewrites LevelDB's memtable and level 0, which needs the space of this many write buffers. */
 const SPARE_WRITE_BUFFERS = 4;
-/** Covers the pointers of one step of a value file's collection. */
+/** Extra disk space for the pointers that value file garbage collection rewrites in one batch. */
 const STEP_SPARE_BYTES = 512 * 1024;
 const PERIOD_MS = 2_000;
 /** The pause after each range, as a multiple of the time that the range took. */
 const PAUSE_FACTOR = 3;
 /** The time between passes, as a multiple of the time that the last pass spent on ranges where it freed nothing. */
-const REST_FACTOR = { afterDeletions: 30, afterWrites: 200, full: 4 };
+const PASS_DELAY_FACTOR = { afterDeletions: 30, afterWrites: 200, full: 4 };
 /** Limits the time between passes, because a stall of the process during a pass also counts as time spent. */
-const REST_PERIODS_PER_RANGE_MAX = 15;
-const HEAVY_DELETIONS = 100;
+const IDLE_PERIODS_PER_RANGE_MAX = 15;
+const MANY_DELETIONS_THRESHOLD = 100;
 const RETRY_MS = { normal: 60_000, full: 10_000 };
 
 export interface CompactionListener {
@@ -59,30 +62,30 @@ interface CompactorDeps extends CompactionOptions {
   readonly tableBytes: number;
   /** Writes through the store's queue. */
   readonly write: (make: MakeChanges) => Promise<void>;
-  readonly collector: ValueCollector;
+  readonly collector: ValueFileGc;
 }
 
-type Mode = 'normal' | 'full';
+type DiskSpaceMode = 'normal' | 'full';
 
 export class LevelCompactor {
   readonly #deps: CompactorDeps;
   /** For each value file whose collection failed, the time of the next attempt. */
   readonly #retryAtMs = new Map<number, number>();
   /** Requested collections. They run in the compactor's loop, because two collections must not overlap. */
-  readonly #requests: (() => Promise<void>)[] = [];
-  readonly #stop = new AbortController();
-  readonly #running: Promise<void>;
+  readonly #gcRequests: (() => Promise<void>)[] = [];
+  readonly #abortController = new AbortController();
+  readonly #backgroundTask: Promise<void>;
   /** Starts as true, because an earlier process may have left garbage. */
   #hasChanged = true;
   #deletions = 0;
   /** The mode of the last pass. */
-  #passMode: Mode = 'normal';
+  #passMode: DiskSpaceMode = 'normal';
   /** The number of ranges in the last pass. */
-  #ranges = 0;
+  #lastPassRangeCount = 0;
 
   constructor(deps: CompactorDeps) {
     this.#deps = deps;
-    this.#running = this.#run();
+    this.#backgroundTask = this.#run();
   }
 
   /** Records a write to the store. The compactor does no work while the store is unchanged. */
@@ -94,16 +97,16 @@ export class LevelCompactor {
 
   /** Collects a value file soon, however little of it is garbage. */
   rewrite(id: number): Promise<unknown> {
-    const { signal } = this.#stop;
-    const collect = (): Promise<unknown> => (signal.aborted ? Promise.reject(closedFailure()) : this.#collect(id));
+    const { signal } = this.#abortController;
+    const collect = (): Promise<unknown> => (signal.aborted ? Promise.reject(storeClosedError()) : this.#collect(id));
     if (signal.aborted) return collect();
-    return new Promise((resolve, reject) => this.#requests.push(() => collect().then(resolve, reject)));
+    return new Promise((resolve, reject) => this.#gcRequests.push(() => collect().then(resolve, reject)));
   }
 
   /** Resolves once the compactor no longer uses the database. */
   stop(): Promise<void> {
-    this.#stop.abort();
-    return this.#running.then(() => this.#runRequests());
+    this.#abortController.abort();
+    return this.#backgroundTask.then(() => this.#runRequests());
   }
 
   async #run(): Promise<void> {
@@ -111,45 +114,51 @@ export class LevelCompactor {
     let [endedMs, overheadMs] = [0, 0];
     while (await this.#pause(periodMs)) {
       await this.#runRequests();
-      this.#hasChanged ||= this.#mode === 'full' && this.#passMode !== 'full';
-      const restMs = Math.min(this.#restFactor * overheadMs, REST_PERIODS_PER_RANGE_MAX * periodMs * this.#ranges);
+      this.#hasChanged ||= this.#diskSpaceMode === 'full' && this.#passMode !== 'full';
+      const restMs = Math.min(
+        this.#passDelayFactor * overheadMs,
+        IDLE_PERIODS_PER_RANGE_MAX * periodMs * this.#lastPassRangeCount,
+      );
       for (const [id, atMs] of this.#retryAtMs) {
         if (performance.now() < atMs) continue;
         this.#retryAtMs.delete(id);
         this.#hasChanged = true;
       }
       try {
-        if (collector.isDue) await this.#collectValues(0);
+        if (collector.isDue) await this.#collectValueGarbage(0);
         if (!this.#hasChanged || performance.now() < endedMs + restMs) continue;
         this.#hasChanged = false;
         this.#deletions = 0;
-        this.#passMode = this.#mode;
-        overheadMs = await this.#pass();
+        this.#passMode = this.#diskSpaceMode;
+        overheadMs = await this.#runCompactionPass();
       } catch (error) {
-        if (this.#stop.signal.aborted) return;
+        if (this.#abortController.signal.aborted) return;
         listener.failed(error);
         this.#hasChanged = true;
-        await this.#pause(RETRY_MS[this.#mode]);
+        await this.#pause(RETRY_MS[this.#diskSpaceMode]);
       }
       endedMs = performance.now();
     }
   }
 
   async #runRequests(): Promise<void> {
-    for (const run of this.#requests.splice(0)) await run();
+    for (const run of this.#gcRequests.splice(0)) await run();
   }
 
   #collect(id: number): Promise<number> {
     return this.#deps.collector.collect(id, (bytes) => this.#requireSpace(bytes + STEP_SPARE_BYTES));
   }
 
-  get #mode(): Mode {
+  get #diskSpaceMode(): DiskSpaceMode {
     return this.#deps.isFull?.() === true ? 'full' : 'normal';
   }
 
-  get #restFactor(): number {
-    if (this.#mode === 'full' && (this.#deletions > 0 || this.#passMode !== 'full')) return REST_FACTOR.full;
-    return this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
+  get #passDelayFactor(): number {
+    if (this.#diskSpaceMode === 'full' && (this.#deletions > 0 || this.#passMode !== 'full'))
+      return PASS_DELAY_FACTOR.full;
+    return this.#deletions >= MANY_DELETIONS_THRESHOLD
+      ? PASS_DELAY_FACTOR.afterDeletions
+      : PASS_DELAY_FACTOR.afterWrites;
   }
 
   get #garbageBytesMin(): number {
@@ -157,14 +166,14 @@ export class LevelCompactor {
   }
 
   /** Compacts every range that is mostly garbage. Returns the time spent on ranges where nothing was freed. */
-  async #pass(): Promise<number> {
+  async #runCompactionPass(): Promise<number> {
     const { database, collector } = this.#deps;
-    const ranges = splitIntoRanges(database, RANGE_TABLES * this.#deps.tableBytes);
-    this.#ranges = ranges.length;
+    const ranges = splitIntoRanges(database, TABLES_PER_RANGE * this.#deps.tableBytes);
+    this.#lastPassRangeCount = ranges.length;
     const sampleBytes = Math.max(RANGE_SAMPLE_BYTES_MIN, PASS_SAMPLE_BYTES / ranges.length);
-    let overheadMs = await this.#collectValues(PAUSE_FACTOR);
+    let overheadMs = await this.#collectValueGarbage(PAUSE_FACTOR);
     for (const range of ranges) {
-      if (collector.isDue) await this.#collectValues(0);
+      if (collector.isDue) await this.#collectValueGarbage(0);
       const startedMs = performance.now();
       const reclaimed = await this.#reclaim(range, sampleBytes);
       const tookMs = performance.now() - startedMs;
@@ -178,13 +187,17 @@ export class LevelCompactor {
    * Collects the value files that are mostly garbage, and returns the time spent finding them. It stops pausing when
    * the files grow, because it must then keep up with the writes.
    */
-  async #collectValues(pauseFactor: number): Promise<number> {
+  async #collectValueGarbage(pauseFactor: number): Promise<number> {
     const { collector } = this.#deps;
     let overheadMs = -performance.now();
-    for await (const { id, liveBytes } of collector.search(this.#stop.signal, () => GARBAGE_SHARE_MIN[this.#mode])) {
+    for await (const { id, liveBytes } of collector.search(
+      this.#abortController.signal,
+      () => GARBAGE_SHARE_MIN[this.#diskSpaceMode],
+    )) {
       const startedMs = performance.now();
       if (!this.#retryAtMs.has(id)) await this.#collectFile(id, liveBytes);
-      if (!collector.isDue && this.#mode === 'normal') await this.#pause(pauseFactor * (performance.now() - startedMs));
+      if (!collector.isDue && this.#diskSpaceMode === 'normal')
+        await this.#pause(pauseFactor * (performance.now() - startedMs));
       overheadMs -= performance.now() - startedMs;
     }
     return overheadMs + performance.now();
@@ -198,8 +211,8 @@ export class LevelCompactor {
       if (liveBytes > 0) await this.#requireSpace(liveBytes + this.#garbageBytesMin);
       listener.compacted(await this.#collect(id));
     } catch (error) {
-      this.#stop.signal.throwIfAborted();
-      this.#retryAtMs.set(id, performance.now() + RETRY_MS[this.#mode]);
+      this.#abortController.signal.throwIfAborted();
+      this.#retryAtMs.set(id, performance.now() + RETRY_MS[this.#diskSpaceMode]);
       listener.failed(error);
     }
   }
@@ -209,7 +222,8 @@ export class LevelCompactor {
     const { database, listener } = this.#deps;
     if ((await diskBytesOf(database, range)) < this.#garbageBytesMin) return 0;
     const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes);
-    if (diskBytes - liveBytes < Math.max(this.#garbageBytesMin, GARBAGE_SHARE_MIN[this.#mode] * diskBytes)) return 0;
+    if (diskBytes - liveBytes < Math.max(this.#garbageBytesMin, GARBAGE_SHARE_MIN[this.#diskSpaceMode] * diskBytes))
+      return 0;
     await this.#requireSpace(liveBytes + SPARE_WRITE_BUFFERS * this.#deps.writeBufferBytes);
     // LevelDB rewrites a table of the deepest level only if newer data overlaps it. Deleting an unused key in each
     // table creates that overlap.
@@ -240,6 +254,6 @@ export class LevelCompactor {
 
   /** Resolves with false as soon as the compactor is stopped. */
   #pause(ms: number): Promise<boolean> {
-    return sleep(ms, true, { signal: this.#stop.signal, ref: false }).catch(() => false);
+    return sleep(ms, true, { signal: this.#abortController.signal, ref: false }).catch(() => false);
   }
 }

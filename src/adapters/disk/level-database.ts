@@ -41,7 +41,7 @@ export const OLD_POINTERS_KEY = `${METADATA_PREFIX}old-pointers`;
  * The previous store format, which had no write-ahead log. Opening such a store raises its format number, so that old
  * releases refuse the store instead of ignoring its log.
  */
-const FORMAT_BEFORE = '2';
+const FORMAT_WITHOUT_WAL = '2';
 
 const MEBIBYTE = 1024 * 1024;
 export const BLOCK_CACHE_BYTES = 64 * MEBIBYTE;
@@ -91,7 +91,7 @@ export async function openLevelDatabase(folder: string, tuning: LevelTuning): Pr
   let opened: OpenedDatabase | undefined;
   try {
     const expected = await prepareFolder(folder, tuning);
-    opened = provisional(folder, tuning, expected === undefined);
+    opened = openProvisionally(folder, tuning, expected === undefined);
     const { database } = opened;
     await database.open();
     reserveKeyBuffer(database);
@@ -137,7 +137,7 @@ async function refuseIfLocked(folder: string): Promise<void> {
   await rm(join(folder, 'LOG'), { force: true });
 }
 
-function provisional(folder: string, tuning: LevelTuning, isNew: boolean): OpenedDatabase {
+function openProvisionally(folder: string, tuning: LevelTuning, isNew: boolean): OpenedDatabase {
   // The constructor starts opening the database.
   const database = new Level<string, Uint8Array>(folder, {
     // LevelDB takes any failure to access CURRENT for a missing database. Creating one deletes the existing tables.
@@ -156,7 +156,7 @@ function provisional(folder: string, tuning: LevelTuning, isNew: boolean): Opene
     confirm: async () => {
       isConfirmed = true;
       await discardUndo(folder);
-      if ([undefined, FORMAT_BEFORE].includes(formatOf(database)))
+      if ([undefined, FORMAT_WITHOUT_WAL].includes(formatOf(database)))
         await database.put(FORMAT_KEY, Buffer.from(FORMAT), { sync: true });
     },
     close: async () => {
@@ -190,7 +190,7 @@ function formatOf(database: LevelDatabase): string | undefined {
 }
 
 export function checkFormat(format: string | undefined, folder: string): void {
-  if (format === undefined || [FORMAT_BEFORE, ...Object.values(FORMATS)].includes(format)) return;
+  if (format === undefined || [FORMAT_WITHOUT_WAL, ...Object.values(FORMATS)].includes(format)) return;
   throw permanentRefusal(
     'UNAVAILABLE',
     `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT} to ${FORMAT_WITH_HEADERS}. ` +
@@ -199,23 +199,23 @@ export function checkFormat(format: string | undefined, folder: string): void {
 }
 
 /** Number of digits in Number.MAX_SAFE_INTEGER. */
-const DIGITS = 16;
-const KEY_AT = EXPIRY_PREFIX.length + DIGITS;
+const EXPIRY_TIME_DIGITS = 16;
+const EXPIRY_KEY_OFFSET = EXPIRY_PREFIX.length + EXPIRY_TIME_DIGITS;
 
 /** Returns the LevelDB key of an entry in the expiry index. These keys sort by expiry time. */
 export function expiryKey({ expiresAt, key }: Expiry): string {
-  return expiriesFrom(expiresAt) + key;
+  return expiryLowerBound(expiresAt) + key;
 }
 
 /** Returns the lower bound of the index keys that expire at or after `time`. */
-export function expiriesFrom(time: Micros): string {
-  return EXPIRY_PREFIX + String(time).padStart(DIGITS, '0');
+export function expiryLowerBound(time: Micros): string {
+  return EXPIRY_PREFIX + String(time).padStart(EXPIRY_TIME_DIGITS, '0');
 }
 
 /** Throws {@link CodecError} for a key that {@link expiryKey} did not make. */
 export function parseExpiryKey(text: string): Expiry {
-  const expiresAt = Number(text.slice(EXPIRY_PREFIX.length, KEY_AT));
-  const expiry = { key: text.slice(KEY_AT), expiresAt };
+  const expiresAt = Number(text.slice(EXPIRY_PREFIX.length, EXPIRY_KEY_OFFSET));
+  const expiry = { key: text.slice(EXPIRY_KEY_OFFSET), expiresAt };
   if (Number.isSafeInteger(expiresAt) && expiryKey(expiry) === text) return expiry;
   throw new CodecError(`invalid key in the expiry index: ${JSON.stringify(text)}`);
 }

@@ -4,7 +4,7 @@
  */
 import snappy from 'snappyjs';
 import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
-import { reportNativeGarbage } from './native-garbage.js';
+import { reportNativeGarbage } from './native-memory-pressure.js';
 
 export interface ByteRange {
   readonly from: Buffer;

@@ -4,7 +4,7 @@
  * stops at a limit.
  */
 import type { LevelDatabase } from './level-database.js';
-import { reportNativeGarbage } from './native-garbage.js';
+import { reportNativeGarbage } from './native-memory-pressure.js';
 
 /** The approximate native sizes of an empty iterator, and of an entry without its key and value. */
 const ITERATOR_BYTES = 4096;

@@ -7,7 +7,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { changesIn, lostAt, recordsOf, sequencesOf } from './level-log-format.js';
+import { changesIn, findMidLogCorruption, recordsOf, logSequenceRange } from './level-log-format.js';
 import { fileName, readManifest, type LevelManifest } from './level-manifest.js';
 
 /** What LevelDB must hold once it has replayed its logs. */
@@ -25,11 +25,12 @@ export async function checkLogs(folder: string, manifest: LevelManifest): Promis
   for (const number of numbers.filter((one) => one >= manifest.logNumber).sort((a, b) => a - b)) {
     const file = fileName(number, 'log');
     const log = await readFile(join(folder, file));
-    const at = lostAt(log);
+    const at = findMidLogCorruption(log);
     if (at !== undefined) throw new Error(`corruption: ${file} is damaged at byte ${at}, before intact writes`);
-    const sequences = sequencesOf(log);
+    const sequences = logSequenceRange(log);
     if (sequences === undefined) continue;
-    // The write-ahead log can replace the newest writes, but not writes that later ones follow.
+    // LevelDB's logs must have no gap. The write-ahead log can restore writes that are missing at their end, but not in
+    // the middle.
     const follows = last === undefined ? sequences.first <= manifest.lastSequence + 1 : sequences.first === last + 1;
     if (!follows || !numbers.includes(manifest.logNumber))
       throw new Error(`corruption: the log before ${file} is missing or truncated`);
@@ -49,7 +50,7 @@ export async function checkReplay(
   valueOf: (key: Buffer) => Uint8Array | undefined,
 ): Promise<void> {
   const replayed = (await readManifest(folder)).lastSequence;
-  if (replayed < lastSequence || (logs.length > 1 && !holdsAll(logs, valueOf)))
+  if (replayed < lastSequence || (logs.length > 1 && !hasAllLoggedWrites(logs, valueOf)))
     throw new Error('LevelDB could not read one of its log files');
 }
 
@@ -58,7 +59,7 @@ export function logNumberOf(name: string): number | undefined {
   return /^\d+\.log$/.test(name) ? Number.parseInt(name, 10) : undefined;
 }
 
-function holdsAll(logs: readonly Uint8Array[], valueOf: (key: Buffer) => Uint8Array | undefined): boolean {
+function hasAllLoggedWrites(logs: readonly Uint8Array[], valueOf: (key: Buffer) => Uint8Array | undefined): boolean {
   // An overwritten value differs too, so only the last change of each key counts.
   const differing = new Set<string>();
   for (const log of logs)

@@ -5,27 +5,27 @@ import { crc32c } from './crc32c.js';
 /** A LevelDB log consists of fixed-size blocks. Records are split into fragments that never cross a block boundary. */
 const BLOCK_BYTES = 32 * 1024;
 /** Fragment header: checksum (4 bytes), length (2) and type (1). */
-const HEAD_BYTES = 7;
-const LENGTH_AT = 4;
-const KIND_AT = 6;
-const FULL = 1;
-const FIRST = 2;
-const LAST = 4;
+const FRAGMENT_HEADER_BYTES = 7;
+const LENGTH_OFFSET = 4;
+const FRAGMENT_TYPE_OFFSET = 6;
+const FULL_FRAGMENT = 1;
+const FIRST_FRAGMENT = 2;
+const LAST_FRAGMENT = 4;
 
 /** LevelDB rotates each CRC and adds this constant, because a CRC over data that contains CRCs is weak. */
 const MASK_DELTA = 0xa282ead8;
 
 /** A log record is a write batch. Its header holds the first sequence number (8 bytes) and the number of changes (4). */
-const COUNT_AT = 8;
+const CHANGE_COUNT_OFFSET = 8;
 const BATCH_HEAD_BYTES = 12;
 const PUT = 1;
 
 /** Returns the range of sequence numbers in a log, or undefined if it has no intact write. */
-export function sequencesOf(log: Uint8Array): { readonly first: number; readonly last: number } | undefined {
+export function logSequenceRange(log: Uint8Array): { readonly first: number; readonly last: number } | undefined {
   let first: number | undefined;
   let last = 0;
   for (const record of recordsOf(log)) {
-    const sequences = sequencesIn(record);
+    const sequences = recordSequenceRange(record);
     first ??= sequences.first;
     last = sequences.last;
   }
@@ -33,9 +33,9 @@ export function sequencesOf(log: Uint8Array): { readonly first: number; readonly
 }
 
 /** Returns the sequence numbers of a log record's first and last change. */
-export function sequencesIn(record: Buffer): { readonly first: number; readonly last: number } {
+export function recordSequenceRange(record: Buffer): { readonly first: number; readonly last: number } {
   const first = Number(record.readBigUint64LE());
-  return { first, last: first + record.readUint32LE(COUNT_AT) - 1 };
+  return { first, last: first + record.readUint32LE(CHANGE_COUNT_OFFSET) - 1 };
 }
 
 /** Yields the changes of a log record. A deletion has no value. */
@@ -47,20 +47,20 @@ export function* changesIn(record: Buffer): Generator<{ readonly key: Buffer; re
 }
 
 /** Returns the offset of corruption that is followed by another write, or undefined. A torn tail is ignored. */
-export function lostAt(log: Uint8Array): number | undefined {
+export function findMidLogCorruption(log: Uint8Array): number | undefined {
   let wrongAt: number | undefined;
   for (let block = 0; block < log.length; block += BLOCK_BYTES) {
     const end = Math.min(block + BLOCK_BYTES, log.length);
-    for (let at = block; end - at >= HEAD_BYTES;) {
-      const kind = kindAt(log, at, end);
+    for (let at = block; end - at >= FRAGMENT_HEADER_BYTES;) {
+      const kind = fragmentTypeAt(log, at, end);
       if (kind === undefined) {
         // The length field may be corrupt, so search for the next fragment byte by byte.
         wrongAt ??= at;
         at += 1;
         continue;
       }
-      if (wrongAt !== undefined && (kind === FULL || kind === FIRST)) return wrongAt;
-      at += HEAD_BYTES + lengthAt(log, at);
+      if (wrongAt !== undefined && (kind === FULL_FRAGMENT || kind === FIRST_FRAGMENT)) return wrongAt;
+      at += FRAGMENT_HEADER_BYTES + lengthAt(log, at);
     }
   }
   return undefined;
@@ -68,24 +68,28 @@ export function lostAt(log: Uint8Array): number | undefined {
 
 /** Yields the records of a LevelDB log or manifest (same format), stopping at the first damaged one. */
 export function* recordsOf(log: Uint8Array): Generator<Buffer> {
-  for (const record of recordsPastDamage(log)) {
+  for (const record of recordsAndDamageOffsets(log)) {
     if (typeof record === 'number') return;
     yield record;
   }
 }
 
 /** Yields every intact record, and between them the offset of each damaged or incomplete fragment. */
-export function* recordsPastDamage(log: Uint8Array): Generator<Buffer | number> {
+export function* recordsAndDamageOffsets(log: Uint8Array): Generator<Buffer | number> {
   let fragments: Uint8Array[] | undefined;
   for (let block = 0; block < log.length; block += BLOCK_BYTES) {
     const end = Math.min(block + BLOCK_BYTES, log.length);
     // After damage, this follows the length field and does not search, because a stored value could imitate a fragment.
-    for (let at = block; at < end && block + BLOCK_BYTES - at >= HEAD_BYTES; at += HEAD_BYTES + lengthAt(log, at)) {
-      const kind = end - at < HEAD_BYTES ? undefined : kindAt(log, at, end);
-      if (kind === FULL || kind === FIRST) fragments = [];
+    for (
+      let at = block;
+      at < end && block + BLOCK_BYTES - at >= FRAGMENT_HEADER_BYTES;
+      at += FRAGMENT_HEADER_BYTES + lengthAt(log, at)
+    ) {
+      const kind = end - at < FRAGMENT_HEADER_BYTES ? undefined : fragmentTypeAt(log, at, end);
+      if (kind === FULL_FRAGMENT || kind === FIRST_FRAGMENT) fragments = [];
       if (kind === undefined) yield at;
-      else fragments?.push(log.subarray(at + HEAD_BYTES, at + HEAD_BYTES + lengthAt(log, at)));
-      const isLast = kind === FULL || kind === LAST;
+      else fragments?.push(log.subarray(at + FRAGMENT_HEADER_BYTES, at + FRAGMENT_HEADER_BYTES + lengthAt(log, at)));
+      const isLast = kind === FULL_FRAGMENT || kind === LAST_FRAGMENT;
       if (isLast && fragments !== undefined) yield Buffer.concat(fragments);
       if (isLast || kind === undefined) fragments = undefined;
     }
@@ -94,15 +98,18 @@ export function* recordsPastDamage(log: Uint8Array): Generator<Buffer | number> 
 }
 
 /** Returns the type of the fragment at `at`, or undefined if no intact fragment starts there. */
-function kindAt(log: Uint8Array, at: number, end: number): number | undefined {
-  const kind = log[at + KIND_AT]!;
+function fragmentTypeAt(log: Uint8Array, at: number, end: number): number | undefined {
+  const kind = log[at + FRAGMENT_TYPE_OFFSET]!;
   const length = lengthAt(log, at);
-  if (kind < FULL || kind > LAST || at + HEAD_BYTES + length > end) return undefined;
-  return checksumOf(log.subarray(at + KIND_AT, at + HEAD_BYTES + length)) === checksumAt(log, at) ? kind : undefined;
+  if (kind < FULL_FRAGMENT || kind > LAST_FRAGMENT || at + FRAGMENT_HEADER_BYTES + length > end) return undefined;
+  return checksumOf(log.subarray(at + FRAGMENT_TYPE_OFFSET, at + FRAGMENT_HEADER_BYTES + length)) ===
+    checksumAt(log, at)
+    ? kind
+    : undefined;
 }
 
 function lengthAt(log: Uint8Array, at: number): number {
-  return log[at + LENGTH_AT]! | (log[at + LENGTH_AT + 1]! << 8);
+  return log[at + LENGTH_OFFSET]! | (log[at + LENGTH_OFFSET + 1]! << 8);
 }
 
 /** Reads the stored checksum at an offset. */

@@ -9,12 +9,12 @@ import type { LevelDatabase } from './level-database.js';
 const SYNC_BUDGET_MS = 2;
 const SYNC_KEYS_MAX = 128;
 /** After a synchronous read blocks the event loop for too long, this many later reads use the thread pool instead. */
-const CALLS_IN_POOL = 64;
+const ASYNC_READS_AFTER_STALL = 64;
 
 type Values = (Uint8Array | undefined)[];
 
 export class LevelReader {
-  #callsInPool = 0;
+  #asyncReadsLeft = 0;
 
   constructor(
     private readonly database: LevelDatabase,
@@ -23,8 +23,8 @@ export class LevelReader {
 
   /** Returns the keys' values in the given order. LevelDB errors propagate unchanged. */
   async read(keys: readonly string[]): Promise<Values> {
-    const values = this.#callsInPool > 0 ? [] : this.#readSync(keys);
-    if (this.#callsInPool > 0) this.#callsInPool -= 1;
+    const values = this.#asyncReadsLeft > 0 ? [] : this.#readSync(keys);
+    if (this.#asyncReadsLeft > 0) this.#asyncReadsLeft -= 1;
     if (values.length === keys.length) return values;
     return values.concat(await this.database.getMany(keys.slice(values.length)));
   }
@@ -36,7 +36,7 @@ export class LevelReader {
     for (const key of keys.slice(0, SYNC_KEYS_MAX)) {
       values.push(this.database.getSync(key));
       if (this.monotonicMs() <= deadline) continue;
-      this.#callsInPool = CALLS_IN_POOL;
+      this.#asyncReadsLeft = ASYNC_READS_AFTER_STALL;
       break;
     }
     return values;

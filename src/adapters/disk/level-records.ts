@@ -6,7 +6,7 @@ import { readEntries, type Bounds } from './level-iterator.js';
 import { LevelReader } from './level-reader.js';
 import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { damagedRecord } from './store-failures.js';
-import { pointerIn, recordAt, recordHeaderIn, type ValuePointer } from './value-pointer.js';
+import { decodePointer, recordAt, recordHeaderIn, type ValuePointer } from './value-pointer.js';
 import type { ValueReader } from './value-reader.js';
 
 /** A page ends once more than this has been read for it, which bounds its memory if values are large. */
@@ -15,7 +15,7 @@ const READ_BYTES_MAX = 4 * 1024 * 1024;
 type Decode = typeof viewRecord;
 
 /** What LevelDB holds for a key. */
-interface Stored {
+interface StoredEntry {
   readonly key: string;
   readonly bytes: Uint8Array | undefined;
   readonly pointer: ValuePointer | undefined;
@@ -23,7 +23,7 @@ interface Stored {
   readonly isSelected: boolean;
 }
 
-const everyKey = (): boolean => true;
+const selectEveryKey = (): boolean => true;
 
 export class LevelRecords {
   readonly #reader: LevelReader;
@@ -46,7 +46,7 @@ export class LevelRecords {
   }
 
   async scan(bounds: Bounds, limit: number): Promise<RecordPage> {
-    const { entries, through } = await this.#list(bounds, { limit, selects: everyKey });
+    const { entries, through } = await this.#list(bounds, { limit, selects: selectEveryKey });
     const records = await this.#decode(entries, decodeStoredRecord);
     return {
       entries: entries.map(({ key }, at): StoreEntry => ({ key, record: records[at]! })),
@@ -57,7 +57,7 @@ export class LevelRecords {
   async headers(bounds: Bounds, query: HeaderQuery): Promise<RangePage<HeaderEntry>> {
     const { entries, through } = await this.#list(bounds, query);
     const records = await this.#decode(entries, viewRecord);
-    const entryOf = ({ key, pointer, isSelected }: Stored, at: number): HeaderEntry => ({
+    const entryOf = ({ key, pointer, isSelected }: StoredEntry, at: number): HeaderEntry => ({
       key,
       header: records[at] ?? recordHeaderIn(pointer!),
       record: isSelected ? records[at] : undefined,
@@ -65,21 +65,21 @@ export class LevelRecords {
     return { entries: entries.map(entryOf), through };
   }
 
-  async #lookUp(keys: readonly string[], isSelected: boolean): Promise<Stored[]> {
+  async #lookUp(keys: readonly string[], isSelected: boolean): Promise<StoredEntry[]> {
     const found = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
-    return keys.map((key, at) => ({ key, bytes: found[at], pointer: pointerIn(key, found[at]), isSelected }));
+    return keys.map((key, at) => ({ key, bytes: found[at], pointer: decodePointer(key, found[at]), isSelected }));
   }
 
-  async #list(bounds: Bounds, query: HeaderQuery): Promise<RangePage<Stored>> {
+  async #list(bounds: Bounds, query: HeaderQuery): Promise<RangePage<StoredEntry>> {
     const { limit, bytesMax = Infinity, selects, countsAll = selects === undefined } = query;
     // Read one record beyond the limit, to find out whether the range continues.
     const found = await readEntries(this.database, bounds, limit + 1, Math.min(bytesMax, READ_BYTES_MAX));
-    const entries: Stored[] = [];
+    const entries: StoredEntry[] = [];
     let [counted, toRead] = [0, 0];
     for (const [prefixed, bytes] of found.entries) {
       if (entries.length === limit || counted > bytesMax || toRead > READ_BYTES_MAX) break;
       const key = prefixed.slice(RECORD_PREFIX.length);
-      const stored = { key, bytes, pointer: pointerIn(key, bytes), isSelected: selects?.(key) === true };
+      const stored = { key, bytes, pointer: decodePointer(key, bytes), isSelected: selects?.(key) === true };
       entries.push(stored);
       if (countsAll || stored.isSelected) counted += stored.pointer?.recordBytes ?? bytes.length;
       toRead += pointerToFollow(stored)?.recordBytes ?? 0;
@@ -88,21 +88,21 @@ export class LevelRecords {
   }
 
   /** Returns undefined for a missing key, and for a pointer that need not be followed. */
-  async #decode(found: readonly Stored[], decode: Decode): Promise<(ReplicaRecord | undefined)[]> {
+  async #decode(found: readonly StoredEntry[], decode: Decode): Promise<(ReplicaRecord | undefined)[]> {
     const followed = found.map(pointerToFollow);
     const entries = await this.values.read(followed);
     return found.map(({ key, bytes, pointer }, at) => {
-      if (pointer === undefined) return bytes && decodeAt(key, bytes, decode);
+      if (pointer === undefined) return bytes && decodeRecordOfKey(key, bytes, decode);
       return followed[at] && recordAt(key, pointer, entries[at], decode);
     });
   }
 }
 
-function pointerToFollow({ pointer, isSelected }: Stored): ValuePointer | undefined {
+function pointerToFollow({ pointer, isSelected }: StoredEntry): ValuePointer | undefined {
   return isSelected || pointer?.hasHeader === false ? pointer : undefined;
 }
 
-function decodeAt(key: string, bytes: Uint8Array, decode: Decode): ReplicaRecord {
+function decodeRecordOfKey(key: string, bytes: Uint8Array, decode: Decode): ReplicaRecord {
   try {
     // LevelDB returns Buffers, which would deoptimize the decoders that V8 compiled for plain Uint8Arrays.
     return decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));

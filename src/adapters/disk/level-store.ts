@@ -1,5 +1,5 @@
 /** A node's LevelDB store, which receives the records checkpointed from the write-ahead log. */
-import { closedFailure } from '../../core/errors.js';
+import { storeClosedError } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { endOfPrefix, type KeyRange } from '../../core/scan/key-range.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
@@ -20,7 +20,7 @@ import {
 } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
 import {
-  expiriesFrom,
+  expiryLowerBound,
   expiryKey,
   parseExpiryKey,
   EXPIRY_PREFIX,
@@ -35,15 +35,15 @@ import {
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { readEntries, type Bounds } from './level-iterator.js';
-import { deleteLeftoverTables, tablesInUse } from './level-leftovers.js';
+import { deleteLeftoverTables, tablesInUse } from './level-orphan-tables.js';
 import { LevelRecords } from './level-records.js';
 import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
-import { HeaderConversion } from './header-conversion.js';
-import { changesOf, metadataKey } from './level-changes.js';
+import { HeaderConversion } from './store-format-migration.js';
+import { toLevelChanges, metadataKey } from './level-changes.js';
 import { isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
 import { LevelStoreFiles } from './store-files.js';
-import { ValueCollector } from './value-collector.js';
+import { ValueFileGc } from './value-file-gc.js';
 import { ValueFiles } from './value-files.js';
 import { ValueReader } from './value-reader.js';
 import { withoutRetained } from '../../core/register/state.js';
@@ -60,7 +60,7 @@ export interface LevelStoreOptions extends LevelTuning {
   readonly valueFiles?: (() => boolean) | 'remove' | undefined;
   /** Like `valueFiles`, for format 5: record headers and retained outcomes. Removing the value files removes these too. */
   readonly recordHeaders?: (() => boolean) | 'remove' | undefined;
-  /** Is asked before the value files are removed, and can veto it. */
+  /** Called before the value files are removed. Resolving with false cancels the removal. */
   readonly mayConvert?: (store: Store) => Promise<boolean>;
 }
 
@@ -95,75 +95,84 @@ async function closeAndThrow(store: Store, folder: string, error: unknown): Prom
  */
 const NEEDS_DRIVE_FLUSH = process.platform === 'darwin';
 
-type MakeWrite = (make: MakeChanges) => Promise<void>;
+type EnqueueWrite = (make: MakeChanges) => Promise<void>;
 
 class LevelStore implements ProvisionalStore {
   mayBeDamaged = false;
   files: Store['files'];
-  readonly #opened: OpenedDatabase;
+  readonly #openedDatabase: OpenedDatabase;
   readonly #options: LevelStoreOptions;
   readonly #database: LevelDatabase;
   readonly #folder: string;
   readonly #records: LevelRecords;
   readonly #writer: LevelWriter;
-  readonly #values: ValueFiles;
+  readonly #valueFiles: ValueFiles;
   readonly #valueReader: ValueReader;
-  readonly #headers: HeaderConversion;
+  readonly #headerConversion: HeaderConversion;
   readonly #mayStartValueFiles: () => boolean;
   readonly #mayStartHeaders: () => boolean;
   /** Reads in flight, which may hold pointers into any value file. */
-  readonly #reads = new Set<Promise<unknown>>();
+  readonly #readsInFlight = new Set<Promise<unknown>>();
   #compactor: LevelCompactor | undefined;
   /** Resolves when all queued writes have completed. */
-  #written = Promise.resolve();
+  #writeQueueTail = Promise.resolve();
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(opened: OpenedDatabase, options: LevelStoreOptions) {
     const [{ database }, { folder, valueFiles, recordHeaders }] = [opened, options];
-    this.#opened = opened;
+    this.#openedDatabase = opened;
     this.#options = options;
     this.#database = database;
     this.#folder = folder;
     this.#writer = new LevelWriter(database);
-    this.#values = new ValueFiles(folder, options.valueFileBytes);
-    this.#valueReader = new ValueReader(this.#values);
+    this.#valueFiles = new ValueFiles(folder, options.valueFileBytes);
+    this.#valueReader = new ValueReader(this.#valueFiles);
     this.#valueReader.isStrict = true;
     this.#records = new LevelRecords(database, this.#valueReader);
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
     this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
-    const write: MakeWrite = (make) => this.#queued(make);
-    this.#headers = new HeaderConversion({ database, values: this.#values, reader: this.#valueReader, write });
+    const write: EnqueueWrite = (make) => this.#enqueueWriteAsync(make);
+    this.#headerConversion = new HeaderConversion({
+      database,
+      values: this.#valueFiles,
+      reader: this.#valueReader,
+      write,
+    });
   }
 
-  /** Reads the value files only if damage in them could hide a record's ballots. */
+  /**
+   * Opens the value files. Verifies their content only if pointers without headers may remain, because a damaged entry
+   * then also loses its record's ballots.
+   */
   async open(): Promise<void> {
-    let damaged = await this.#values.open(this.#database);
-    if (this.#headers.mayHaveOldPointers) {
-      damaged = await this.#values.verify(this.#options.onVerified);
-      if (damaged.size > 0) await this.#headers.checkOldPointers(damaged);
+    let damaged = await this.#valueFiles.open(this.#database);
+    if (this.#headerConversion.mayHaveOldPointers) {
+      damaged = await this.#valueFiles.verify(this.#options.onVerified);
+      if (damaged.size > 0) await this.#headerConversion.checkOldPointers(damaged);
     }
     this.mayBeDamaged = damaged.size > 0;
   }
 
   async confirm(): Promise<void> {
     const { folder, compaction, valueFiles, onVerified, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
-    const [database, values] = [this.#database, this.#values];
-    await this.#opened.confirm();
+    const [database, values] = [this.#database, this.#valueFiles];
+    await this.#openedDatabase.confirm();
     this.#valueReader.isStrict = false;
     await values.deleteUnlisted();
-    const write: MakeWrite = (make) => this.#queued(make);
-    const collector = new ValueCollector({
+    const write: EnqueueWrite = (make) => this.#enqueueWriteAsync(make);
+    const collector = new ValueFileGc({
       database,
       values,
       reader: this.#valueReader,
       write,
-      readsEnded: () => Promise.allSettled(this.#reads),
+      readsEnded: () => Promise.allSettled(this.#readsInFlight),
     });
     const isVetoed = valueFiles === 'remove' && (await this.#options.mayConvert?.(this)) === false;
-    if (!isVetoed && [valueFiles, this.#options.recordHeaders].includes('remove')) await this.#headers.removeHeaders();
+    if (!isVetoed && [valueFiles, this.#options.recordHeaders].includes('remove'))
+      await this.#headerConversion.removeHeaders();
     if (!isVetoed && valueFiles === 'remove') await collector.removeFiles(onVerified);
-    if (compaction !== undefined) this.#headers.start(this.#mayStartHeaders, compaction);
+    if (compaction !== undefined) this.#headerConversion.start(this.#mayStartHeaders, compaction);
     const sizes = { writeBufferBytes, tableBytes: this.#options.tableBytes ?? TABLE_BYTES };
     this.#compactor = compaction && new LevelCompactor({ ...compaction, ...sizes, database, folder, write, collector });
     const rewrite = (id: number): Promise<unknown> => this.#compactor?.rewrite(id) ?? collector.collect(id);
@@ -171,21 +180,21 @@ class LevelStore implements ProvisionalStore {
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
-    this.#answer(() => this.#records.read(keys), done, []);
+    this.#runRead(() => this.#records.read(keys), done, []);
   }
 
   readHeaders(keys: readonly string[], done: Done<readonly (RecordHeader | undefined)[]>): void {
-    this.#answer(() => this.#records.readHeaders(keys), done, []);
+    this.#runRead(() => this.#records.readHeaders(keys), done, []);
   }
 
   write(given: StoreBatch, done: (error: Error | null) => void): void {
     // After a conversion, the write-ahead log can still hold retained outcomes.
     const batch = this.#options.recordHeaders === 'remove' ? withoutRetainedOutcomes(given) : given;
-    const values = this.#values.files.size > 0 || this.#mayStartValueFiles() ? this.#values : undefined;
+    const values = this.#valueFiles.files.size > 0 || this.#mayStartValueFiles() ? this.#valueFiles : undefined;
     // If this write fails, the batch is stored without headers or fails too.
-    if (this.#shouldStartHeaders(batch, values)) this.#headers.enable().catch(() => undefined);
-    this.#change(
-      () => changesOf(batch, this.#database, values),
+    if (this.#shouldStartHeaders(batch, values)) this.#headerConversion.enable().catch(() => undefined);
+    this.#enqueueWrite(
+      () => toLevelChanges(batch, this.#database, values),
       (error) => {
         if (error === null) this.#compactor?.changed(batch);
         done(error);
@@ -194,12 +203,12 @@ class LevelStore implements ProvisionalStore {
   }
 
   headers(range: KeyRange, query: HeaderQuery, done: Done<RangePage<HeaderEntry>>): void {
-    this.#answer(() => this.#records.headers(boundsOf(range), query), done, NO_ENTRIES);
+    this.#runRead(() => this.#records.headers(boundsOf(range), query), done, NO_ENTRIES);
   }
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const bounds = { gt: RECORD_PREFIX + after, lt: RECORDS_END };
-    this.#answer(() => this.#records.scan(bounds, limit), done, { entries: [], more: false });
+    this.#runRead(() => this.#records.scan(bounds, limit), done, { entries: [], more: false });
   }
 
   metadata(
@@ -209,32 +218,34 @@ class LevelStore implements ProvisionalStore {
     limit: number,
     done: Done<readonly MetadataEntry[]>,
   ): void {
-    this.#answer(() => this.#listMetadata(space, prefix, after, limit), done, []);
+    this.#runRead(() => this.#listMetadata(space, prefix, after, limit), done, []);
   }
 
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
-    this.#answer(() => this.#listExpiries(after, until, limit), done, []);
+    this.#runRead(() => this.#listExpiries(after, until, limit), done, []);
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: (error: Error | null) => void): void {
-    this.#change(() => expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })), done);
+    this.#enqueueWrite(() => expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })), done);
   }
 
   /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
-    this.#closing ??= Promise.all([this.#written, this.#compactor?.stop(), this.#headers.stop()]).then(async () => {
-      await Promise.allSettled(this.#reads);
-      const inUse = isDiskFull(this.#failure) ? tablesInUse(this.#database) : undefined;
-      await this.#opened.close();
-      await this.#values.close();
-      // If this fails, the next opening deletes them.
-      if (inUse !== undefined) await deleteLeftoverTables(this.#folder, inUse).catch(() => undefined);
-    });
+    this.#closing ??= Promise.all([this.#writeQueueTail, this.#compactor?.stop(), this.#headerConversion.stop()]).then(
+      async () => {
+        await Promise.allSettled(this.#readsInFlight);
+        const inUse = isDiskFull(this.#failure) ? tablesInUse(this.#database) : undefined;
+        await this.#openedDatabase.close();
+        await this.#valueFiles.close();
+        // If this fails, the next opening deletes them.
+        if (inUse !== undefined) await deleteLeftoverTables(this.#folder, inUse).catch(() => undefined);
+      },
+    );
     return this.#closing;
   }
 
   #shouldStartHeaders({ records }: StoreBatch, values: ValueFiles | undefined): boolean {
-    if (this.#values.hasHeaders) return false;
+    if (this.#valueFiles.hasHeaders) return false;
     const isAllowed = values !== undefined && this.#mayStartHeaders();
     return records.some(
       ({ record }) =>
@@ -242,15 +253,16 @@ class LevelStore implements ProvisionalStore {
     );
   }
 
-  #queued(make: MakeChanges): Promise<void> {
+  #enqueueWriteAsync(make: MakeChanges): Promise<void> {
     return new Promise((resolve, reject) =>
-      this.#change(make, (error) => (error === null ? resolve() : reject(error))),
+      this.#enqueueWrite(make, (error) => (error === null ? resolve() : reject(error))),
     );
   }
 
-  #change(make: MakeChanges, done: (error: Error | null) => void): void {
-    if (this.#closing === undefined) this.#written = this.#written.then(async () => done(await this.#write(make)));
-    else setImmediate(done, closedFailure());
+  #enqueueWrite(make: MakeChanges, done: (error: Error | null) => void): void {
+    if (this.#closing === undefined)
+      this.#writeQueueTail = this.#writeQueueTail.then(async () => done(await this.#write(make)));
+    else setImmediate(done, storeClosedError());
   }
 
   /**
@@ -260,14 +272,14 @@ class LevelStore implements ProvisionalStore {
   async #write(make: MakeChanges): Promise<Error | null> {
     if (this.#failure !== undefined) return this.#failure;
     try {
-      this.#values.begin();
-      await this.#writer.stage(this.#values.withListing(await make()));
+      this.#valueFiles.begin();
+      await this.#writer.stage(this.#valueFiles.withListing(await make()));
     } catch (error) {
       // A record could not be encoded. Nothing was written, so the store stays usable.
       return error instanceof Error ? error : new Error(String(error));
     }
     try {
-      await this.#values.append();
+      await this.#valueFiles.append();
       await this.#writer.commit();
       if (NEEDS_DRIVE_FLUSH) await syncFolder(this.#folder);
       return null;
@@ -279,7 +291,7 @@ class LevelStore implements ProvisionalStore {
 
   async #listExpiries(after: Expiry | null, until: Micros, limit: number): Promise<Expiry[]> {
     const gt = after === null ? EXPIRY_PREFIX : expiryKey(after);
-    const { entries } = await readEntries(this.#database, { gt, lt: expiriesFrom(until + 1) }, limit);
+    const { entries } = await readEntries(this.#database, { gt, lt: expiryLowerBound(until + 1) }, limit);
     return entries.map(([key]) => parseExpiryKey(key));
   }
 
@@ -291,20 +303,20 @@ class LevelStore implements ProvisionalStore {
     return entries.map(([name, bytes]): MetadataEntry => ({ name: name.slice(first.length), bytes }));
   }
 
-  #answer<T>(read: () => Promise<T>, done: Done<T>, nothing: NoInfer<T>): void {
-    const found = this.#closing === undefined ? read() : Promise.reject(closedFailure());
-    const ended = (): boolean => this.#reads.delete(found);
-    this.#reads.add(found);
+  #runRead<T>(read: () => Promise<T>, done: Done<T>, nothing: NoInfer<T>): void {
+    const found = this.#closing === undefined ? read() : Promise.reject(storeClosedError());
+    const ended = (): boolean => this.#readsInFlight.delete(found);
+    this.#readsInFlight.add(found);
     found.then(ended, ended);
     found.then(
       (result) => done(null, result),
-      (error: unknown) => done(this.#problem(error), nothing),
+      (error: unknown) => done(this.#toReadError(error), nothing),
     );
   }
 
-  #problem(error: unknown): Error {
+  #toReadError(error: unknown): Error {
     if (error instanceof CodecError) return error;
-    return this.#closing === undefined ? readFailure(this.#folder, error) : closedFailure();
+    return this.#closing === undefined ? readFailure(this.#folder, error) : storeClosedError();
   }
 }
 

@@ -13,7 +13,7 @@ import { PRIVATE_FOLDER, readIfExists, sizeIfExists, syncFile, syncFolder } from
 
 export const UNDO_FOLDER = 'undo';
 const DATA_FILE = /^(\d+\.(log|ldb|sst)|MANIFEST-\d+)$/;
-const NO_HARD_LINKS = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV'];
+const LINK_UNSUPPORTED_CODES = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV'];
 
 /** Preserves the files of a closed database. */
 export async function saveUndo(folder: string, { logNumber }: LevelManifest): Promise<void> {
@@ -82,7 +82,10 @@ async function lastSequenceIn(folder: string): Promise<number> {
   return (await checkLogs(folder, await readManifest(folder))).lastSequence;
 }
 
-/** Keeps every log that has writes, because this start wrote none: such a log was copied here in the meantime. */
+/**
+ * Deletes the data files that are not in `old`, except non-empty logs. This process has written nothing yet, so such a
+ * log must have been copied into the folder.
+ */
 async function removeNewFiles(folder: string, old: readonly string[]): Promise<void> {
   for (const name of await dataFilesIn(folder)) {
     const path = join(folder, name);
@@ -98,7 +101,7 @@ async function linkOrCopy(from: string, to: string): Promise<void> {
   try {
     await link(from, to);
   } catch (error) {
-    if (!NO_HARD_LINKS.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    if (!LINK_UNSUPPORTED_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     await copyDurably(from, to);
   }
 }

@@ -8,53 +8,53 @@ import {
   ballotField,
   bytesField,
   flag,
-  group,
+  objectField,
   keyField,
   list,
-  micros,
+  microsField,
   messageCodec,
-  optional,
+  nullable,
   text,
   uint,
   versionField,
-  word,
+  enumField,
 } from '../wire/field-codecs.js';
 import { stateField } from '../wire/state-codec.js';
 
 const NODES_MAX = 1_024;
 
-const node = text(NODE_NAME_LENGTH_MAX);
+const nodeNameField = text(NODE_NAME_LENGTH_MAX);
 
-const side = group<ConflictSide>({
+const conflictSideField = objectField<ConflictSide>({
   version: versionField,
   ballot: ballotField,
-  encoding: word(['bytes', 'msgpack']),
-  value: optional(bytesField),
+  encoding: enumField(['bytes', 'msgpack']),
+  value: nullable(bytesField),
   valueBytes: uint(),
 });
 
 type MetadataMessage = ({ readonly kind: 'hint' } & StoredHint) | ({ readonly kind: 'conflict' } & Conflict);
 
 const codec = messageCodec<MetadataMessage>({
-  hint: { target: node, key: keyField, ballot: ballotField, state: stateField, storedAtMs: uint() },
+  hint: { target: nodeNameField, key: keyField, ballot: ballotField, state: stateField, storedAtMs: uint() },
   conflict: {
     key: keyField,
-    discarded: side,
-    winner: side,
+    discarded: conflictSideField,
+    winner: conflictSideField,
     certain: flag,
-    heldBy: list(node, NODES_MAX),
-    seenAt: micros,
+    heldBy: list(nodeNameField, NODES_MAX),
+    seenAt: microsField,
   },
 });
 
 export const metadataCodec: MetadataCodec = {
   packHint: (hint) => codec.pack({ kind: 'hint', ...hint }),
-  unpackHint: (bytes) => unpacked(bytes, 'hint'),
+  unpackHint: (bytes) => unpackMetadata(bytes, 'hint'),
   packConflict: (conflict) => codec.pack({ kind: 'conflict', ...conflict }),
-  unpackConflict: (bytes) => unpacked(bytes, 'conflict'),
+  unpackConflict: (bytes) => unpackMetadata(bytes, 'conflict'),
 };
 
-function unpacked<K extends MetadataMessage['kind']>(
+function unpackMetadata<K extends MetadataMessage['kind']>(
   bytes: Uint8Array,
   kind: K,
 ): Extract<MetadataMessage, { kind: K }> {

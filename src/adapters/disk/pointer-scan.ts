@@ -5,12 +5,15 @@ import { RECORD_PREFIX, RECORDS_END, type LevelDatabase } from './level-database
 import { readEntries } from './level-iterator.js';
 import type { LevelChange, MakeChanges } from './level-writer.js';
 import { decodeRecord } from './record-codec.js';
-import { pointerIn, recordAt, type ValuePointer } from './value-pointer.js';
+import { decodePointer, recordAt, type ValuePointer } from './value-pointer.js';
 import type { ValueReader } from './value-reader.js';
 
-/** Limits of one write. They equal those of a checkpoint's slices, with which the writes alternate. */
-export const STEP_ENTRIES = 2_048;
-export const STEP_BYTES = 4 * 1024 * 1024;
+/**
+ * Size limits of one batch of rewritten pointers. They match the limits of a checkpoint's batches, which share the
+ * write queue.
+ */
+export const WRITE_BATCH_ENTRIES = 2_048;
+export const WRITE_BATCH_BYTES = 4 * 1024 * 1024;
 
 export interface PointerScanDeps {
   readonly database: LevelDatabase;
@@ -19,45 +22,50 @@ export interface PointerScanDeps {
   readonly write: (make: MakeChanges) => Promise<void>;
 }
 
-export interface PointedEntry {
+export interface PointerWithEntry {
   readonly key: string;
   readonly pointer: ValuePointer;
   /** Undefined if the entry cannot be read. It has not been verified. */
   readonly entry: Buffer | undefined;
 }
 
-type Select = (pointer: ValuePointer) => boolean;
+type PointerFilter = (pointer: ValuePointer) => boolean;
 
 /** Yields the keys of the selected pointers, at most one write's worth at a time. A step may be empty. */
-export async function* keysWithPointers(database: LevelDatabase, select: Select): AsyncGenerator<string[]> {
+export async function* keysWithPointers(database: LevelDatabase, select: PointerFilter): AsyncGenerator<string[]> {
   for (let after = RECORD_PREFIX, more = true; more;) {
-    const { entries, isCut } = await readEntries(database, { gt: after, lt: RECORDS_END }, STEP_ENTRIES, STEP_BYTES);
+    const { entries, isCut } = await readEntries(
+      database,
+      { gt: after, lt: RECORDS_END },
+      WRITE_BATCH_ENTRIES,
+      WRITE_BATCH_BYTES,
+    );
     const step: string[] = [];
     let bytes = 0;
     for (const [prefixed, stored] of entries) {
       const key = prefixed.slice(RECORD_PREFIX.length);
-      const pointer = pointerIn(key, stored);
+      const pointer = decodePointer(key, stored);
       if (pointer === undefined || !select(pointer)) continue;
       step.push(key);
-      if ((bytes += pointer.recordBytes) < STEP_BYTES) continue;
+      if ((bytes += pointer.recordBytes) < WRITE_BATCH_BYTES) continue;
       yield step.splice(0);
       bytes = 0;
     }
     yield step;
-    more = isCut || entries.length === STEP_ENTRIES;
+    more = isCut || entries.length === WRITE_BATCH_ENTRIES;
     after = entries.at(-1)?.[0] ?? after;
   }
 }
 
 /** Reads the entries of those keys whose pointers are still selected. */
-export async function pointedEntries(
+export async function readPointerTargets(
   { database, reader }: Pick<PointerScanDeps, 'database' | 'reader'>,
   keys: readonly string[],
-  select: Select,
-): Promise<PointedEntry[]> {
+  select: PointerFilter,
+): Promise<PointerWithEntry[]> {
   const stored = await database.getMany(keys.map((key) => RECORD_PREFIX + key));
   const pointers = keys
-    .map((key, at) => pointerIn(key, stored[at]))
+    .map((key, at) => decodePointer(key, stored[at]))
     .map((one) => (one && select(one) ? one : undefined));
   const entries = await reader.read(pointers);
   return pointers.flatMap((pointer, at) =>
@@ -71,24 +79,24 @@ export async function pointedEntries(
  */
 export async function rewritePointers(
   deps: PointerScanDeps,
-  select: Select,
-  replace: (found: PointedEntry) => Uint8Array | undefined,
+  select: PointerFilter,
+  replace: (found: PointerWithEntry) => Uint8Array | undefined,
   afterStep?: (keys: number) => unknown,
 ): Promise<void> {
-  const changes = function* (entries: readonly PointedEntry[]): Generator<LevelChange> {
+  const changes = function* (entries: readonly PointerWithEntry[]): Generator<LevelChange> {
     for (const found of entries) {
       const value = replace(found);
       if (value !== undefined) yield { key: RECORD_PREFIX + found.key, value, encodedBytes: found.pointer.recordBytes };
     }
   };
   for await (const keys of keysWithPointers(deps.database, select)) {
-    if (keys.length > 0) await deps.write(async () => changes(await pointedEntries(deps, keys, select)));
+    if (keys.length > 0) await deps.write(async () => changes(await readPointerTargets(deps, keys, select)));
     await afterStep?.(keys.length);
   }
 }
 
 /** Returns undefined if the entry is damaged or missing. */
-export function intactRecord({ key, pointer, entry }: PointedEntry): ReplicaRecord | undefined {
+export function intactRecord({ key, pointer, entry }: PointerWithEntry): ReplicaRecord | undefined {
   try {
     const record = recordAt(key, pointer, entry, decodeRecord);
     return isDamaged(record) ? undefined : record;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 export const PRIVATE_FOLDER = 0o700;
 export const PRIVATE_FILE = 0o600;
-const OTHERS = 0o077;
+const GROUP_AND_OTHER_BITS = 0o077;
 
 /**
  * Recursively removes group and other permissions. Owner permissions are unchanged. Skips symbolic links, whose targets
@@ -29,7 +29,7 @@ function ignoreUnreadable(error: unknown): void {
 export async function restrictToOwner(path: string): Promise<void> {
   try {
     const { mode } = await stat(path);
-    if ((mode & OTHERS) !== 0) await chmod(path, mode & 0o7777 & ~OTHERS);
+    if ((mode & GROUP_AND_OTHER_BITS) !== 0) await chmod(path, mode & 0o7777 & ~GROUP_AND_OTHER_BITS);
   } catch (error) {
     // Ignore files that belong to another user, are on a read-only file system or were deleted.
     const { code = '' } = error as NodeJS.ErrnoException;

@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 
 /** Yields each file's content, or undefined for a missing file. The content is valid until the next one is requested. */
 export async function* readAhead(paths: readonly string[]): AsyncGenerator<Buffer | undefined> {
-  const readers = [reusingReader(), reusingReader()];
+  const readers = [createSingleBufferReader(), createSingleBufferReader()];
   const start = (index: number): Promise<Buffer | undefined> | undefined =>
     index < paths.length ? readers[index % 2]!(paths[index]!) : undefined;
   for (let index = 0, reading = start(0); reading !== undefined;) {
@@ -17,7 +17,7 @@ export async function* readAhead(paths: readonly string[]): AsyncGenerator<Buffe
 }
 
 /** Returns a function that reads files into one buffer. The page faults of a new buffer cost more than a cached read. */
-function reusingReader(): (path: string) => Promise<Buffer | undefined> {
+function createSingleBufferReader(): (path: string) => Promise<Buffer | undefined> {
   let buffer = Buffer.alloc(0);
   return async (path) => {
     const file = await open(path).catch((error: unknown) => {

@@ -4,15 +4,18 @@
  * checks and the same effect on the files as a restart of the node.
  */
 import { open, type FileHandle } from 'node:fs/promises';
-import { closedFailure } from '../../core/errors.js';
+import { storeClosedError } from '../../core/errors.js';
 import { NO_ENTRIES, type Done, type Store } from '../../ports/store.js';
 import { DamagedStore } from './store-failures.js';
-import { isTransientRead, isTransientWrite, transientFailure } from './transient-errors.js';
+import { isTransientReadError, isTransientWriteError, transientFailure } from './transient-errors.js';
 
-/** More than a store needs while it opens, besides the descriptors that closing it frees. */
+/**
+ * How many file descriptors must be free before the store is reopened. Together with those freed by closing the store,
+ * this is more than opening needs.
+ */
 const SPARE_DESCRIPTORS = 16;
 
-type Written = (error: Error | null) => void;
+type WriteCallback = (error: Error | null) => void;
 
 interface ReopeningOptions {
   readonly folder: string;
@@ -31,7 +34,7 @@ export class ReopeningStore implements Store {
   #hasFailed = false;
   #reopening: Promise<Error | null> | undefined;
   /** Resolves when all queued writes have ended. */
-  #written = Promise.resolve();
+  #writeQueueTail = Promise.resolve();
   #closing: Promise<void> | undefined;
 
   constructor(store: Store, options: ReopeningOptions) {
@@ -70,12 +73,12 @@ export class ReopeningStore implements Store {
     this.#write((store, ended) => store.forgetExpiries(expiries, ended), done);
 
   close(): Promise<void> {
-    this.#closing ??= Promise.all([this.#written, this.#reopening]).then(() => this.#store?.close());
+    this.#closing ??= Promise.all([this.#writeQueueTail, this.#reopening]).then(() => this.#store?.close());
     return this.#closing;
   }
 
   #read<T>(ask: (store: Store, done: Done<NoInfer<T>>) => void, done: Done<T>, nothing: NoInfer<T>): void {
-    if (this.#closing !== undefined) return void setImmediate(done, closedFailure(), nothing);
+    if (this.#closing !== undefined) return void setImmediate(done, storeClosedError(), nothing);
     const store = this.#store;
     if (store === undefined) {
       void this.#reopen().then((error) => (error === null ? this.#read(ask, done, nothing) : done(error, nothing)));
@@ -85,17 +88,17 @@ export class ReopeningStore implements Store {
       if (error === null) done(null, result);
       // Closing the store hides the cause of a failure.
       else if (store !== this.#store) this.#read(ask, done, nothing);
-      else done(isTransientRead(error) ? transientFailure(this.#options.folder, 'read', error) : error, nothing);
+      else done(isTransientReadError(error) ? transientFailure(this.#options.folder, 'read', error) : error, nothing);
     });
   }
 
-  #write(change: (store: Store, done: Written) => void, done: Written): void {
-    if (this.#closing !== undefined) return void setImmediate(done, closedFailure());
-    this.#written = this.#written.then(async () => {
+  #write(change: (store: Store, done: WriteCallback) => void, done: WriteCallback): void {
+    if (this.#closing !== undefined) return void setImmediate(done, storeClosedError());
+    this.#writeQueueTail = this.#writeQueueTail.then(async () => {
       const refusal = this.#hasFailed ? await this.#reopen() : null;
       if (refusal !== null) return done(refusal);
       const error = await new Promise<Error | null>((resolve) => change(this.#store!, resolve));
-      if (error === null || !isTransientWrite(error)) return done(error);
+      if (error === null || !isTransientWriteError(error)) return done(error);
       this.#hasFailed = true;
       done(transientFailure(this.#options.folder, 'write', error));
     });
@@ -113,7 +116,8 @@ export class ReopeningStore implements Store {
   }
 
   async #replaceStore(): Promise<void> {
-    // Keep serving reads while the store could not be opened anyway.
+    // Check for file descriptors and disk space before closing the old store, so that it keeps serving reads if
+    // reopening would fail.
     await requireDescriptors();
     await this.#options.requireSpace?.();
     const failed = this.#store;

@@ -1,4 +1,4 @@
-/** A file without meaning that holds disk space for a node, so that other programs cannot take all of it. */
+/** A filler file that reserves disk space for a node, so that other programs cannot use up the disk. */
 import { randomBytes } from 'node:crypto';
 import { appendFile, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -8,17 +8,17 @@ import { open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PRIVATE_FILE, syncFolder } from './private-files.js';
 
-const NAME = /^identity\.\d+\.stamp$/;
+const STAMP_FILE_PATTERN = /^identity\.\d+\.stamp$/;
 
 /** The name includes the identity file's inode, so the previous stamp file stays valid until the rename. */
-function nameFor(inode: bigint): string {
+function stampFileName(inode: bigint): string {
   return `identity.${inode}.stamp`;
 }
 
 /** Returns the creation time of the stamp file for this identity file, or undefined if it has none. */
 export async function stampFileTime(folder: string, inode: bigint): Promise<bigint | undefined> {
   try {
-    return (await stat(join(folder, nameFor(inode)), { bigint: true })).ctimeNs;
+    return (await stat(join(folder, stampFileName(inode)), { bigint: true })).ctimeNs;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
@@ -27,7 +27,7 @@ export async function stampFileTime(folder: string, inode: bigint): Promise<bigi
 
 /** Durably creates the stamp file for a new identity file, and returns its creation time. */
 export async function createStampFile(folder: string, inode: bigint): Promise<bigint> {
-  const file = join(folder, nameFor(inode));
+  const file = join(folder, stampFileName(inode));
   await rm(file, { force: true });
   const handle = await open(file, 'wx', PRIVATE_FILE);
   try {
@@ -40,11 +40,11 @@ export async function createStampFile(folder: string, inode: bigint): Promise<bi
 }
 
 export async function hasStampFiles(folder: string): Promise<boolean> {
-  return (await readdir(folder)).some((name) => NAME.test(name));
+  return (await readdir(folder)).some((name) => STAMP_FILE_PATTERN.test(name));
 }
 
 /** Removes the stamp files of earlier identity files. */
 export async function removeOldStampFiles(folder: string, current: bigint): Promise<void> {
   for (const name of await readdir(folder))
-    if (NAME.test(name) && name !== nameFor(current)) await rm(join(folder, name), { force: true });
+    if (STAMP_FILE_PATTERN.test(name) && name !== stampFileName(current)) await rm(join(folder, name), { force: true });
 }

@@ -2,7 +2,7 @@
 import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js';
 import { CodecError } from '../wire/codec-error.js';
 
-/** Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes (last-copy.ts). */
+/** Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes (damaged-store-guard.ts). */
 export class DamagedStore extends FulcrumError {}
 
 /** Reports a write-ahead log that lacks acknowledged writes, of which no other node has a copy. */
@@ -30,7 +30,7 @@ export class UnreplayableWrites extends FulcrumError {
 }
 
 /** Creates the error for damage that an earlier process recorded. */
-export function damagedBefore(message: string): DamagedStore {
+export function recordedDamageError(message: string): DamagedStore {
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
 }
 
@@ -42,7 +42,7 @@ export function openFailure(folder: string, cause: unknown): FulcrumError {
     const message = `The store in ${folder} is damaged: ${innermostMessage(cause)}. It was not opened, and nothing in it was changed.`;
     return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
   }
-  return permanentRefusal('UNAVAILABLE', openMessage(folder, cause), cause);
+  return permanentRefusal('UNAVAILABLE', openFailureMessage(folder, cause), cause);
 }
 
 /** Creates the error for a failed write. The write may still appear after a restart; acknowledged writes are kept. */
@@ -87,7 +87,7 @@ export function isUnreadableSector(error: unknown): boolean {
   return codesOf(error).some((code) => code === 'EIO' || code === 'EBADMSG');
 }
 
-function openMessage(folder: string, cause: unknown): string {
+function openFailureMessage(folder: string, cause: unknown): string {
   const codes = codesOf(cause);
   const reason = innermostMessage(cause);
   if (isLocked(cause)) {
@@ -128,15 +128,15 @@ export function isDiskFull(error: unknown): boolean {
 
 /** Returns the error codes along the cause chain. */
 function codesOf(error: unknown): string[] {
-  return chain(error).flatMap((one) => ('code' in one && typeof one.code === 'string' ? [one.code] : []));
+  return causeChain(error).flatMap((one) => ('code' in one && typeof one.code === 'string' ? [one.code] : []));
 }
 
 /** Returns the root cause's message, which abstract-level hides behind "Database failed to open". */
 export function innermostMessage(error: unknown): string {
-  return chain(error).at(-1)?.message ?? String(error);
+  return causeChain(error).at(-1)?.message ?? String(error);
 }
 
-function chain(error: unknown): Error[] {
+function causeChain(error: unknown): Error[] {
   const errors: Error[] = [];
   for (let one = error; one instanceof Error && errors.length < 8; one = one.cause) errors.push(one);
   return errors;

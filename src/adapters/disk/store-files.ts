@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Done, FileCheck, StoreFiles } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
 import type { LevelDatabase } from './level-database.js';
-import { tablesInUse } from './level-leftovers.js';
+import { tablesInUse } from './level-orphan-tables.js';
 import { fileName } from './level-manifest.js';
 import { isIntactInSteps } from './level-table-check.js';
 import { isUnreadableSector, readFailure } from './store-failures.js';
@@ -45,7 +45,10 @@ export class LevelStoreFiles implements StoreFiles {
     return tablesInUse(this.deps.database).map((number) => fileName(number, 'ldb'));
   }
 
-  /** The verdict costs the node its whole store, so it takes two failed reads. */
+  /**
+   * Verifies a table file. Damage is reported only after two failed reads, because a damaged table makes the node give
+   * up its whole store.
+   */
   async #checkTable(name: string): Promise<FileCheck> {
     const first = await this.#readTable(name);
     if (first.damage === undefined) return first;
@@ -67,7 +70,10 @@ export class LevelStoreFiles implements StoreFiles {
     }
   }
 
-  /** Reads go through the descriptor, so they keep working after a deletion, until the node restarts. */
+  /**
+   * Rewrites a value file that was deleted or replaced on disk. Its data is still readable through the open descriptor,
+   * but would be lost at the next restart.
+   */
   async #checkValueFile(id: number): Promise<FileCheck> {
     const { values, rewrite } = this.deps;
     const named = await stat(values.pathOf(id), { bigint: true }).catch((error: unknown) => {

@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises';
 const TEXT_FILE_BYTES_MAX = 1024 * 1024;
 
 /** Returns the UTF-16 encoding that a file's first bytes show, by a BOM or an ASCII character. */
-export function utf16In([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
+export function detectUtf16([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0 && second !== undefined)) return 'utf-16be';
   return undefined;
@@ -12,7 +12,7 @@ export function utf16In([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | 
 
 /** Decodes a file's content, without its BOM. */
 export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(utf16In(bytes) ?? 'utf-8').decode(bytes);
+  return new TextDecoder(detectUtf16(bytes) ?? 'utf-8').decode(bytes);
 }
 
 /** Reads a file or pipe. Throws as soon as it exceeds 1 MiB. */

@@ -6,26 +6,26 @@ import { innermostMessage, isDiskFull } from './store-failures.js';
 /** EMFILE and ENFILE, as libuv, glibc and musl word them. LevelDB's errors have no error code. */
 const NO_DESCRIPTORS = /too many open files|file table overflow|no file descriptors available/i;
 /** With {@link NO_DESCRIPTORS}, the errors that LevelDB gets when it opens or maps a file, but not when it syncs one. */
-const NOT_OPENED = /: (cannot allocate memory|out of memory|permission denied)$/i;
-const MISSING = /no such file or directory/i;
+const OPEN_FAILURE_PATTERN = /: (cannot allocate memory|out of memory|permission denied)$/i;
+const MISSING_FILE_PATTERN = /no such file or directory/i;
 
 /**
- * Whether a write failed because a file or folder could not be opened, and so not in a write or sync call, or for lack
- * of space. A sync can report that too, but reopening then writes LevelDB's log to a new table and starts a new value
- * file, so nothing relies on the data that was not synced.
+ * Returns whether a failed write can be retried: either a file or folder could not be opened, or the disk is full. Even
+ * a sync that fails on a full disk is safe, because reopening the store writes LevelDB's log to a new table and starts
+ * a new value file, so nothing relies on the unsynced data.
  */
-export function isTransientWrite(error: unknown): boolean {
+export function isTransientWriteError(error: unknown): boolean {
   const [call, reason] = [systemCallOf(error), innermostMessage(error)];
   if (isDiskFull(error)) return true;
-  if (call !== undefined) return call === 'open' && !MISSING.test(reason);
-  return isFromLevelDb(reason) && (NO_DESCRIPTORS.test(reason) || NOT_OPENED.test(reason));
+  if (call !== undefined) return call === 'open' && !MISSING_FILE_PATTERN.test(reason);
+  return isFromLevelDb(reason) && (NO_DESCRIPTORS.test(reason) || OPEN_FAILURE_PATTERN.test(reason));
 }
 
 /** Whether the system failed a read. Damage and a missing file are not transient. */
-export function isTransientRead(error: unknown): boolean {
+export function isTransientReadError(error: unknown): boolean {
   const reason = innermostMessage(error);
   const isSystemError = systemCallOf(error) !== undefined || isFromLevelDb(reason);
-  return isSystemError && !(error instanceof CodecError) && !MISSING.test(reason);
+  return isSystemError && !(error instanceof CodecError) && !MISSING_FILE_PATTERN.test(reason);
 }
 
 export function transientFailure(

@@ -5,14 +5,14 @@
  */
 import snappy from 'snappyjs';
 
-const COMPRESSION_AT = 4;
-const KEY_LENGTH_AT = 5;
+const COMPRESSION_OFFSET = 4;
+const KEY_LENGTH_OFFSET = 5;
 export const ENTRY_HEAD_BYTES = 7;
 const [PLAIN, SNAPPY] = [0, 1];
 /** A record is stored compressed only if it shrinks to this share, as LevelDB requires of a block. */
 const COMPRESSED_SHARE_MAX = 7 / 8;
 /** Each incompressible record in a row doubles the number of records that skip compression, up to this limit. */
-const SKIPPED_MAX = 63;
+const COMPRESSION_SKIPS_MAX = 63;
 
 export interface EntryLocation {
   readonly file: number;
@@ -24,7 +24,7 @@ export interface EntryLocation {
 
 /** Returns the offset of the record in an entry, of which `entry` needs to hold only the head. */
 export function keyEndOf(entry: Buffer): number {
-  return ENTRY_HEAD_BYTES + entry.readUInt16LE(KEY_LENGTH_AT);
+  return ENTRY_HEAD_BYTES + entry.readUInt16LE(KEY_LENGTH_OFFSET);
 }
 
 export function keyOfEntry(entry: Buffer): string {
@@ -36,11 +36,11 @@ export function recordOfEntry(key: string, entry: Buffer | undefined, { recordBy
   if (entry === undefined) throw new Error('its value file is missing, too short or unreadable');
   if (keyOfEntry(entry) !== key.toWellFormed()) throw new Error('its value file has another key at that position');
   // The collector copies the entry as it is, and later finds the next one by this length.
-  if (entry.readUInt32LE(0) !== entry.length || entry[COMPRESSION_AT]! > SNAPPY)
+  if (entry.readUInt32LE(0) !== entry.length || entry[COMPRESSION_OFFSET]! > SNAPPY)
     throw new Error('the head of its entry is wrong');
   const start = keyEndOf(entry);
   const stored = new Uint8Array(entry.buffer, entry.byteOffset + start, entry.length - start);
-  return entry[COMPRESSION_AT] === SNAPPY ? snappy.uncompress(stored, recordBytes) : stored;
+  return entry[COMPRESSION_OFFSET] === SNAPPY ? snappy.uncompress(stored, recordBytes) : stored;
 }
 
 /** Returns the entry at `offset` in a file whose checksum has been verified. */
@@ -52,22 +52,22 @@ export function entryAt(content: Buffer, offset: number): Buffer {
 export class EntryBuffer {
   length = 0;
   #buffer = Buffer.alloc(0);
-  #toSkip = 0;
-  #lastSkipped = 0;
+  #compressionSkipsLeft = 0;
+  #lastSkipCount = 0;
 
   get bytes(): Buffer {
     return this.#buffer.subarray(0, this.length);
   }
 
   add(key: string, record: Uint8Array): void {
-    const stored = this.#compressed(record);
+    const stored = this.#compressIfSmaller(record);
     const keyBytes = Buffer.byteLength(key);
     const length = ENTRY_HEAD_BYTES + keyBytes + stored.length;
     const at = this.#reserve(length);
     const buffer = this.#buffer;
     buffer.writeUInt32LE(length, at);
-    buffer[at + COMPRESSION_AT] = stored === record ? PLAIN : SNAPPY;
-    buffer.writeUInt16LE(keyBytes, at + KEY_LENGTH_AT);
+    buffer[at + COMPRESSION_OFFSET] = stored === record ? PLAIN : SNAPPY;
+    buffer.writeUInt16LE(keyBytes, at + KEY_LENGTH_OFFSET);
     buffer.write(key, at + ENTRY_HEAD_BYTES);
     buffer.set(stored, at + ENTRY_HEAD_BYTES + keyBytes);
   }
@@ -85,11 +85,13 @@ export class EntryBuffer {
   }
 
   /** Returns `record` itself if it is not worth compressing. */
-  #compressed(record: Uint8Array): Uint8Array {
-    if (this.#toSkip-- > 0) return record;
+  #compressIfSmaller(record: Uint8Array): Uint8Array {
+    if (this.#compressionSkipsLeft-- > 0) return record;
     const compressed = snappy.compress(record);
     const isSmaller = compressed.length <= record.length * COMPRESSED_SHARE_MAX;
-    this.#toSkip = this.#lastSkipped = isSmaller ? 0 : Math.min(2 * this.#lastSkipped + 1, SKIPPED_MAX);
+    this.#compressionSkipsLeft = this.#lastSkipCount = isSmaller
+      ? 0
+      : Math.min(2 * this.#lastSkipCount + 1, COMPRESSION_SKIPS_MAX);
     return isSmaller ? compressed : record;
   }
 }

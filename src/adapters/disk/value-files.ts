@@ -34,9 +34,9 @@ export class ValueFiles {
   readonly #handles = new Map<number, FileHandle>();
   readonly #entries = new EntryBuffer();
   /** The file that takes the next append. Each process starts a new one. */
-  #active = emptyFile(1);
+  #activeFile = emptyFile(1);
   /** The active file as it will be after the next append. */
-  #staged = this.#active;
+  #stagedFile = this.#activeFile;
   /** Bytes appended since the store opened. */
   appendedBytes = 0;
   /** Whether the store has format 5, in which new pointers have a header. */
@@ -53,7 +53,7 @@ export class ValueFiles {
   }
 
   isActive(id: number): boolean {
-    return id === this.#active.id;
+    return id === this.#activeFile.id;
   }
 
   /** Returns undefined if the file was missing when the store opened. */
@@ -80,7 +80,7 @@ export class ValueFiles {
       });
       if (handle !== undefined) this.#handles.set(file.id, handle);
       this.#files.set(file.id, file);
-      if (file.id >= this.#active.id) this.#active = emptyFile(file.id + 1);
+      if (file.id >= this.#activeFile.id) this.#activeFile = emptyFile(file.id + 1);
       if (handle === undefined || (await handle.stat()).size < file.bytes) incomplete.add(file.id);
     }
     return incomplete;
@@ -107,14 +107,14 @@ export class ValueFiles {
 
   /** Starts a write, and discards the entries of one that failed. */
   begin(): void {
-    if (this.#active.bytes >= this.fileBytes) this.seal(this.#active.id);
+    if (this.#activeFile.bytes >= this.fileBytes) this.seal(this.#activeFile.id);
     this.#entries.length = 0;
-    this.#staged = this.#active;
+    this.#stagedFile = this.#activeFile;
   }
 
   /** Directs later appends away from this file. No entries may be staged. */
   seal(id: number): void {
-    if (this.isActive(id)) this.#staged = this.#active = emptyFile(id + 1);
+    if (this.isActive(id)) this.#stagedFile = this.#activeFile = emptyFile(id + 1);
   }
 
   /** Stages an encoded record. */
@@ -136,16 +136,16 @@ export class ValueFiles {
     yield* changes;
     const { bytes: added } = this.#entries;
     if (added.length === 0) return;
-    const { id, bytes, checksum } = this.#active;
-    this.#staged = { ...this.#staged, bytes: bytes + added.length, checksum: crc32c(added, checksum) };
-    yield { key: listingKey(id), value: Buffer.from(JSON.stringify(this.#staged)) };
+    const { id, bytes, checksum } = this.#activeFile;
+    this.#stagedFile = { ...this.#stagedFile, bytes: bytes + added.length, checksum: crc32c(added, checksum) };
+    yield { key: valueFileListKey(id), value: Buffer.from(JSON.stringify(this.#stagedFile)) };
     if (bytes === 0) yield formatEntry(this.hasHeaders ? 'headers' : 'valueFiles');
   }
 
   /** Makes the staged entries durable. No write may follow a failure. */
   async append(): Promise<void> {
     if (this.#entries.length === 0) return;
-    const { id } = this.#active;
+    const { id } = this.#activeFile;
     if (!this.#handles.has(id)) {
       this.#handles.set(id, await open(this.pathOf(id), 'wx+', PRIVATE_FILE));
       await syncFolder(this.folder);
@@ -153,10 +153,10 @@ export class ValueFiles {
     const handle = this.#handles.get(id)!;
     const { bytes } = this.#entries;
     for (let at = 0; at < bytes.length;)
-      at += (await handle.write(bytes, at, bytes.length - at, this.#active.bytes + at)).bytesWritten;
+      at += (await handle.write(bytes, at, bytes.length - at, this.#activeFile.bytes + at)).bytesWritten;
     await handle.datasync();
     this.appendedBytes += bytes.length;
-    this.#files.set(id, (this.#active = this.#staged));
+    this.#files.set(id, (this.#activeFile = this.#stagedFile));
   }
 
   /** Deletes a file that the database no longer lists and no read still needs. */
@@ -173,10 +173,10 @@ export class ValueFiles {
   }
 
   #locationFrom(at: number, recordBytes: number): EntryLocation {
-    const { id, bytes } = this.#active;
+    const { id, bytes } = this.#activeFile;
     const [offset, length] = [bytes + at, this.#entries.length - at];
-    while (samplePosition(this.#staged.samples.length, this.fileBytes) < offset + length)
-      this.#staged = { ...this.#staged, samples: [...this.#staged.samples, offset] };
+    while (samplePosition(this.#stagedFile.samples.length, this.fileBytes) < offset + length)
+      this.#stagedFile = { ...this.#stagedFile, samples: [...this.#stagedFile.samples, offset] };
     return { file: id, offset, length, recordBytes };
   }
 }
@@ -187,7 +187,7 @@ export function verifiedContent({ bytes, checksum }: ValueFile, content: Buffer 
   return committed?.length === bytes && crc32c(committed) === checksum ? committed : undefined;
 }
 
-export function listingKey(id: number): string {
+export function valueFileListKey(id: number): string {
   return VALUE_FILE_PREFIX + nameOf(id);
 }
 

@@ -11,7 +11,7 @@
 import { crc32 } from 'node:zlib';
 import { headerOf } from '../../core/register/damaged-record.js';
 import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
-import { HeaderState } from '../../core/register/header-state.js';
+import { HeaderState } from '../../core/register/header-only-state.js';
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import { crc32OfBytes } from './crc32.js';
 import { checksumInRecord, recordCodec } from './record-codec.js';
@@ -23,9 +23,9 @@ const WITHOUT_HEADER = 0xf0;
 const WITH_HEADER = 0xf1;
 /** The header has changed since the entry was written, because the node made a promise while the entry was damaged. */
 const WITH_NEWER_HEADER = 0xf2;
-const CHECKSUM_AT = 17;
-const RECORD_CHECKSUM_AT = 21;
-const HEADER_AT = 25;
+const CHECKSUM_OFFSET = 17;
+const RECORD_CHECKSUM_OFFSET = 21;
+const HEADER_OFFSET = 25;
 
 export interface ValuePointer extends EntryLocation {
   readonly hasHeader: boolean;
@@ -35,13 +35,13 @@ export interface ValuePointer extends EntryLocation {
 type Decode = (bytes: Uint8Array) => ReplicaRecord;
 
 /** Returns undefined if LevelDB holds the record itself, or nothing. Throws a CodecError if the pointer is damaged. */
-export function pointerIn(key: string, stored: Uint8Array | undefined): ValuePointer | undefined {
+export function decodePointer(key: string, stored: Uint8Array | undefined): ValuePointer | undefined {
   if (stored === undefined || !(stored[0]! >= WITHOUT_HEADER && stored[0]! <= WITH_NEWER_HEADER)) return undefined;
   const bytes = new Uint8Array(stored.buffer, stored.byteOffset, stored.length);
   const hasHeader = bytes[0] !== WITHOUT_HEADER;
   const isIntact = hasHeader
-    ? bytes.length > HEADER_AT && readUint32(bytes, CHECKSUM_AT) === checksumOf(key, bytes)
-    : bytes.length === CHECKSUM_AT;
+    ? bytes.length > HEADER_OFFSET && readUint32(bytes, CHECKSUM_OFFSET) === checksumOf(key, bytes)
+    : bytes.length === CHECKSUM_OFFSET;
   if (!isIntact) throw damagedRecord(key, 'the checksum of its pointer is wrong');
   return {
     file: readUint32(bytes, 1),
@@ -54,15 +54,15 @@ export function pointerIn(key: string, stored: Uint8Array | undefined): ValuePoi
 }
 
 /** Returns the pointer's header as a damaged record. The pointer must have a header. */
-export function headerIn({ bytes }: ValuePointer): ReplicaRecord {
-  return recordCodec.read(bytes, HEADER_AT, bytes.length, 'lent');
+export function headerAsDamagedRecord({ bytes }: ValuePointer): ReplicaRecord {
+  return recordCodec.read(bytes, HEADER_OFFSET, bytes.length, 'lent');
 }
 
 /** Returns what the pointer says about a record whose entry is not read. The pointer must have a header. */
 export function recordHeaderIn(pointer: ValuePointer): RecordHeader {
-  const { promised, accepted, state, maxOpTime } = headerIn(pointer);
+  const { promised, accepted, state, maxOpTime } = headerAsDamagedRecord(pointer);
   // A newer header may be longer than the one in the entry.
-  const contentBytes = pointer.recordBytes - (hasNewerHeader(pointer) ? 0 : pointer.bytes.length - HEADER_AT);
+  const contentBytes = pointer.recordBytes - (hasNewerHeader(pointer) ? 0 : pointer.bytes.length - HEADER_OFFSET);
   return { promised, accepted, state: state && new HeaderState(state, contentBytes), maxOpTime };
 }
 
@@ -74,14 +74,14 @@ export function recordAt(key: string, pointer: ValuePointer, entry: Buffer | und
   let record: ReplicaRecord;
   try {
     const encoded = recordOfEntry(key, entry, pointer);
-    if (pointer.hasHeader && checksumInRecord(encoded) !== readUint32(pointer.bytes, RECORD_CHECKSUM_AT))
+    if (pointer.hasHeader && checksumInRecord(encoded) !== readUint32(pointer.bytes, RECORD_CHECKSUM_OFFSET))
       throw new Error('its value file has another record at that position');
     record = decode(encoded);
   } catch (cause) {
-    if (pointer.hasHeader) return headerIn(pointer);
+    if (pointer.hasHeader) return headerAsDamagedRecord(pointer);
     throw damagedRecord(key, cause);
   }
-  return hasNewerHeader(pointer) ? { ...headerIn(pointer), state: record.state } : record;
+  return hasNewerHeader(pointer) ? { ...headerAsDamagedRecord(pointer), state: record.state } : record;
 }
 
 /** Whether the entry lacks a promise that the header has. */
@@ -92,7 +92,7 @@ export function hasNewerHeader({ bytes }: ValuePointer): boolean {
 // The results of the encoders below are valid until the next call of any of them.
 
 export function pointerWithoutHeader(location: EntryLocation): Uint8Array {
-  return begin(WITHOUT_HEADER, location, CHECKSUM_AT);
+  return encodePointerPrefix(WITHOUT_HEADER, location, CHECKSUM_OFFSET);
 }
 
 /** @param encoded - The record as it is stored at `location`. */
@@ -102,40 +102,44 @@ export function pointerWithHeader(
   record: ReplicaRecord,
   encoded: Uint8Array,
 ): Uint8Array {
-  return withHeader(key, WITH_HEADER, location, headerOf(record), checksumInRecord(encoded));
+  return encodeWithHeader(key, WITH_HEADER, location, headerOf(record), checksumInRecord(encoded));
 }
 
 /** Replaces the header and keeps the entry, which may become readable again. The accepted ballot must be the same. */
 export function pointerWithNewerHeader(key: string, pointer: ValuePointer, header: ReplicaRecord): Uint8Array {
-  return withHeader(key, WITH_NEWER_HEADER, pointer, header, readUint32(pointer.bytes, RECORD_CHECKSUM_AT));
+  return encodeWithHeader(key, WITH_NEWER_HEADER, pointer, header, readUint32(pointer.bytes, RECORD_CHECKSUM_OFFSET));
 }
 
 /** Returns the pointer to a copy of the entry. */
 export function movedPointer(key: string, pointer: ValuePointer, location: EntryLocation): Uint8Array {
-  const bytes = begin(pointer.bytes[0]!, location, pointer.bytes.length);
+  const bytes = encodePointerPrefix(pointer.bytes[0]!, location, pointer.bytes.length);
   if (!pointer.hasHeader) return bytes;
-  bytes.set(pointer.bytes.subarray(RECORD_CHECKSUM_AT), RECORD_CHECKSUM_AT);
-  writeUint32(bytes, CHECKSUM_AT, checksumOf(key, bytes));
+  bytes.set(pointer.bytes.subarray(RECORD_CHECKSUM_OFFSET), RECORD_CHECKSUM_OFFSET);
+  writeUint32(bytes, CHECKSUM_OFFSET, checksumOf(key, bytes));
   return bytes;
 }
 
-function withHeader(
+function encodeWithHeader(
   key: string,
   marker: number,
   location: EntryLocation,
   header: ReplicaRecord,
   recordChecksum: number,
 ): Uint8Array {
-  const bytes = begin(marker, location, HEADER_AT + recordCodec.sizeOf(header));
-  writeUint32(bytes, RECORD_CHECKSUM_AT, recordChecksum);
-  recordCodec.write(header, bytes, HEADER_AT);
-  writeUint32(bytes, CHECKSUM_AT, checksumOf(key, bytes));
+  const bytes = encodePointerPrefix(marker, location, HEADER_OFFSET + recordCodec.sizeOf(header));
+  writeUint32(bytes, RECORD_CHECKSUM_OFFSET, recordChecksum);
+  recordCodec.write(header, bytes, HEADER_OFFSET);
+  writeUint32(bytes, CHECKSUM_OFFSET, checksumOf(key, bytes));
   return bytes;
 }
 
 let scratch = new Uint8Array(0);
 
-function begin(marker: number, { file, offset, length, recordBytes }: EntryLocation, size: number): Uint8Array {
+function encodePointerPrefix(
+  marker: number,
+  { file, offset, length, recordBytes }: EntryLocation,
+  size: number,
+): Uint8Array {
   if (size > scratch.length) scratch = new Uint8Array(new ArrayBuffer(2 * size));
   const bytes = scratch.subarray(0, size);
   bytes[0] = marker;
@@ -147,6 +151,6 @@ function begin(marker: number, { file, offset, length, recordBytes }: EntryLocat
 }
 
 function checksumOf(key: string, pointer: Uint8Array): number {
-  const ofLocation = crc32OfBytes(pointer, 0, CHECKSUM_AT, crc32(key));
-  return crc32OfBytes(pointer, RECORD_CHECKSUM_AT, pointer.length, ofLocation);
+  const ofLocation = crc32OfBytes(pointer, 0, CHECKSUM_OFFSET, crc32(key));
+  return crc32OfBytes(pointer, RECORD_CHECKSUM_OFFSET, pointer.length, ofLocation);
 }

@@ -13,14 +13,17 @@ import type { ValueFiles } from './value-files.js';
 const SLOW_READ_MS = 0.08;
 const COPIED_BYTES_PER_MS = 512 * 1024;
 /** Adjacent entries share a read up to this size. From 128 KiB on, malloc maps new pages instead of reusing memory. */
-const SPAN_BYTES_MAX = 120 * 1024;
+const COALESCED_BYTES_MAX = 120 * 1024;
 /** The weight of the latest read in the moving share of slow reads, and the share above which the pool is used. */
 const SMOOTHING = 1 / 16;
 const SLOW_SHARE_MAX = 1 / 4;
 /** While the pool is used, one read in this many is synchronous, to notice when the data is cached again. */
 const PROBE_PERIOD = 32;
-const STEP_MS = 4;
-/** Per call. The write-ahead log shares the pool, and must not wait behind a long queue. */
+const YIELD_AFTER_MS = 4;
+/**
+ * Maximum concurrent thread pool reads per `read` call. The write-ahead log shares the pool, and must not wait behind a
+ * long queue.
+ */
 const POOL_READS_MAX = 8;
 
 const readInPool = promisify(read);
@@ -28,14 +31,14 @@ const readInPool = promisify(read);
 type Location = EntryLocation & { readonly hasHeader?: boolean };
 
 /** Adjacent entries of one file. Checkpoints append in key order, so a page of keys has many of them. */
-interface Span {
+interface CoalescedRead {
   readonly fd: number;
   readonly offset: number;
   length: number;
-  readonly members: Member[];
+  readonly members: RequestedEntry[];
 }
 
-interface Member {
+interface RequestedEntry {
   /** The position in the caller's list. */
   readonly index: number;
   readonly location: Location;
@@ -44,9 +47,12 @@ interface Member {
 type Entries = (Buffer | undefined)[];
 
 export class ValueReader {
-  /** Makes an unreadable sector fail the call. A start sets it, so that a transient error cannot affect the WAL's replay. */
+  /**
+   * If true, an unreadable sector fails the read instead of counting as damage. Set during startup, so that a transient
+   * error cannot affect the replay of the write-ahead log.
+   */
   isStrict = false;
-  #slowShare = 0;
+  #slowReadShare = 0;
   #reads = 0;
 
   constructor(
@@ -57,10 +63,10 @@ export class ValueReader {
   /** Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there. */
   async read(locations: readonly (Location | undefined)[]): Promise<Entries> {
     const entries: Entries = new Array<Buffer | undefined>(locations.length);
-    const deferred: Span[] = [];
+    const deferred: CoalescedRead[] = [];
     let blockedMs = 0;
-    for (const span of this.#spansOf(locations)) {
-      if (this.#slowShare > SLOW_SHARE_MAX && ++this.#reads % PROBE_PERIOD !== 0) {
+    for (const span of this.#coalesceReads(locations)) {
+      if (this.#slowReadShare > SLOW_SHARE_MAX && ++this.#reads % PROBE_PERIOD !== 0) {
         deferred.push(span);
         continue;
       }
@@ -68,28 +74,28 @@ export class ValueReader {
       const startedMs = this.monotonicMs();
       const bytesRead = this.#readNow(span, bytes);
       const tookMs = this.monotonicMs() - startedMs;
-      if (bytesRead === span.length) distribute(span, bytes, entries);
-      else deferred.push(...partsOf(span));
+      if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
+      else deferred.push(...splitPerEntry(span));
       const isSlow = tookMs > SLOW_READ_MS + span.length / COPIED_BYTES_PER_MS;
-      this.#slowShare += SMOOTHING * (Number(isSlow) - this.#slowShare);
-      if ((blockedMs += tookMs) > STEP_MS) blockedMs = await nextIteration(0);
+      this.#slowReadShare += SMOOTHING * (Number(isSlow) - this.#slowReadShare);
+      if ((blockedMs += tookMs) > YIELD_AFTER_MS) blockedMs = await nextIteration(0);
     }
-    if (deferred.length > 0) await runLimited(deferred, (span) => this.#readInPool(span, entries));
+    if (deferred.length > 0) await runWithConcurrencyLimit(deferred, (span) => this.#readInPool(span, entries));
     return entries;
   }
 
   /** Returns the spans in file order, which also lets the kernel read ahead. */
-  #spansOf(locations: readonly (Location | undefined)[]): Span[] {
-    const members: Member[] = [];
+  #coalesceReads(locations: readonly (Location | undefined)[]): CoalescedRead[] {
+    const members: RequestedEntry[] = [];
     locations.forEach((location, index) => location && members.push({ index, location }));
     members.sort((a, b) => a.location.file - b.location.file || a.location.offset - b.location.offset);
-    const spans: Span[] = [];
-    let last: Span | undefined;
+    const spans: CoalescedRead[] = [];
+    let last: CoalescedRead | undefined;
     for (const member of members) {
       const fd = this.#descriptorOf(member.location);
       if (fd === undefined) continue;
       const { offset, length } = member.location;
-      if (last?.fd === fd && last.offset + last.length === offset && last.length + length <= SPAN_BYTES_MAX) {
+      if (last?.fd === fd && last.offset + last.length === offset && last.length + length <= COALESCED_BYTES_MAX) {
         last.length += length;
         last.members.push(member);
       } else spans.push((last = { fd, offset, length, members: [member] }));
@@ -101,34 +107,35 @@ export class ValueReader {
     return offset + length <= (this.files.files.get(file)?.bytes ?? -1) ? this.files.handleOf(file)?.fd : undefined;
   }
 
-  #readNow(span: Span, bytes: Buffer): number {
+  #readNow(span: CoalescedRead, bytes: Buffer): number {
     try {
       return readSync(span.fd, bytes, 0, span.length, span.offset);
     } catch (error) {
-      return this.#nothingRead(span, error);
+      return this.#rethrowUnlessBadSector(span, error);
     }
   }
 
-  async #readInPool(span: Span, entries: Entries): Promise<void> {
+  async #readInPool(span: CoalescedRead, entries: Entries): Promise<void> {
     const bytes = Buffer.allocUnsafe(span.length);
     const bytesRead = await readInPool(span.fd, bytes, 0, span.length, span.offset).then(
       (done) => done.bytesRead,
-      (error: unknown) => this.#nothingRead(span, error),
+      (error: unknown) => this.#rethrowUnlessBadSector(span, error),
     );
-    if (bytesRead === span.length) distribute(span, bytes, entries);
-    else for (const part of partsOf(span)) await this.#readInPool(part, entries);
+    if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
+    else for (const part of splitPerEntry(span)) await this.#readInPool(part, entries);
   }
 
   /** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
-  #nothingRead({ members }: Span, error: unknown): 0 {
-    // Without a header, damage costs the whole store, which a read error does not justify.
+  #rethrowUnlessBadSector({ members }: CoalescedRead, error: unknown): 0 {
+    // If the pointer has no header, reporting its entry as damaged would invalidate the whole store. Fail only this
+    // read instead.
     const lacksHeader = members.length === 1 && members[0]!.location.hasHeader === false;
     if (this.isStrict || lacksHeader || !isUnreadableSector(error)) throw error;
     return 0;
   }
 }
 
-function distribute({ offset, members }: Span, bytes: Buffer, entries: Entries): void {
+function sliceIntoEntries({ offset, members }: CoalescedRead, bytes: Buffer, entries: Entries): void {
   for (const { index, location } of members) {
     const at = location.offset - offset;
     entries[index] = members.length === 1 ? bytes : bytes.subarray(at, at + location.length);
@@ -136,13 +143,16 @@ function distribute({ offset, members }: Span, bytes: Buffer, entries: Entries):
 }
 
 /** Splits a span whose read failed into its entries, so that the damage does not extend to their neighbours. */
-function partsOf({ fd, members }: Span): Span[] {
+function splitPerEntry({ fd, members }: CoalescedRead): CoalescedRead[] {
   if (members.length === 1) return [];
   return members.map((one) => ({ fd, offset: one.location.offset, length: one.location.length, members: [one] }));
 }
 
 /** Waits for all reads even if one fails, because the caller may close their files afterwards. */
-async function runLimited(spans: readonly Span[], run: (span: Span) => Promise<void>): Promise<void> {
+async function runWithConcurrencyLimit(
+  spans: readonly CoalescedRead[],
+  run: (span: CoalescedRead) => Promise<void>,
+): Promise<void> {
   const queue = spans.values();
   const worker = async (): Promise<void> => {
     for (const span of queue) await run(span);

@@ -17,14 +17,14 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
-import { closedFailure } from '../../core/errors.js';
+import { storeClosedError } from '../../core/errors.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 import { PRIVATE_FILE, PRIVATE_FOLDER, syncFolder } from './private-files.js';
 import { writeFailure } from './store-failures.js';
-import { isTransientWrite, transientFailure } from './transient-errors.js';
+import { isTransientWriteError, transientFailure } from './transient-errors.js';
 
-const STEP_BYTES = 1024 * 1024;
-const ZEROS = new Uint8Array(STEP_BYTES);
+const PREALLOCATION_BYTES = 1024 * 1024;
+const ZEROS = new Uint8Array(PREALLOCATION_BYTES);
 
 /** On macOS an O_DSYNC write may still be in the drive's cache. */
 const NEEDS_FLUSH = process.platform === 'darwin';
@@ -57,26 +57,30 @@ export async function openLogFiles(folder: string): Promise<WalDisk> {
 
 /** Creates the error for a failure to create or extend a segment, which precedes the write of an entry. */
 function preparationFailure(folder: string, error: unknown): Error {
-  return isTransientWrite(error) ? transientFailure(folder, 'write', error) : writeFailure(folder, error);
+  return isTransientWriteError(error) ? transientFailure(folder, 'write', error) : writeFailure(folder, error);
 }
 
 class SegmentFile implements Segment {
   readonly #folder: string;
-  readonly #file: number;
+  readonly #descriptor: number;
   /** The allocated file size in bytes. */
   #length: number;
-  #growth: Promise<void> | undefined;
+  #pendingPreallocation: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(folder: string, name: string) {
     this.#folder = folder;
-    this.#file = openSync(join(folder, name), constants.O_RDWR | constants.O_CREAT | constants.O_DSYNC, PRIVATE_FILE);
-    this.#length = fstatSync(this.#file).size;
+    this.#descriptor = openSync(
+      join(folder, name),
+      constants.O_RDWR | constants.O_CREAT | constants.O_DSYNC,
+      PRIVATE_FILE,
+    );
+    this.#length = fstatSync(this.#descriptor).size;
   }
 
   read(): Uint8Array {
-    fsyncSync(this.#file);
-    const { buffer, byteOffset, length } = readFileSync(this.#file);
+    fsyncSync(this.#descriptor);
+    const { buffer, byteOffset, length } = readFileSync(this.#descriptor);
     // `subarray` is several times slower on a Buffer than on a Uint8Array.
     return new Uint8Array(buffer, byteOffset, length);
   }
@@ -90,47 +94,54 @@ class SegmentFile implements Segment {
       );
       return;
     }
-    write(this.#file, bytes, 0, bytes.length, at, (error, written) => {
+    write(this.#descriptor, bytes, 0, bytes.length, at, (error, written) => {
       if (error !== null) done(writeFailure(this.#folder, error));
       else if (written < bytes.length) this.write(at + written, bytes.subarray(written), done);
-      else if (NEEDS_FLUSH) fdatasync(this.#file, (failure) => done(failure && writeFailure(this.#folder, failure)));
+      else if (NEEDS_FLUSH)
+        fdatasync(this.#descriptor, (failure) => done(failure && writeFailure(this.#folder, failure)));
       else done(null);
     });
     // Preallocate in the background. If that fails, the write that needs the space reports the error.
-    if (end + STEP_BYTES / 2 > this.#length) this.#grow().catch(() => undefined);
+    if (end + PREALLOCATION_BYTES / 2 > this.#length) this.#grow().catch(() => undefined);
   }
 
   eraseIfAbove(bytesMax: number): void {
-    if (this.#length <= bytesMax || this.#growth !== undefined) return;
+    if (this.#length <= bytesMax || this.#pendingPreallocation !== undefined) return;
     try {
-      ftruncateSync(this.#file, 0);
+      ftruncateSync(this.#descriptor, 0);
     } catch {
       // The segment stays usable, and the next checkpoint tries again.
       return;
     }
     this.#length = 0;
-    // Recovery takes an empty file for a torn one.
+    // Preallocate again at once, because recovery would treat an empty segment file as truncated.
     this.#grow().catch(() => undefined);
   }
 
   close(): void {
     this.#isClosed = true;
-    closeSync(this.#file);
+    closeSync(this.#descriptor);
   }
 
   #grow(): Promise<void> {
-    this.#growth ??= this.#addStep().finally(() => (this.#growth = undefined));
-    return this.#growth;
+    this.#pendingPreallocation ??= this.#preallocate().finally(() => (this.#pendingPreallocation = undefined));
+    return this.#pendingPreallocation;
   }
 
-  async #addStep(): Promise<void> {
+  async #preallocate(): Promise<void> {
     if (this.#length === 0) await syncFolder(this.#folder);
-    for (let left = STEP_BYTES; left > 0;) {
-      // Another file may have the descriptor by now.
-      if (this.#isClosed) throw closedFailure();
-      const { bytesWritten } = await writeBytes(this.#file, ZEROS, 0, left, this.#length + STEP_BYTES - left);
+    for (let left = PREALLOCATION_BYTES; left > 0;) {
+      // Never write after `close`, because the descriptor number may have been reused for another file.
+      if (this.#isClosed) throw storeClosedError();
+      const { bytesWritten } = await writeBytes(
+        this.#descriptor,
+        ZEROS,
+        0,
+        left,
+        this.#length + PREALLOCATION_BYTES - left,
+      );
       left -= bytesWritten;
     }
-    this.#length += STEP_BYTES;
+    this.#length += PREALLOCATION_BYTES;
   }
 }

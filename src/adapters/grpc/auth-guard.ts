@@ -14,20 +14,20 @@ interface Call {
   once(event: 'close' | 'cancelled' | 'finish', listener: () => void): unknown;
 }
 
-export const NO_LONGER_USER =
+export const ACCESS_REVOKED_MESSAGE =
   'This user may not use the cluster any more: the user was removed, or its token was rotated. Requests in flight may have been applied.';
 
 const BEARER = /^bearer +/i;
 
 /** Grants every caller full access without authentication. */
-export const OPEN: Access = {
+export const UNRESTRICTED_ACCESS: Access = {
   identify: () => ({ name: '', grants: ALL_RIGHTS }),
   refusal: () => undefined,
 };
 
 export class AuthGuard {
   /** Maps each open stream to the callback that closes it if its user has lost access. */
-  readonly #open = new Map<object, () => void>();
+  readonly #rechecksByStream = new Map<object, () => void>();
 
   constructor(private readonly access: Access) {}
 
@@ -61,7 +61,7 @@ export class AuthGuard {
       Object.entries(handlers).map(([method, handle]) => {
         const guarded = (call: Call & { request: unknown }, answer?: sendUnaryData<object>): void => {
           const who = this.identify(call);
-          const why = 'details' in who ? who : (this.#lacks(who, 'admin') ?? parseRequest(call));
+          const why = 'details' in who ? who : (this.#checkPermission(who, 'admin') ?? parseRequest(call));
           if (why === undefined) {
             audit(method, who as Identity, call.request);
             if (answer === undefined) this.watch(call, () => this.#recheck(call, who as Identity));
@@ -78,21 +78,22 @@ export class AuthGuard {
    * Registers a callback that rechecks a stream's permissions whenever the user list changes, until the stream closes.
    */
   watch(call: Pick<Call, 'once'>, recheck: () => void): void {
-    this.#open.set(call, recheck);
-    for (const event of ['close', 'cancelled', 'finish'] as const) call.once(event, () => this.#open.delete(call));
+    this.#rechecksByStream.set(call, recheck);
+    for (const event of ['close', 'cancelled', 'finish'] as const)
+      call.once(event, () => this.#rechecksByStream.delete(call));
   }
 
   /** Rechecks the permissions of all open streams. */
   usersChanged(): void {
-    for (const recheck of [...this.#open.values()]) recheck();
+    for (const recheck of [...this.#rechecksByStream.values()]) recheck();
   }
 
   #recheck(call: Call, who: Identity): void {
-    const why = this.#lacks(who, 'admin');
+    const why = this.#checkPermission(who, 'admin');
     if (why !== undefined) call.emit('error', why);
   }
 
-  #lacks(who: Identity, right: Right): CallStatus | undefined {
+  #checkPermission(who: Identity, right: Right): CallStatus | undefined {
     const why = this.access.refusal(who, right, '');
     return why && refusal(why.code, why.message);
   }

@@ -18,7 +18,7 @@ import { CodecError } from '../wire/codec-error.js';
 import { WIRE_VERSION_HEADER } from './frame-stream.js';
 import { CLIENT_KEEPALIVE, FLOW_CONTROL_WINDOW_BYTES, MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { keepAlive } from './keepalive.js';
-import { MessageReader, withLength } from './message-framing.js';
+import { MessageReader, withGrpcHeader } from './message-framing.js';
 import type { DialSettings } from './tls.js';
 
 /** GOAWAY is reported no sooner than this after connecting, or a proxy that always sends it would cause a busy loop. */
@@ -27,7 +27,7 @@ const LIFETIME_MIN_MS = 250;
 const UNANSWERED_PINGS_MAX = 1_000;
 
 /** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
-export class CallEnd extends Error {
+export class GrpcStatusError extends Error {
   constructor(
     readonly code: status,
     readonly details: string,
@@ -121,7 +121,7 @@ export class GrpcClientSession {
     });
     return new GrpcClientStream(stream, events, (reason) => {
       const what = this.#isUp ? 'Connection dropped' : 'No connection established';
-      return new CallEnd(status.UNAVAILABLE, `${what}: ${reason}`);
+      return new GrpcStatusError(status.UNAVAILABLE, `${what}: ${reason}`);
     });
   }
 
@@ -145,7 +145,7 @@ class GrpcClientStream {
   #hasEnded = false;
 
   /** `lost` creates the status for a call that ends without one from the server. */
-  constructor(stream: ClientHttp2Stream, events: GrpcClientStreamEvents, lost: (reason: string) => CallEnd) {
+  constructor(stream: ClientHttp2Stream, events: GrpcClientStreamEvents, lost: (reason: string) => GrpcStatusError) {
     this.#stream = stream;
     this.#events = events;
     const messages = new MessageReader(MESSAGE_BYTES_MAX, events.received, events.progressed);
@@ -160,7 +160,7 @@ class GrpcClientStream {
     // The status is in the trailers, or in the headers of a trailers-only response.
     for (const event of ['response', 'trailers'])
       stream.on(event, (headers: IncomingHttpHeaders) => {
-        const end = endIn(headers);
+        const end = statusFromHeaders(headers);
         // Node can emit the trailers before the last data.
         if (end?.code === status.OK && stream.readableLength > 0) stream.once('end', () => this.#end(end));
         else if (end !== undefined) this.#end(end);
@@ -173,12 +173,12 @@ class GrpcClientStream {
 
   /** Calls `taken` after the stream has sent the message. */
   write(message: Buffer, taken: () => void): void {
-    this.#stream.write(withLength(message), taken);
+    this.#stream.write(withGrpcHeader(message), taken);
   }
 
   /** Sends the only request of a server-streaming call. */
   writeLast(message: Buffer): void {
-    this.#stream.end(withLength(message));
+    this.#stream.end(withGrpcHeader(message));
   }
 
   /**
@@ -202,19 +202,19 @@ const STATUS_BY_CODE = new Map<number, status>(
     .map((code) => [code, code]),
 );
 
-function endIn(headers: IncomingHttpHeaders): CallEnd | undefined {
+function statusFromHeaders(headers: IncomingHttpHeaders): GrpcStatusError | undefined {
   const { 'grpc-status': code, 'grpc-message': details, ':status': http } = headers;
   if (code !== undefined)
-    return new CallEnd(
+    return new GrpcStatusError(
       STATUS_BY_CODE.get(Number(code)) ?? status.UNKNOWN,
-      decoded(String(details ?? 'the server ended the stream')),
+      decodeStatusMessage(String(details ?? 'the server ended the stream')),
       headers,
     );
   if (http === undefined || Number(http) === constants.HTTP_STATUS_OK) return undefined;
-  return new CallEnd(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
+  return new GrpcStatusError(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
 }
 
-function decoded(details: string): string {
+function decodeStatusMessage(details: string): string {
   try {
     return decodeURIComponent(details);
   } catch {

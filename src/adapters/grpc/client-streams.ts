@@ -1,9 +1,9 @@
 /** A connection to one server with two streams of frames, one for small values and one for large ones. */
 import { GrpcClientSession } from './client-session.js';
-import { FrameStream } from './frame-stream.js';
+import { FrameSender } from './frame-stream.js';
 import { fromGrpc } from './grpc-errors.js';
 import { CallerProof } from './peer-auth.js';
-import { PLAIN, type Dialer } from './tls.js';
+import { PLAINTEXT_DIALER, type Dialer } from './tls.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 
@@ -32,31 +32,31 @@ interface DialOptions {
 export class ClientStreams {
   readonly #options: DialOptions;
   readonly #session: GrpcClientSession;
-  readonly #small: FrameStream;
-  readonly #bulk: FrameStream;
+  readonly #smallValueStream: FrameSender;
+  readonly #largeValueStream: FrameSender;
   #hasSent = false;
   #isClosed = false;
 
   constructor(options: DialOptions) {
     this.#options = options;
     const hellos = [options.hello(false), options.hello(true)] as const;
-    this.#session = new GrpcClientSession(options.address, (options.dialer ?? PLAIN)(options.address));
+    this.#session = new GrpcClientSession(options.address, (options.dialer ?? PLAINTEXT_DIALER)(options.address));
     this.#session.onDrain(() => {
       if (!this.#isClosed) options.draining?.();
     });
-    this.#small = this.#open(hellos[0]);
-    this.#bulk = this.#open(hellos[1]);
+    this.#smallValueStream = this.#open(hellos[0]);
+    this.#largeValueStream = this.#open(hellos[1]);
   }
 
   /** Bytes queued on both streams and not yet sent. */
   get queuedBytes(): number {
-    return this.#small.queuedBytes + this.#bulk.queuedBytes;
+    return this.#smallValueStream.queuedBytes + this.#largeValueStream.queuedBytes;
   }
 
   send(frame: Buffer, bulk: boolean): void {
     if (this.#isClosed) return;
     this.#hasSent = true;
-    (bulk ? this.#bulk : this.#small).send(frame);
+    (bulk ? this.#largeValueStream : this.#smallValueStream).send(frame);
   }
 
   close(): void {
@@ -65,7 +65,7 @@ export class ClientStreams {
     this.#session.close();
   }
 
-  #open(hello: Buffer): FrameStream {
+  #open(hello: Buffer): FrameSender {
     const { path, secret, wireVersion = WIRE_VERSION_MAX } = this.#options;
     let proof = secret === undefined ? undefined : new CallerProof(secret);
     const stream = this.#session.open(path, wireVersion, {
@@ -80,15 +80,15 @@ export class ClientStreams {
         if (!this.#isClosed) this.#options.progressed?.();
       },
       ended: (why) => {
-        this.#lost(why);
+        this.#onStreamEnded(why);
       },
     });
-    const frames = new FrameStream(stream, nothing);
+    const frames = new FrameSender(stream, ignoreDrain);
     frames.send(proof?.greeting() ?? hello);
     return frames;
   }
 
-  #lost(why: unknown): void {
+  #onStreamEnded(why: unknown): void {
     if (this.#isClosed) return;
     this.close();
     this.#options.closed(fromGrpc(why, this.#options.address, !this.#hasSent));
@@ -96,4 +96,4 @@ export class ClientStreams {
 }
 
 /** No drain callback is needed, because senders poll `queuedBytes`. */
-function nothing(): void {}
+function ignoreDrain(): void {}

@@ -11,7 +11,7 @@ const ITERATION_BUDGET_MS = 4;
 const SLICE_MS = 1;
 
 /** gRPC overhead charged per call. The smallest unary call was measured at 0.09 ms in total. */
-const CALL_MS = 0.07;
+const CALL_OVERHEAD_MS = 0.07;
 
 /** A task for the scheduler. `sinceMs` is when the task was submitted, on the monotonic clock. */
 type Work = (sinceMs: number) => void;
@@ -24,19 +24,19 @@ interface Caller {
 
 export class FairScheduler {
   #callers = new Map<string, Caller>();
-  readonly #waiting = new Set<Caller>();
+  readonly #waitingCallers = new Set<Caller>();
   /** The scheduler's virtual time, taken from the last connection served. New connections start here. */
   #virtualTimeMs = 0;
   /** Time used in this event loop iteration. */
-  #usedMs = 0;
-  #startedMs = 0;
+  #iterationUsedMs = 0;
+  #sliceStartedAtMs = 0;
   #isScheduled = false;
 
   constructor(private readonly clock: Clock) {}
 
   /** Whether the running work has used its time slice and should reschedule with {@link later}. */
   get isOver(): boolean {
-    return this.clock.monotonicMs() - this.#startedMs > SLICE_MS;
+    return this.clock.monotonicMs() - this.#sliceStartedAtMs > SLICE_MS;
   }
 
   /**
@@ -45,8 +45,9 @@ export class FairScheduler {
    */
   run(who: string, work: Work): boolean {
     const caller = this.#callerNamed(who);
-    const isNext = this.#waiting.size === 0 || (caller.waiting.length === 0 && caller.servedMs <= this.#virtualTimeMs);
-    if (isNext && this.#usedMs <= ITERATION_BUDGET_MS) {
+    const isNext =
+      this.#waitingCallers.size === 0 || (caller.waiting.length === 0 && caller.servedMs <= this.#virtualTimeMs);
+    if (isNext && this.#iterationUsedMs <= ITERATION_BUDGET_MS) {
       this.#serve(caller, work);
       return true;
     }
@@ -56,14 +57,14 @@ export class FairScheduler {
 
   /** Charges a connection the fixed overhead of one gRPC call. */
   countCall(who: string): void {
-    this.#callerNamed(who).servedMs += CALL_MS;
-    this.#usedMs += CALL_MS;
+    this.#callerNamed(who).servedMs += CALL_OVERHEAD_MS;
+    this.#iterationUsedMs += CALL_OVERHEAD_MS;
     this.#schedule();
   }
 
   /** Runs the work at the end of this event loop iteration. It bypasses the queue but is charged to the connection. */
   atEnd(who: string, work: () => void): void {
-    this.clock.defer(() => this.#count(this.#callerNamed(who), work));
+    this.clock.defer(() => this.#runAndChargeTime(this.#callerNamed(who), work));
   }
 
   /**
@@ -71,13 +72,13 @@ export class FairScheduler {
    * it to flush replies only if all are ready, because sending two batches costs more than it saves.
    */
   afterReading(who: string, work: () => void): void {
-    process.nextTick(() => this.#count(this.#callerNamed(who), work));
+    process.nextTick(() => this.#runAndChargeTime(this.#callerNamed(who), work));
   }
 
   later(who: string, work: Work): void {
     const caller = this.#callerNamed(who);
     caller.waiting.push({ work, sinceMs: this.clock.monotonicMs() });
-    this.#waiting.add(caller);
+    this.#waitingCallers.add(caller);
     this.#schedule();
   }
 
@@ -94,17 +95,17 @@ export class FairScheduler {
 
   #serve(caller: Caller, work: Work, sinceMs?: number): void {
     this.#virtualTimeMs = caller.servedMs;
-    this.#count(caller, (nowMs) => work(sinceMs ?? nowMs));
+    this.#runAndChargeTime(caller, (nowMs) => work(sinceMs ?? nowMs));
   }
 
-  #count(caller: Caller, work: (nowMs: number) => void): void {
-    this.#startedMs = this.clock.monotonicMs();
+  #runAndChargeTime(caller: Caller, work: (nowMs: number) => void): void {
+    this.#sliceStartedAtMs = this.clock.monotonicMs();
     try {
-      work(this.#startedMs);
+      work(this.#sliceStartedAtMs);
     } finally {
-      const tookMs = this.clock.monotonicMs() - this.#startedMs;
+      const tookMs = this.clock.monotonicMs() - this.#sliceStartedAtMs;
       caller.servedMs += tookMs;
-      this.#usedMs += tookMs;
+      this.#iterationUsedMs += tookMs;
       this.#schedule();
     }
   }
@@ -119,21 +120,21 @@ export class FairScheduler {
   }
 
   #runQueued(): void {
-    this.#usedMs = 0;
-    while (this.#waiting.size > 0 && this.#usedMs <= ITERATION_BUDGET_MS) {
-      const caller = this.#next();
+    this.#iterationUsedMs = 0;
+    while (this.#waitingCallers.size > 0 && this.#iterationUsedMs <= ITERATION_BUDGET_MS) {
+      const caller = this.#leastServedCaller();
       const { work, sinceMs } = caller.waiting.shift()!;
-      if (caller.waiting.length === 0) this.#waiting.delete(caller);
+      if (caller.waiting.length === 0) this.#waitingCallers.delete(caller);
       this.#serve(caller, work, sinceMs);
     }
-    this.#usedMs = 0;
+    this.#iterationUsedMs = 0;
     // Forget each connection's CPU usage once no work is queued.
-    if (this.#waiting.size === 0) this.#callers = new Map();
+    if (this.#waitingCallers.size === 0) this.#callers = new Map();
   }
 
-  #next(): Caller {
+  #leastServedCaller(): Caller {
     let next: Caller | undefined;
-    for (const caller of this.#waiting) if (next === undefined || caller.servedMs < next.servedMs) next = caller;
+    for (const caller of this.#waitingCallers) if (next === undefined || caller.servedMs < next.servedMs) next = caller;
     return next!;
   }
 }

@@ -11,14 +11,14 @@ const STREAM_QUEUE_BYTES_HIGH = 1024 * 1024;
 const STREAM_QUEUE_FRAMES_HIGH = 16;
 
 /** Sends frames on one stream and tracks the size of its send queue. */
-export class FrameStream {
+export class FrameSender {
   #queuedBytes = 0;
   #queuedFrames = 0;
   #isBackedUp = false;
 
   /** @param onDrain - called when a backed-up stream has drained */
   constructor(
-    private readonly duplex: FrameDuplex,
+    private readonly duplex: FrameWritable,
     private readonly onDrain: () => void,
   ) {}
 
@@ -34,13 +34,13 @@ export class FrameStream {
     this.#queuedBytes += frame.length;
     this.#queuedFrames += 1;
     this.duplex.write(frame, () => {
-      this.#taken(frame.length);
+      this.#onFrameSent(frame.length);
     });
     if (this.#queuedFrames >= STREAM_QUEUE_FRAMES_HIGH || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH)
       this.#isBackedUp = true;
   }
 
-  #taken(bytes: number): void {
+  #onFrameSent(bytes: number): void {
     this.#queuedBytes -= bytes;
     this.#queuedFrames -= 1;
     if (!this.#isBackedUp || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH / 2) return;
@@ -50,8 +50,8 @@ export class FrameStream {
 }
 
 /** The server's end of a bidirectional gRPC stream from a client or another node. */
-export type FrameCall = ServerDuplexStream<Buffer, Buffer>;
-interface FrameDuplex {
+export type DuplexFrameStream = ServerDuplexStream<Buffer, Buffer>;
+interface FrameWritable {
   write(frame: Buffer, taken: () => void): void;
 }
 
@@ -66,7 +66,7 @@ export interface CallMessageEvents {
 }
 
 /** Reads and writes the messages of a server call. */
-export interface CallMessages {
+export interface CallMessageIo {
   /** Calls `taken` after the stream has sent the message. */
   write(message: Buffer, taken: () => void): void;
   /** Pauses or resumes reading. A pause applies backpressure to the sender. */
@@ -85,7 +85,7 @@ export const LINK_PATH = '/fulcrum.v1.Peer/Link';
 export const WIRE_VERSION_HEADER = 'fulcrum-wire-version';
 
 /** Negotiates the wire version of an inbound stream. Throws a CodecError if there is no common version. */
-export function agreedWireVersion({ metadata }: Pick<FrameCall, 'metadata'>, own: number): number {
+export function negotiateWireVersion({ metadata }: Pick<DuplexFrameStream, 'metadata'>, own: number): number {
   const theirs = Number(metadata.get(WIRE_VERSION_HEADER)[0] ?? WIRE_VERSION_MIN);
   if (Number.isInteger(theirs) && theirs >= WIRE_VERSION_MIN) return Math.min(theirs, own);
   throw new CodecError(
@@ -97,6 +97,6 @@ export function agreedWireVersion({ metadata }: Pick<FrameCall, 'metadata'>, own
  * A gRPC serializer that passes bytes through unchanged. Handlers parse frames themselves so that they can explain why
  * one is malformed.
  */
-export function asIs(bytes: Buffer): Buffer {
+export function passBytesThrough(bytes: Buffer): Buffer {
   return bytes;
 }

@@ -11,11 +11,11 @@ import {
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { CodecError } from '../wire/codec-error.js';
-import type { CallEnd } from './client-session.js';
+import type { GrpcStatusError } from './client-session.js';
 import { OversizedMessage } from './message-framing.js';
 import { tlsProblem } from './tls.js';
 
-const STATUS_OF: Record<ErrorCode, status> = {
+const STATUS_BY_ERROR_CODE: Record<ErrorCode, status> = {
   INVALID_ARGUMENT: status.INVALID_ARGUMENT,
   UNAVAILABLE: status.UNAVAILABLE,
   TIMEOUT: status.DEADLINE_EXCEEDED,
@@ -73,7 +73,7 @@ export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   set('operation-id', operationId);
   set('key', encodeURIComponent(error.key?.toWellFormed() ?? ''));
   set('missing', error.missing?.map((name) => encodeURIComponent(name.toWellFormed())).join(','));
-  return { code: STATUS_OF[error.code], details: detailsOf(error.message, bytesLeft), metadata };
+  return { code: STATUS_BY_ERROR_CODE[error.code], details: truncateStatusMessage(error.message, bytesLeft), metadata };
 }
 
 /** Returns the status for an error without an operation ID. */
@@ -87,7 +87,7 @@ export function refusal(code: ErrorCode, reason: string): CallStatus {
 }
 
 /** Decodes an error sent with {@link statusOf}. Returns undefined if the error came from gRPC rather than a node. */
-export function answeredError(error: CallEnd): FulcrumError | undefined {
+export function errorFromTrailers(error: GrpcStatusError): FulcrumError | undefined {
   const trailer = (name: string): unknown => error.trailers[`fulcrum-${name}`];
   const code = ERROR_CODES.find((one) => one === trailer('code'));
   if (code === undefined) return undefined;
@@ -104,7 +104,11 @@ export function frameRefusal(error: unknown): CallStatus {
   if (error instanceof CodecError)
     return refusal('INVALID_ARGUMENT', `Malformed frame: ${error.message}. The stream is closed.`);
   const metadata = new Metadata();
-  return { code: status.INTERNAL, details: detailsOf(`The frame could not be handled: ${String(error)}`), metadata };
+  return {
+    code: status.INTERNAL,
+    details: truncateStatusMessage(`The frame could not be handled: ${String(error)}`),
+    metadata,
+  };
 }
 
 /** Converts a stream failure to a FulcrumError. Pass `definite` as true if nothing was sent on the stream. */
@@ -143,16 +147,16 @@ function codeOf(code: status | undefined, error: unknown): ErrorCode {
  * Shortens a message to `bytesMax` once grpc-js has applied encodeURI, which would throw on a lone surrogate. Removes
  * the middle, because a message starts with the cause and ends with the effect and the remedy.
  */
-function detailsOf(message: string, bytesMax = STATUS_BYTES_MAX): string {
+function truncateStatusMessage(message: string, bytesMax = STATUS_BYTES_MAX): string {
   const start = message.slice(0, bytesMax + 1).toWellFormed();
   if (encodeURI(start).length <= bytesMax) return start;
   const half = (bytesMax - ELLIPSIS.length) / 2;
-  const end = leading(Array.from(message.slice(-bytesMax).toWellFormed()).reverse(), half).reverse();
-  return [...leading(start, half), ELLIPSIS, ...end].join('');
+  const end = takeFittingPrefix(Array.from(message.slice(-bytesMax).toWellFormed()).reverse(), half).reverse();
+  return [...takeFittingPrefix(start, half), ELLIPSIS, ...end].join('');
 }
 
 /** Returns the first characters that fit in `bytesMax` when percent-encoded. */
-function leading(characters: Iterable<string>, bytesMax: number): string[] {
+function takeFittingPrefix(characters: Iterable<string>, bytesMax: number): string[] {
   const kept: string[] = [];
   let bytes = 0;
   for (const character of characters) {

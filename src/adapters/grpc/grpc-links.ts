@@ -11,7 +11,7 @@ import type { Epochs, Heartbeat, LinkReceiver, PeerTransport, RequestFrame } fro
 import type { Random } from '../../ports/random.js';
 import type { Tls } from '../../ports/tls.js';
 import { RateLimitedLog } from './rate-limited-log.js';
-import type { FrameCall } from './frame-stream.js';
+import type { DuplexFrameStream } from './frame-stream.js';
 import { InboundLinks } from './inbound-links.js';
 import { encodeRequestFrame } from '../wire/link-frames.js';
 import type { LinkIdentity } from './link-connection.js';
@@ -61,7 +61,7 @@ export class GrpcLinks implements PeerTransport {
   }
 
   /** Called by the gRPC server with each stream that a peer opens. */
-  accept(call: FrameCall): void {
+  accept(call: DuplexFrameStream): void {
     this.#inbound.accept(call);
   }
 
@@ -147,7 +147,7 @@ export class GrpcLinks implements PeerTransport {
   }
 
   /** Checks that the caller's certificate matches the host of the node it claims to be, to prevent impersonation. */
-  #certificateProblem(node: string | undefined, call: FrameCall): string | undefined {
+  #certificateProblem(node: string | undefined, call: DuplexFrameStream): string | undefined {
     const { tls } = this.#options;
     const address = node === undefined ? undefined : this.#addresses.get(node);
     if (tls === undefined) return undefined;

@@ -9,7 +9,7 @@ import type { Credentials } from '../../ports/tls.js';
 import { requiredLookup } from '../system/host-lookup.js';
 import { CodecError } from '../wire/codec-error.js';
 import { ClientStreams } from './client-streams.js';
-import { inParts, requestBytes, valueBytes } from '../wire/frame-splitting.js';
+import { splitIntoFrameBatches, requestBytes, valueBytes } from '../wire/frame-splitting.js';
 import { PIPE_PATH } from './frame-stream.js';
 import {
   decodeNodeFrame,
@@ -23,7 +23,7 @@ import { createDialer, type Dialer } from './tls.js';
 
 export class GrpcPipeTransport implements PipeTransport {
   readonly #dialer: Dialer;
-  #pipes = 0;
+  #lastPipeId = 0;
 
   /** Without `credentials`, connections are plaintext. */
   constructor(credentials?: Credentials) {
@@ -31,8 +31,8 @@ export class GrpcPipeTransport implements PipeTransport {
   }
 
   open(address: string, client: ProcessId, events: PipeEvents): Pipe {
-    this.#pipes += 1;
-    return new GrpcPipe({ address, dialer: this.#dialer, client, pipe: this.#pipes, events });
+    this.#lastPipeId += 1;
+    return new GrpcPipe({ address, dialer: this.#dialer, client, pipe: this.#lastPipeId, events });
   }
 }
 
@@ -57,7 +57,7 @@ class GrpcPipe implements Pipe {
       path: PIPE_PATH,
       hello: (bulk) => encodeClientHello({ client, pipe, bulk }),
       received: (frame) => {
-        this.#received(frame);
+        this.#onFrame(frame);
       },
       progressed: () => events.progressed?.(),
       draining: () => events.draining?.(),
@@ -91,7 +91,8 @@ class GrpcPipe implements Pipe {
   }
 
   echo(batch: readonly Echo[]): void {
-    for (const part of inParts(batch, (item) => item.value.length)) this.#streams.send(encodeEcho(part), false);
+    for (const part of splitIntoFrameBatches(batch, (item) => item.value.length))
+      this.#streams.send(encodeEcho(part), false);
   }
 
   close(): void {
@@ -99,12 +100,12 @@ class GrpcPipe implements Pipe {
   }
 
   #sendFrames(batch: readonly PipeRequest[], bulk: boolean): void {
-    for (const part of inParts(batch, ({ request }) => requestBytes(request))) {
+    for (const part of splitIntoFrameBatches(batch, ({ request }) => requestBytes(request))) {
       this.#streams.send(encodeRequests(part), bulk);
     }
   }
 
-  #received(bytes: Buffer): void {
+  #onFrame(bytes: Buffer): void {
     const frame = decodeNodeFrame(bytes);
     if (frame.kind === 'hello') return this.#onHandshake(frame.hello);
     if (!this.#isOpen) throw new CodecError('the node sent replies before its handshake');

@@ -16,8 +16,8 @@ import { RateLimitedLog } from './rate-limited-log.js';
 import { chaosHandlers } from './admin/chaos-server.js';
 import { createServer, keepSessionsAlive } from './server-keepalive.js';
 import { ADMIN_SERVICE, CHAOS_SERVICE, KV_SERVICE, KV_SERVICE_NAME, PEER_SERVICE } from './grpc-services.js';
-import type { FrameCall } from './frame-stream.js';
-import { AuthGuard, OPEN } from './auth-guard.js';
+import type { DuplexFrameStream } from './frame-stream.js';
+import { AuthGuard, UNRESTRICTED_ACCESS } from './auth-guard.js';
 import { PipeServer } from './pipe-server.js';
 import { Health } from './unary/health.js';
 import { addReflection } from './unary/reflection.js';
@@ -49,7 +49,7 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   readonly mint: (key: string) => Ballot;
   readonly chooseSlot: ChooseSlot;
   /** Handles each gRPC stream that another node opens to this one. */
-  readonly link: (call: FrameCall) => void;
+  readonly link: (call: DuplexFrameStream) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -89,12 +89,12 @@ class RunningServer implements GrpcServer {
   readonly #guard: AuthGuard;
   #address: string;
   /** Set by `drain`. Resolves once every connection has closed. */
-  #drained: Promise<void> | undefined;
+  #connectionsClosed: Promise<void> | undefined;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
     this.#address = options.address;
-    const guard = new AuthGuard(options.access ?? OPEN);
+    const guard = new AuthGuard(options.access ?? UNRESTRICTED_ACCESS);
     this.#guard = guard;
     const shared = { turns: new FairScheduler(options.clock), unread: new UnreadReplies(options.memoryScale), guard };
     this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
@@ -102,7 +102,7 @@ class RunningServer implements GrpcServer {
     const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, chooseSlot, ...shared });
     this.#server.addService(withDeferredParsing(KV_SERVICE), {
       ...unary.handlers,
-      Pipe: this.#pipe(),
+      Pipe: this.#createPipeHandler(),
       Watch: watchHandler(options.changes, guard, () => hello().process.node),
     });
     this.#server.addService(PEER_SERVICE, { Link: options.link as UntypedHandleCall });
@@ -154,15 +154,15 @@ class RunningServer implements GrpcServer {
 
   drain(): void {
     this.setServing(false);
-    this.#drained ??= new Promise((resolve) => this.#server.tryShutdown(() => resolve()));
+    this.#connectionsClosed ??= new Promise((resolve) => this.#server.tryShutdown(() => resolve()));
   }
 
   async stop(): Promise<void> {
     // A stream that the server ends loses its queued replies, and the requests that are still on their way.
-    if (this.#drained !== undefined) await this.#endsInTime(this.#pipes.whenEmpty());
+    if (this.#connectionsClosed !== undefined) await this.#endsInTime(this.#pipes.whenEmpty());
     this.#pipes.shutDown();
     this.drain();
-    if (!(await this.#endsInTime(this.#drained!))) this.#server.forceShutdown();
+    if (!(await this.#endsInTime(this.#connectionsClosed!))) this.#server.forceShutdown();
   }
 
   async #endsInTime(work: Promise<void>): Promise<boolean> {
@@ -173,8 +173,8 @@ class RunningServer implements GrpcServer {
     return Promise.race([work.then(() => true), late]).finally(() => timer?.cancel());
   }
 
-  #pipe(): UntypedHandleCall {
-    const handle = (call: FrameCall): void => {
+  #createPipeHandler(): UntypedHandleCall {
+    const handle = (call: DuplexFrameStream): void => {
       this.#pipes.accept(call);
     };
     return handle as UntypedHandleCall;

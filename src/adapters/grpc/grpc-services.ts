@@ -5,17 +5,17 @@
  */
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
-import { asIs } from './frame-stream.js';
+import { passBytesThrough } from './frame-stream.js';
 import { protoSources } from './proto-files.js';
 
 /** Options for converting protobuf messages to JavaScript objects. */
 export const PROTO_OPTIONS = { longs: Number, enums: String, defaults: true } as const;
 
-const ROOT = loadProtos();
+const PROTO_ROOT = loadProtos();
 
 export const KV_SERVICE_NAME = 'fulcrum.v1.Kv';
-export const KV_SERVICE = withShared(withFrames(serviceOf(KV_SERVICE_NAME), 'Pipe'), 'Watch');
-export const PEER_SERVICE = withFrames(serviceOf('fulcrum.v1.Peer'), 'Link');
+export const KV_SERVICE = withCachedResponses(withRawByteMessages(serviceOf(KV_SERVICE_NAME), 'Pipe'), 'Watch');
+export const PEER_SERVICE = withRawByteMessages(serviceOf('fulcrum.v1.Peer'), 'Link');
 export const ADMIN_SERVICE = serviceOf('fulcrum.v1.Admin');
 export const CHAOS_SERVICE = serviceOf('fulcrum.v1.Chaos');
 
@@ -25,7 +25,7 @@ export type TextFields = ReadonlyMap<number, 'string' | TextFields>;
 /** Returns the request type of the method at `path`, such as `/fulcrum.v1.Kv/Get`. */
 export function requestTypeOf(path: string): protobuf.Type {
   const [, service, method] = path.split('/');
-  return ROOT.lookupService(service!).methods[method!]!.resolvedRequestType!;
+  return PROTO_ROOT.lookupService(service!).methods[method!]!.resolvedRequestType!;
 }
 
 /** Locates the strings in a message. */
@@ -48,19 +48,21 @@ function loadProtos(): protobuf.Root {
 }
 
 function serviceOf(name: string): ServiceDefinition {
-  const methods = ROOT.lookupService(name).methodsArray.map((method): [string, MethodDefinition<object, object>] => {
-    const [request, response] = [codecOf(method.resolvedRequestType!), codecOf(method.resolvedResponseType!)];
-    const definition = {
-      path: `/${name}/${method.name}`,
-      requestStream: method.requestStream === true,
-      responseStream: method.responseStream === true,
-      requestSerialize: request.serialize,
-      requestDeserialize: request.deserialize,
-      responseSerialize: response.serialize,
-      responseDeserialize: response.deserialize,
-    };
-    return [method.name, definition];
-  });
+  const methods = PROTO_ROOT.lookupService(name).methodsArray.map(
+    (method): [string, MethodDefinition<object, object>] => {
+      const [request, response] = [codecOf(method.resolvedRequestType!), codecOf(method.resolvedResponseType!)];
+      const definition = {
+        path: `/${name}/${method.name}`,
+        requestStream: method.requestStream === true,
+        responseStream: method.responseStream === true,
+        requestSerialize: request.serialize,
+        requestDeserialize: request.deserialize,
+        responseSerialize: response.serialize,
+        responseDeserialize: response.deserialize,
+      };
+      return [method.name, definition];
+    },
+  );
   return Object.fromEntries(methods);
 }
 
@@ -74,22 +76,22 @@ function codecOf(type: protobuf.Type) {
   };
 }
 
-function withFrames(service: ServiceDefinition, method: string): ServiceDefinition {
+function withRawByteMessages(service: ServiceDefinition, method: string): ServiceDefinition {
   const { path, requestStream, responseStream } = service[method]!;
   const definition: MethodDefinition<Buffer, Buffer> = {
     path,
     requestStream,
     responseStream,
-    requestSerialize: asIs,
-    requestDeserialize: asIs,
-    responseSerialize: asIs,
-    responseDeserialize: asIs,
+    requestSerialize: passBytesThrough,
+    requestDeserialize: passBytesThrough,
+    responseSerialize: passBytesThrough,
+    responseDeserialize: passBytesThrough,
   };
   return { ...service, [method]: definition };
 }
 
 /** Caches serialized responses so that a message sent to many clients is encoded once. */
-function withShared(service: ServiceDefinition, method: string): ServiceDefinition {
+function withCachedResponses(service: ServiceDefinition, method: string): ServiceDefinition {
   const definition = service[method] as MethodDefinition<object, object>;
   const encoded = new WeakMap<object, Buffer>();
   const responseSerialize = (message: object): Buffer => {

@@ -7,9 +7,9 @@ import type { Epochs, Heartbeat, LinkReceiver, ReplyFrame, RequestFrame } from '
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
 import { refusal } from './grpc-errors.js';
-import { agreedWireVersion, type FrameCall } from './frame-stream.js';
+import { negotiateWireVersion, type DuplexFrameStream } from './frame-stream.js';
 import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
-import { encodeReplyFrame, replyParts, UPLOAD_PROGRESS } from '../wire/link-replies.js';
+import { encodeReplyFrame, splitReplyFrame, UPLOAD_PROGRESS } from '../wire/link-replies.js';
 import { ServerProof, wrongSecretMessage } from './peer-auth.js';
 import { ServerStream } from './server-stream.js';
 import { usesZones } from '../../core/members/rebalance-plan.js';
@@ -28,7 +28,7 @@ interface InboundLinksOptions {
    * Returns why the caller's certificate is invalid for `node`, or for every node if `node` is undefined. Returns
    * undefined if it is valid or TLS is off.
    */
-  readonly certificateProblem: (node: string | undefined, call: FrameCall) => string | undefined;
+  readonly certificateProblem: (node: string | undefined, call: DuplexFrameStream) => string | undefined;
   /** Called when a peer's handshake has been accepted. */
   readonly onAccepted: (peer: ProcessId) => void;
   readonly log: RateLimitedLog;
@@ -46,7 +46,7 @@ export class InboundLinks {
   }
 
   /** Handles a stream opened by a peer. Rejects it if this node has not started. */
-  accept(call: FrameCall): void {
+  accept(call: DuplexFrameStream): void {
     let link: InboundLink | undefined;
     const { secret, certificateProblem } = this.options;
     let proof = secret === undefined ? undefined : new ServerProof(secret);
@@ -68,7 +68,11 @@ export class InboundLinks {
         if (frame.kind !== 'hello') return link?.asked(frame.position, frame.frame);
         const reason = certificateProblem(frame.hello.process.node, call);
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });
-        link = this.#acceptHandshake(frame.hello, served, agreedWireVersion(call, this.options.software.wireVersion));
+        link = this.#acceptHandshake(
+          frame.hello,
+          served,
+          negotiateWireVersion(call, this.options.software.wireVersion),
+        );
       },
       progressed: () => link?.reportProgress(),
       drained: () => link?.resume(),
@@ -87,7 +91,7 @@ export class InboundLinks {
 
   #acceptHandshake(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
     // Validate the caller's handshake only after this node has started, because until then it does not know its peers.
-    const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello, wireVersion);
+    const problem = this.#receiver === undefined ? undefined : this.#validateHandshake(hello, wireVersion);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
     if (!isTaken || this.#receiver === undefined) {
       this.#refuse(
@@ -96,7 +100,7 @@ export class InboundLinks {
       );
       return undefined;
     }
-    const link = this.#join(hello, this.#receiver, wireVersion);
+    const link = this.#getOrCreateLink(hello, this.#receiver, wireVersion);
     link.attach(call, hello.bulk);
     const { cluster, process, epochs, members } = this.options;
     const identity = { cluster, process, epochs: epochs(), members: members(), log: this.#receiver.log };
@@ -106,12 +110,12 @@ export class InboundLinks {
     return link;
   }
 
-  #refuse(call: ServerStream, { code, reason }: Problem): void {
+  #refuse(call: ServerStream, { code, reason }: LinkRefusal): void {
     this.options.log.warn(call.remote, { reason }, 'Refused a link');
     call.refuse(refusal(code, `Link refused: ${reason}.`));
   }
 
-  #problemWith(hello: LinkHello, wireVersion: number): Problem | undefined {
+  #validateHandshake(hello: LinkHello, wireVersion: number): LinkRefusal | undefined {
     const reason = this.#handshakeMismatch(hello, wireVersion);
     return reason === undefined ? undefined : { code: 'INVALID_ARGUMENT', reason };
   }
@@ -134,11 +138,11 @@ export class InboundLinks {
     // Member lists must match only if both nodes have the same membership version (epoch). Otherwise the outdated node
     // adopts the newer list after connecting.
     const isSame = epochs().config !== hello.epochs.config || sameMembership(members, hello.members);
-    if (!isSame) return membersDiffer(process.node, members, from, hello.members);
+    if (!isSame) return memberMismatchMessage(process.node, members, from, hello.members);
     return isPeer(from) ? undefined : `node ${from} is not one of the other nodes of cluster ${cluster}`;
   }
 
-  #join(hello: LinkHello, receiver: LinkReceiver, wireVersion: number): InboundLink {
+  #getOrCreateLink(hello: LinkHello, receiver: LinkReceiver, wireVersion: number): InboundLink {
     const name = `${hello.process.node}/${hello.process.incarnation}/${hello.link}`;
     let link = this.#links.get(name);
     if (link === undefined) {
@@ -149,13 +153,13 @@ export class InboundLinks {
   }
 }
 
-interface Problem {
+interface LinkRefusal {
   readonly code: 'INVALID_ARGUMENT' | 'PERMISSION_DENIED' | 'UNAVAILABLE';
   readonly reason: string;
 }
 
 /** Returns the error message for two nodes whose cluster files list different members. */
-function membersDiffer(node: string, members: Membership, from: string, theirs: Membership): string {
+function memberMismatchMessage(node: string, members: Membership, from: string, theirs: Membership): string {
   return (
     `the cluster files differ: node ${node} lists ${describeMembership(members)}, but node ${from} lists ` +
     `${describeMembership(theirs)}. Nodes that count different majorities would lose writes; give both the same file`
@@ -167,31 +171,31 @@ class InboundLink {
   readonly #peer: ProcessId;
   readonly #receiver: LinkReceiver;
   readonly #wireVersion: number;
-  readonly #forget: () => void;
-  #small: ServerStream | undefined;
-  #bulk: ServerStream | undefined;
+  readonly #unregister: () => void;
+  #smallValueStream: ServerStream | undefined;
+  #largeValueStream: ServerStream | undefined;
   #isClosed = false;
 
   constructor(peer: ProcessId, receiver: LinkReceiver, wireVersion: number, forget: () => void) {
     this.#peer = peer;
     this.#receiver = receiver;
     this.#wireVersion = wireVersion;
-    this.#forget = forget;
+    this.#unregister = forget;
   }
 
   attach(call: ServerStream, bulk: boolean): void {
-    if ((bulk ? this.#bulk : this.#small) !== undefined)
+    if ((bulk ? this.#largeValueStream : this.#smallValueStream) !== undefined)
       throw new CodecError('the peer opened a duplicate stream on one connection');
-    if (bulk) this.#bulk = call;
-    else this.#small = call;
+    if (bulk) this.#largeValueStream = call;
+    else this.#smallValueStream = call;
   }
 
   /** Dispatches a request frame, and pauses reading if the peer is not consuming replies (backpressure). */
   asked(position: number, frame: RequestFrame | Heartbeat): void {
     this.#receiver.asked(this.#peer, position, frame, this.#respond);
     if (!this.#isBackedUp) return;
-    this.#small?.pauseReading();
-    this.#bulk?.pauseReading();
+    this.#smallValueStream?.pauseReading();
+    this.#largeValueStream?.pauseReading();
   }
 
   reportProgress(): void {
@@ -201,27 +205,29 @@ class InboundLink {
   /** Resumes reading if the reply queues have drained. */
   resume(): void {
     if (this.#isBackedUp) return;
-    this.#small?.resumeReading();
-    this.#bulk?.resumeReading();
+    this.#smallValueStream?.resumeReading();
+    this.#largeValueStream?.resumeReading();
   }
 
   close(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#forget();
-    this.#small?.end(reason);
-    this.#bulk?.end(reason);
+    this.#unregister();
+    this.#smallValueStream?.end(reason);
+    this.#largeValueStream?.end(reason);
   }
 
   get #isBackedUp(): boolean {
-    return this.#small?.isBackedUp === true || this.#bulk?.isBackedUp === true;
+    return this.#smallValueStream?.isBackedUp === true || this.#largeValueStream?.isBackedUp === true;
   }
 
   readonly #respond = (frame: ReplyFrame): void => {
     if (this.#isClosed) return;
     const isBulk = frame.kind !== 'heartbeat' && frame.bulk;
-    const call = isBulk ? (this.#bulk ?? this.#small) : (this.#small ?? this.#bulk);
-    for (const part of replyParts(frame))
+    const call = isBulk
+      ? (this.#largeValueStream ?? this.#smallValueStream)
+      : (this.#smallValueStream ?? this.#largeValueStream);
+    for (const part of splitReplyFrame(frame))
       call?.send(encodeReplyFrame(part, this.#receiver.position(), this.#wireVersion));
   };
 }

@@ -11,7 +11,10 @@ interface KeepaliveTimes {
   readonly timeoutMs: number;
 }
 
-/** Time is counted in checks, so that a pause of this process does not look like silence. */
+/**
+ * Traffic checks per ping interval. Silence is measured by counting checks instead of reading the clock, so that a
+ * pause of this process does not time a connection out.
+ */
 const CHECKS_PER_INTERVAL = 10;
 
 /** Pings and monitors a connected session until it closes. */

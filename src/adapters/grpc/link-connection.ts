@@ -95,8 +95,8 @@ export class LinkConnection {
       secret,
       wireVersion,
       hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, software: UNKNOWN_SOFTWARE_VERSION }),
-      received: (frame) => this.#received(frame),
-      progressed: () => this.#progressed(),
+      received: (frame) => this.#onFrame(frame),
+      progressed: () => this.#reportProgress(),
       draining: () => {
         this.#isDraining = true;
         if (this.hello !== undefined) this.#events.draining(this);
@@ -118,14 +118,14 @@ export class LinkConnection {
     this.#events.failed(this, reason);
   }
 
-  #received(bytes: Buffer): void {
+  #onFrame(bytes: Buffer): void {
     const frame = decodeLinkReply(bytes);
     if (frame.kind !== 'hello') {
       if (this.hello === undefined) throw new CodecError('the peer sent a reply before its handshake');
-      if (frame.frame.kind === 'uniform' && frame.frame.to === UPLOAD_PROGRESS.to) return this.#progressed();
+      if (frame.frame.kind === 'uniform' && frame.frame.to === UPLOAD_PROGRESS.to) return this.#reportProgress();
       return this.#options.receiver.answered(this.hello.process, frame.position, frame.frame);
     }
-    this.#check(frame.hello);
+    this.#validateHandshake(frame.hello);
     if (this.hello !== undefined) return;
     // The connection has two streams and frames can use either, so wait for the peer's handshake on both.
     if (!this.#hasHandshake) return void (this.#hasHandshake = true);
@@ -135,11 +135,11 @@ export class LinkConnection {
     if (this.#isDraining && !this.#isClosed) this.#events.draining(this);
   }
 
-  #progressed(): void {
+  #reportProgress(): void {
     if (this.hello !== undefined) this.#options.receiver.progressed?.(this.hello.process);
   }
 
-  #check(hello: LinkHello): void {
+  #validateHandshake(hello: LinkHello): void {
     const { cluster } = this.#options.identity();
     if (hello.cluster !== cluster)
       throw new CodecError(`the peer belongs to cluster ${hello.cluster}, but this node belongs to ${cluster}`);

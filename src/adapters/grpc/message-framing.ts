@@ -7,12 +7,12 @@ const HEAD_BYTES = 5;
 const PROGRESS_INTERVAL_MS = 100;
 
 /** From this size on, a separate write of the header costs less than a copy of the message. */
-const UNCOPIED_BYTES_MIN = 256 * 1024;
+const ZERO_COPY_BYTES_MIN = 256 * 1024;
 
 export class OversizedMessage extends CodecError {}
 
 /** Returns a copy of the message with the gRPC header prepended. */
-export function withLength(message: Buffer): Buffer {
+export function withGrpcHeader(message: Buffer): Buffer {
   const sent = Buffer.allocUnsafe(HEAD_BYTES + message.length);
   sent[0] = 0;
   sent.writeUInt32BE(message.length, 1);
@@ -22,7 +22,7 @@ export function withLength(message: Buffer): Buffer {
 
 /** Writes the message with its gRPC header. The message must not change until `taken` is called. */
 export function writeMessage(stream: Writable, message: Buffer, taken: () => void): void {
-  if (message.length < UNCOPIED_BYTES_MIN) return void stream.write(withLength(message), taken);
+  if (message.length < ZERO_COPY_BYTES_MIN) return void stream.write(withGrpcHeader(message), taken);
   const head = Buffer.alloc(HEAD_BYTES);
   head.writeUInt32BE(message.length, 1);
   stream.cork();
@@ -34,9 +34,9 @@ export function writeMessage(stream: Writable, message: Buffer, taken: () => voi
 /** Reassembles gRPC messages from arbitrarily split stream chunks. */
 export class MessageReader {
   #chunks: Buffer[] = [];
-  #bytes = 0;
+  #bufferedBytes = 0;
   /** Bytes required to complete the next header or message. */
-  #needed = HEAD_BYTES;
+  #neededBytes = HEAD_BYTES;
   /** When progress is next reported. Undefined if the last chunk ended with a complete message. */
   #progressDueMs: number | undefined;
 
@@ -52,9 +52,9 @@ export class MessageReader {
 
   take(chunk: Buffer): void {
     this.#chunks.push(chunk);
-    this.#bytes += chunk.length;
-    if (this.#bytes >= this.#needed) this.#deliver(chunk);
-    if (this.#bytes === 0) this.#progressDueMs = undefined;
+    this.#bufferedBytes += chunk.length;
+    if (this.#bufferedBytes >= this.#neededBytes) this.#deliver(chunk);
+    if (this.#bufferedBytes === 0) this.#progressDueMs = undefined;
     else this.#reportProgress();
   }
 
@@ -67,27 +67,27 @@ export class MessageReader {
   }
 
   #deliver(chunk: Buffer): void {
-    const all = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks, this.#bytes);
+    const all = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks, this.#bufferedBytes);
     let at = 0;
-    while (this.#fits(all, at)) {
-      const end = at + this.#needed;
+    while (this.#isMessageComplete(all, at)) {
+      const end = at + this.#neededBytes;
       const message = all.subarray(at + HEAD_BYTES, end);
       at = end;
       this.received(message);
     }
     this.#chunks = at === all.length ? [] : [all.subarray(at)];
-    this.#bytes = all.length - at;
+    this.#bufferedBytes = all.length - at;
   }
 
-  /** Returns whether the message at `at` is complete, and sets `#needed` to the bytes it requires. */
-  #fits(all: Buffer, at: number): boolean {
-    this.#needed = HEAD_BYTES;
+  /** Returns whether the message at `at` is complete, and sets `#neededBytes` to the bytes it requires. */
+  #isMessageComplete(all: Buffer, at: number): boolean {
+    this.#neededBytes = HEAD_BYTES;
     if (all.length - at < HEAD_BYTES) return false;
     if (all[at] !== 0) throw new CodecError('compressed messages are not supported');
     const length = all.readUInt32BE(at + 1);
     if (length > this.maxBytes)
       throw new OversizedMessage(`a message of ${length} bytes is larger than the maximum of ${this.maxBytes} bytes`);
-    this.#needed += length;
-    return all.length - at >= this.#needed;
+    this.#neededBytes += length;
+    return all.length - at >= this.#neededBytes;
   }
 }

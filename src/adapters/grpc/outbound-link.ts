@@ -12,7 +12,7 @@ import { UNKNOWN_SOFTWARE_VERSION } from '../../core/wire-version.js';
 import { describeGrpcError } from './grpc-errors.js';
 import type { LinkHello } from '../wire/link-frames.js';
 import { LinkConnection, type LinkConnectionEvents, type LinkConnectionOptions } from './link-connection.js';
-import { PLAIN, tlsProblem } from './tls.js';
+import { PLAINTEXT_DIALER, tlsProblem } from './tls.js';
 
 interface OutboundLinkOptions extends LinkConnectionOptions {
   readonly random: Random;
@@ -26,20 +26,23 @@ export class OutboundLink {
   readonly #options: OutboundLinkOptions;
   #address: string;
   /** The open connection that carries new frames. */
-  #current: LinkConnection | undefined;
+  #activeConnection: LinkConnection | undefined;
   /** The connection that is being opened, or the backoff before it. */
-  #next: LinkConnection | undefined;
+  #pendingConnection: LinkConnection | undefined;
   #backoff: Timer | undefined;
   /** Replaced connections that stay open for their outstanding replies. */
-  readonly #retired = new Map<LinkConnection, { readonly isAwaited: () => boolean; readonly timer: Timer }>();
+  readonly #drainingConnections = new Map<
+    LinkConnection,
+    { readonly isAwaited: () => boolean; readonly timer: Timer }
+  >();
   #isStarted = false;
-  #links = 0;
+  #lastLinkId = 0;
   #failures = 0;
   /** The problems logged since the link was last up, kept to suppress duplicate warnings. */
   readonly #warnings = new Set<string>();
   #refusal: string | undefined;
   /** The last process of the peer that connected to this node. */
-  #caller: string | undefined;
+  #lastPeerIncarnation: string | undefined;
   /** The peer's release and the negotiated wire version, from the last handshake. */
   software = UNKNOWN_SOFTWARE_VERSION;
 
@@ -49,7 +52,7 @@ export class OutboundLink {
   }
 
   get isUp(): boolean {
-    return this.#current !== undefined;
+    return this.#activeConnection !== undefined;
   }
 
   /** The peer's reason for rejecting the link, or undefined if it has not rejected it. */
@@ -58,12 +61,12 @@ export class OutboundLink {
   }
 
   get queuedBytes(): number {
-    return this.#current?.queuedBytes ?? 0;
+    return this.#activeConnection?.queuedBytes ?? 0;
   }
 
   /** Sends a frame, or drops it if the link is down. */
   send(frame: Buffer, bulk: boolean): void {
-    this.#current?.send(frame, bulk);
+    this.#activeConnection?.send(frame, bulk);
   }
 
   start(): void {
@@ -80,53 +83,57 @@ export class OutboundLink {
   /** Closes the current connection and reconnects immediately. */
   reset(): void {
     if (!this.#isStarted) return;
-    this.#drop('this node reset the connection');
+    this.#disconnect('this node reset the connection');
     this.#failures = 0;
     this.#dial();
   }
 
   /** Skips the backoff when a process of the peer first connects to this node. */
   peerIsRunning(incarnation: string): void {
-    if (incarnation === this.#caller) return;
-    this.#caller = incarnation;
+    if (incarnation === this.#lastPeerIncarnation) return;
+    this.#lastPeerIncarnation = incarnation;
     this.#failures = 0;
-    if (this.#current === undefined && this.#next === undefined) this.#dial();
+    if (this.#activeConnection === undefined && this.#pendingConnection === undefined) this.#dial();
   }
 
   stop(): void {
     this.#isStarted = false;
-    this.#drop('this node is stopping');
+    this.#disconnect('this node is stopping');
   }
 
   readonly #events: LinkConnectionEvents = {
-    opened: (connection, hello) => this.#opened(connection, hello),
+    opened: (connection, hello) => this.#onConnectionOpened(connection, hello),
     draining: (connection) => {
-      if (connection === this.#current) this.#dial();
+      if (connection === this.#activeConnection) this.#dial();
     },
-    failed: (connection, reason, error) => this.#failed(connection, reason, error),
+    failed: (connection, reason, error) => this.#onConnectionFailed(connection, reason, error),
     connectProblem: (problem) => this.#warnOnce(problem, problem),
   };
 
   #dial(): void {
     this.#cancelDial();
     if (!this.#isStarted) return;
-    this.#links += 1;
-    this.#next = new LinkConnection({ ...this.#options, address: this.#address }, this.#links, this.#events);
+    this.#lastLinkId += 1;
+    this.#pendingConnection = new LinkConnection(
+      { ...this.#options, address: this.#address },
+      this.#lastLinkId,
+      this.#events,
+    );
   }
 
   #cancelDial(): void {
     this.#backoff?.cancel();
-    this.#next?.close();
-    this.#next = undefined;
+    this.#pendingConnection?.close();
+    this.#pendingConnection = undefined;
   }
 
-  #opened(connection: LinkConnection, hello: LinkHello): void {
+  #onConnectionOpened(connection: LinkConnection, hello: LinkHello): void {
     const { peer, receiver, log } = this.#options;
-    const old = this.#current;
+    const old = this.#activeConnection;
     const isSameProcess = old?.hello?.process.incarnation === hello.process.incarnation;
-    this.#next = undefined;
-    if (!isSameProcess) this.#drop('the peer has restarted');
-    this.#current = connection;
+    this.#pendingConnection = undefined;
+    if (!isSameProcess) this.#disconnect('the peer has restarted');
+    this.#activeConnection = connection;
     this.#failures = 0;
     this.#warnings.clear();
     this.#refusal = undefined;
@@ -139,25 +146,25 @@ export class OutboundLink {
   #closeWhenAnswered(old: LinkConnection, isAwaited: () => boolean): void {
     const timer = this.#options.clock.setTimer(DRAIN_POLL_MS, () => {
       if (isAwaited()) return this.#closeWhenAnswered(old, isAwaited);
-      this.#retired.delete(old);
+      this.#drainingConnections.delete(old);
       old.close();
     });
-    this.#retired.set(old, { isAwaited, timer });
+    this.#drainingConnections.set(old, { isAwaited, timer });
   }
 
-  #failed(connection: LinkConnection, reason: string, error: FulcrumError | undefined): void {
+  #onConnectionFailed(connection: LinkConnection, reason: string, error: FulcrumError | undefined): void {
     const { peer, log, clock, dialer } = this.#options;
-    const retired = this.#retired.get(connection);
+    const retired = this.#drainingConnections.get(connection);
     retired?.timer.cancel();
-    this.#retired.delete(connection);
+    this.#drainingConnections.delete(connection);
     if (retired?.isAwaited() === false) return;
     if (error !== undefined) this.#recordRefusal(error);
     // If only the replacement failed, the draining connection stays in use.
-    if (connection === this.#next) this.#next = undefined;
-    else this.#drop(reason);
+    if (connection === this.#pendingConnection) this.#pendingConnection = undefined;
+    else this.#disconnect(reason);
     const backoffMs = this.#nextBackoffMs();
     log.debug({ peer, address: this.#address, reason, backoffMs }, 'The peer link is down; reconnecting');
-    const problem = (dialer === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
+    const problem = (dialer === PLAINTEXT_DIALER ? undefined : tlsProblem(reason)) ?? this.#refusal;
     if (problem !== undefined) this.#warnOnce(problem, reason);
     if (this.#isStarted) this.#backoff = clock.setTimer(backoffMs, () => this.#dial());
   }
@@ -176,15 +183,15 @@ export class OutboundLink {
   }
 
   /** Closes every connection and cancels the backoff. Reports the peer as down if it was connected. */
-  #drop(reason: string): void {
-    const current = this.#current;
-    this.#current = undefined;
+  #disconnect(reason: string): void {
+    const current = this.#activeConnection;
+    this.#activeConnection = undefined;
     this.#cancelDial();
-    for (const [connection, { timer }] of this.#retired) {
+    for (const [connection, { timer }] of this.#drainingConnections) {
       timer.cancel();
       connection.close();
     }
-    this.#retired.clear();
+    this.#drainingConnections.clear();
     current?.close();
     if (current !== undefined) this.#options.receiver.down(this.#options.peer, reason);
   }

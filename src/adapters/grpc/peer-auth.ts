@@ -13,7 +13,7 @@ import { FrameWriter } from '../wire/frame-writer.js';
 const NONCE_BYTES = 32;
 const PROOF_BYTES = 32;
 /** OID of the serverAuth extended key usage (RFC 5280), which client certificates lack. */
-const FOR_SERVERS = '1.3.6.1.5.5.7.3.1';
+const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
 
 type Side = 'caller' | 'called';
 
@@ -27,17 +27,17 @@ export class CallerProof {
 
   /** Returns the first message of the authentication handshake: the caller's random nonce. */
   greeting(): Buffer {
-    return messageOf(this.#nonce);
+    return encodeAuthMessage(this.#nonce);
   }
 
   /** Verifies the server's proof and returns the caller's. Throws a CodecError if the proof is invalid. */
   answer(message: Buffer): Buffer {
-    const received = bytesIn(message, NONCE_BYTES + PROOF_BYTES);
+    const received = decodeAuthMessage(message, NONCE_BYTES + PROOF_BYTES);
     const theirs = received.subarray(0, NONCE_BYTES);
     const expected = proofOf(this.secret, 'called', this.#nonce, theirs);
     if (!timingSafeEqual(received.subarray(NONCE_BYTES), expected))
       throw new CodecError(wrongSecretMessage('the remote server'));
-    return messageOf(proofOf(this.secret, 'caller', this.#nonce, theirs));
+    return encodeAuthMessage(proofOf(this.secret, 'caller', this.#nonce, theirs));
   }
 }
 
@@ -54,10 +54,10 @@ export class ServerProof {
    */
   take(message: Buffer): { readonly answer: Buffer } | { readonly isProven: boolean } {
     if (this.#expected !== undefined)
-      return { isProven: timingSafeEqual(bytesIn(message, PROOF_BYTES), this.#expected) };
-    const theirs = bytesIn(message, NONCE_BYTES);
+      return { isProven: timingSafeEqual(decodeAuthMessage(message, PROOF_BYTES), this.#expected) };
+    const theirs = decodeAuthMessage(message, NONCE_BYTES);
     this.#expected = proofOf(this.secret, 'caller', theirs, this.#nonce);
-    return { answer: messageOf(this.#nonce, proofOf(this.secret, 'called', theirs, this.#nonce)) };
+    return { answer: encodeAuthMessage(this.#nonce, proofOf(this.secret, 'called', theirs, this.#nonce)) };
   }
 }
 
@@ -72,7 +72,7 @@ export function certificateProblem(
   certificate: PeerCertificate | undefined,
 ): string | undefined {
   if (certificate === undefined) return 'the caller presented no certificate';
-  const isForServers = (certificate.ext_key_usage ?? []).includes(FOR_SERVERS);
+  const isForServers = (certificate.ext_key_usage ?? []).includes(SERVER_AUTH_OID);
   if (!isForServers) return "the caller's certificate is for clients, not for nodes (extendedKeyUsage)";
   return name === undefined || checkServerIdentity(name, certificate) === undefined
     ? undefined
@@ -83,13 +83,13 @@ function proofOf(secret: Uint8Array, side: Side, caller: Uint8Array, called: Uin
   return createHmac('sha256', secret).update(`fulcrum link, ${side}`).update(caller).update(called).digest();
 }
 
-function messageOf(...parts: readonly Uint8Array[]): Buffer {
+function encodeAuthMessage(...parts: readonly Uint8Array[]): Buffer {
   const bytes = Buffer.concat(parts);
   writer.begin();
   writer.putBytes(writer.column(bytes.length), bytes);
   return writer.finish();
 }
 
-function bytesIn(message: Buffer, length: number): Uint8Array {
+function decodeAuthMessage(message: Buffer, length: number): Uint8Array {
   return readFrame(message, (reader) => reader.getBytes(reader.column(length), length));
 }

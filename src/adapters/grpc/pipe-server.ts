@@ -12,9 +12,9 @@ import type { Hello, PipeRequest } from '../../ports/pipe.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { callerOf } from './client-identity.js';
 import { CodecError } from '../wire/codec-error.js';
-import { agreedWireVersion, type FrameCall } from './frame-stream.js';
+import { negotiateWireVersion, type DuplexFrameStream } from './frame-stream.js';
 import { refusal } from './grpc-errors.js';
-import { NO_LONGER_USER, type AuthGuard } from './auth-guard.js';
+import { ACCESS_REVOKED_MESSAGE, type AuthGuard } from './auth-guard.js';
 import {
   decodeClientFrame,
   encodeEcho,
@@ -39,15 +39,15 @@ interface PipeServerOptions extends ReplyQueueDeps {
 const UPLOAD_PROGRESS = [{ id: PROGRESS_ECHO_ID, key: '', value: new Uint8Array(0) }];
 
 export class PipeServer {
-  readonly #sessions = new Map<string, ServedPipe>();
+  readonly #sessions = new Map<string, PipeSession>();
   /** All open client streams, including those that have not sent their handshake yet. */
   readonly #calls = new Set<ServerStream>();
   #onEmpty: (() => void) | undefined;
 
   constructor(private readonly options: PipeServerOptions) {}
 
-  accept(call: FrameCall): void {
-    let session: ServedPipe | undefined;
+  accept(call: DuplexFrameStream): void {
+    let session: PipeSession | undefined;
     const { log, turns, guard } = this.options;
     const who = guard.identify(call);
     const events: ServerStreamEvents = {
@@ -55,7 +55,8 @@ export class PipeServer {
         const frame = decodeClientFrame(bytes);
         if ((frame.kind === 'hello') !== (session === undefined))
           throw new CodecError('the handshake must come first on a stream, and only once');
-        if (frame.kind === 'hello') session = this.#join(frame.hello, served, who as Identity, this.#agreed(call));
+        if (frame.kind === 'hello')
+          session = this.#attachToSession(frame.hello, served, who as Identity, this.#wireVersionFor(call));
         else if (frame.kind === 'echo') session?.echo(frame.echoes, served);
         else session?.ask(frame.requests, sinceMs);
       },
@@ -74,7 +75,7 @@ export class PipeServer {
     this.#calls.add(served);
     if ('details' in who) return served.refuse(who);
     guard.watch(call, () => {
-      if (who.grants === undefined) served.refuse(refusal('UNAUTHENTICATED', NO_LONGER_USER));
+      if (who.grants === undefined) served.refuse(refusal('UNAUTHENTICATED', ACCESS_REVOKED_MESSAGE));
     });
   }
 
@@ -92,20 +93,20 @@ export class PipeServer {
     for (const call of [...this.#calls]) call.shutDown();
   }
 
-  #agreed(call: FrameCall): number {
-    return agreedWireVersion(call, this.options.versions().wireVersion);
+  #wireVersionFor(call: DuplexFrameStream): number {
+    return negotiateWireVersion(call, this.options.versions().wireVersion);
   }
 
   /**
    * Attaches a stream to its client's session. The session key includes the user name, so a stream cannot join another
    * user's session.
    */
-  #join(hello: ClientHello, call: ServerStream, who: Identity, wireVersion: number): ServedPipe {
+  #attachToSession(hello: ClientHello, call: ServerStream, who: Identity, wireVersion: number): PipeSession {
     const name = `${who.name} ${hello.client.node}/${hello.client.incarnation}/${hello.pipe}`;
     let session = this.#sessions.get(name);
     if (session === undefined) {
       const caller = { ...callerOf(hello.client.node, call.remote), who };
-      session = new ServedPipe(this.options, caller, wireVersion, () => this.#sessions.delete(name));
+      session = new PipeSession(this.options, caller, wireVersion, () => this.#sessions.delete(name));
       this.#sessions.set(name, session);
     }
     session.attach(call, hello.bulk);
@@ -128,44 +129,44 @@ interface QueuedRequests {
 }
 
 /** One client session: a stream for small values and a stream for large ones. */
-class ServedPipe {
+class PipeSession {
   readonly #options: PipeServerOptions;
   readonly #caller: Caller;
   readonly #wireVersion: number;
-  readonly #forget: () => void;
-  #small: ReplyQueue | undefined;
-  #bulk: ReplyQueue | undefined;
-  #held: QueuedRequests[] = [];
+  readonly #unregister: () => void;
+  #smallReplyQueue: ReplyQueue | undefined;
+  #largeReplyQueue: ReplyQueue | undefined;
+  #queuedRequests: QueuedRequests[] = [];
   #isPaused = false;
   /** Set while the queued requests wait for a scheduled time slice. */
-  #isWaiting = false;
+  #isAwaitingTimeSlice = false;
   #isClosed = false;
   /**
    * Set if the client's SDK cannot read the placement table. Its requests are then refused one by one: if its stream
    * were closed instead, it would assume an outage, and its watches would stay silent.
    */
-  #isTooOld = false;
+  #isSdkTooOld = false;
 
   constructor(options: PipeServerOptions, caller: Caller, wireVersion: number, forget: () => void) {
     this.#options = options;
     this.#caller = caller;
     this.#wireVersion = wireVersion;
-    this.#forget = forget;
+    this.#unregister = forget;
   }
 
   attach(call: ServerStream, bulk: boolean): void {
-    if ((bulk ? this.#bulk : this.#small) !== undefined)
+    if ((bulk ? this.#largeReplyQueue : this.#smallReplyQueue) !== undefined)
       throw new CodecError('the client opened a duplicate stream on one connection');
     const queue = new ReplyQueue(call, this.#options, () => {
-      if (this.#held.length > 0 || this.#isPaused) this.#waitForTurn();
+      if (this.#queuedRequests.length > 0 || this.#isPaused) this.#waitForTurn();
     });
-    if (bulk) this.#bulk = queue;
-    else this.#small = queue;
+    if (bulk) this.#largeReplyQueue = queue;
+    else this.#smallReplyQueue = queue;
   }
 
   ask(requests: readonly PipeRequest[], arrivedMs: number): void {
-    this.#held.push({ requests, arrivedMs, next: 0 });
-    this.#work();
+    this.#queuedRequests.push({ requests, arrivedMs, next: 0 });
+    this.#runQueuedRequests();
   }
 
   echo(echoes: readonly Echo[], call: ServerStream): void {
@@ -175,51 +176,51 @@ class ServedPipe {
 
   /** Sends the client the current node and cluster information on whichever of its two streams is open. */
   announce(): void {
-    const queue = this.#small ?? this.#bulk;
+    const queue = this.#smallReplyQueue ?? this.#largeReplyQueue;
     if (queue !== undefined) this.sendHello(queue.call);
   }
 
   sendHello(call: ServerStream): void {
     const hello = this.#options.hello();
-    this.#isTooOld = hasZones(hello) && !supportsFeature('zones', this.#wireVersion);
-    if (this.#isTooOld)
+    this.#isSdkTooOld = hasZones(hello) && !supportsFeature('zones', this.#wireVersion);
+    if (this.#isSdkTooOld)
       this.#options.log.warn(call.remote, {}, 'A client needs a newer SDK, because the cluster has zones');
     call.send(encodeNodeHello(hello, this.#wireVersion));
   }
 
   /** Resumes work after the client has read some replies. */
   resume(): void {
-    this.#small?.flush();
-    this.#bulk?.flush();
+    this.#smallReplyQueue?.flush();
+    this.#largeReplyQueue?.flush();
     this.#waitForTurn();
   }
 
   close(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#held = [];
-    this.#forget();
-    this.#small?.close(reason);
-    this.#bulk?.close(reason);
+    this.#queuedRequests = [];
+    this.#unregister();
+    this.#smallReplyQueue?.close(reason);
+    this.#largeReplyQueue?.close(reason);
   }
 
   /**
    * Executes a client's queued requests. Reading from the client stays paused until the queue is empty and its replies
    * have drained.
    */
-  #work(): void {
-    while (this.#held.length > 0) {
-      if (!this.#workOn(this.#held[0]!)) return this.#pauseReading();
-      this.#held.shift();
+  #runQueuedRequests(): void {
+    while (this.#queuedRequests.length > 0) {
+      if (!this.#dispatchRequests(this.#queuedRequests[0]!)) return this.#pauseReading();
+      this.#queuedRequests.shift();
     }
     if (this.#isBackedUp) return this.#pauseReading();
     this.#isPaused = false;
-    this.#small?.call.resumeReading();
-    this.#bulk?.call.resumeReading();
+    this.#smallReplyQueue?.call.resumeReading();
+    this.#largeReplyQueue?.call.resumeReading();
   }
 
   /** Dispatches one frame's requests. Returns false if backpressure or the end of the time slice interrupted it. */
-  #workOn(held: QueuedRequests): boolean {
+  #dispatchRequests(held: QueuedRequests): boolean {
     const { clock, turns } = this.#options;
     const waitedMs = Math.floor(clock.monotonicMs() - held.arrivedMs);
     for (; held.next < held.requests.length; held.next += 1) {
@@ -235,18 +236,18 @@ class ServedPipe {
   }
 
   #waitForTurn(): void {
-    if (this.#isWaiting) return;
-    this.#isWaiting = true;
+    if (this.#isAwaitingTimeSlice) return;
+    this.#isAwaitingTimeSlice = true;
     this.#options.turns.later(this.#caller.connection, () => {
-      this.#isWaiting = false;
-      this.#work();
+      this.#isAwaitingTimeSlice = false;
+      this.#runQueuedRequests();
     });
   }
 
   #execute(id: number, request: Request): void {
-    const problem = this.#isTooOld ? SDK_TOO_OLD : requestProblem(request);
+    const problem = this.#isSdkTooOld ? SDK_TOO_OLD : requestProblem(request);
     if (problem !== undefined) return this.#reply(id, { kind: 'error', error: invalidArgument(problem).toJSON() });
-    if (request.timeoutMs <= 0) return this.#reply(id, { kind: 'error', error: TOO_LATE });
+    if (request.timeoutMs <= 0) return this.#reply(id, { kind: 'error', error: QUEUE_TIMEOUT_ERROR });
     const { kv } = this.#options;
     const seen = request.kind === 'get' ? kv.tryLocalRead?.(request, this.#caller) : undefined;
     if (seen !== undefined) return this.#reply(id, seen, true);
@@ -260,26 +261,28 @@ class ServedPipe {
    */
   #reply(id: number, reply: Reply, isImmediate = false): void {
     if (this.#isClosed) return;
-    const queue = isLargeReply(reply) ? (this.#bulk ?? this.#small) : (this.#small ?? this.#bulk);
+    const queue = isLargeReply(reply)
+      ? (this.#largeReplyQueue ?? this.#smallReplyQueue)
+      : (this.#smallReplyQueue ?? this.#largeReplyQueue);
     queue?.add(id, reply);
     queue?.flushLater(isImmediate);
   }
 
   get #isBackedUp(): boolean {
-    return this.#small?.isBackedUp === true || this.#bulk?.isBackedUp === true;
+    return this.#smallReplyQueue?.isBackedUp === true || this.#largeReplyQueue?.isBackedUp === true;
   }
 
   #pauseReading(): void {
     this.#isPaused = true;
-    this.#small?.call.pauseReading();
-    this.#bulk?.call.pauseReading();
+    this.#smallReplyQueue?.call.pauseReading();
+    this.#largeReplyQueue?.call.pauseReading();
   }
 }
 
 const SDK_TOO_OLD =
   'This cluster places keys by zone, which this SDK does not support. Nothing was done. Upgrade fulcrum-kv or fulcrum-client to 0.2.0 or later.';
 
-const TOO_LATE: ErrorDetails = {
+const QUEUE_TIMEOUT_ERROR: ErrorDetails = {
   code: 'TIMEOUT',
   message: 'The request timed out before the node started it, so nothing was done. Read replies faster, or retry.',
   definite: true,

@@ -9,7 +9,7 @@ const PERIOD_MS = 60_000;
 /** Hosts beyond this number share one rate limit. */
 const HOSTS_MAX = 1_000;
 
-interface Host {
+interface HostLogWindow {
   readonly sinceMs: number;
   lines: number;
   /** Lines suppressed since the last logged line. */
@@ -17,7 +17,7 @@ interface Host {
 }
 
 export class RateLimitedLog {
-  readonly #hosts = new Map<string, Host>();
+  readonly #hosts = new Map<string, HostLogWindow>();
 
   constructor(
     private readonly log: Log,
@@ -34,7 +34,7 @@ export class RateLimitedLog {
   }
 
   #write(level: 'warn' | 'error', remote: string, fields: object, message: string): void {
-    const host = this.#hostAt(peerHost(remote));
+    const host = this.#windowForHost(peerHost(remote));
     if (host.lines === LINES_MAX) {
       host.leftOut += 1;
       return;
@@ -45,9 +45,9 @@ export class RateLimitedLog {
     this.log[level]({ remote, ...fields, ...more }, message);
   }
 
-  #hostAt(name: string): Host {
+  #windowForHost(name: string): HostLogWindow {
     const nowMs = this.clock.monotonicMs();
-    if (this.#hosts.size >= HOSTS_MAX && !this.#hosts.has(name)) this.#forget(nowMs);
+    if (this.#hosts.size >= HOSTS_MAX && !this.#hosts.has(name)) this.#evictExpiredHosts(nowMs);
     const key = this.#hosts.size < HOSTS_MAX || this.#hosts.has(name) ? name : '';
     const known = this.#hosts.get(key);
     if (known !== undefined && nowMs - known.sinceMs < PERIOD_MS) return known;
@@ -56,7 +56,7 @@ export class RateLimitedLog {
     return host;
   }
 
-  #forget(nowMs: number): void {
+  #evictExpiredHosts(nowMs: number): void {
     for (const [name, { sinceMs }] of this.#hosts) if (nowMs - sinceMs >= PERIOD_MS) this.#hosts.delete(name);
   }
 }

@@ -2,10 +2,10 @@
  * Batches the replies for one client stream into a frame per event loop iteration, with backpressure and load shedding.
  */
 import type { Micros } from '../../core/register/ballot.js';
-import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, UNREAD_BYTES_MAX } from '../../core/defaults.js';
+import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, UNREAD_REPLY_BYTES_MAX } from '../../core/defaults.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { PipeReply } from '../../ports/pipe.js';
-import { partEnd, replyBytes } from '../wire/frame-splitting.js';
+import { batchEndIndex, replyBytes } from '../wire/frame-splitting.js';
 import { encodeReplies } from '../wire/pipe-frames.js';
 import type { ServerStream } from './server-stream.js';
 import type { FairScheduler } from './fair-scheduler.js';
@@ -24,7 +24,7 @@ export class ReplyQueue {
   readonly call: ServerStream;
   readonly #deps: ReplyQueueDeps;
   readonly #onFlushed: () => void;
-  #waiting: PipeReply[] = [];
+  #queuedReplies: PipeReply[] = [];
   #waitingBytes = 0;
   #isScheduled = false;
 
@@ -47,8 +47,8 @@ export class ReplyQueue {
       given.kind === 'value' || given.kind === 'keys' || given.kind === 'page' || given.kind === 'snapshot';
     const shouldDrop = isRead && !this.#deps.unread.hasCapacityFor(this.call.remote);
     const reply: Reply = shouldDrop ? { kind: 'error', error: REPLY_DROPPED } : given;
-    this.#waiting.push({ id, reply });
-    this.#count(replyBytes(reply));
+    this.#queuedReplies.push({ id, reply });
+    this.#adjustQueuedBytes(replyBytes(reply));
   }
 
   /**
@@ -68,27 +68,28 @@ export class ReplyQueue {
   /** Sends queued replies until the stream backs up. */
   flush(): void {
     let from = 0;
-    while (from < this.#waiting.length && !this.call.isBackedUp) from = this.#sendFrom(from);
-    if (from > 0) this.#waiting = from === this.#waiting.length ? [] : this.#waiting.slice(from);
+    while (from < this.#queuedReplies.length && !this.call.isBackedUp) from = this.#sendFrom(from);
+    if (from > 0) this.#queuedReplies = from === this.#queuedReplies.length ? [] : this.#queuedReplies.slice(from);
   }
 
   /** Discards queued replies and closes the stream. */
   close(reason: string): void {
-    this.#waiting = [];
-    this.#count(-this.#waitingBytes);
+    this.#queuedReplies = [];
+    this.#adjustQueuedBytes(-this.#waitingBytes);
     this.call.end(reason);
   }
 
   #sendFrom(from: number): number {
-    const isAll = this.#waitingBytes <= FRAME_BYTES_MAX && this.#waiting.length <= FRAME_OPERATIONS_MAX;
-    const to = isAll ? this.#waiting.length : partEnd(this.#waiting, from, itemBytes);
-    const part = from === 0 && to === this.#waiting.length ? this.#waiting : this.#waiting.slice(from, to);
-    this.#count(-(isAll ? this.#waitingBytes : part.reduce((sum, item) => sum + itemBytes(item), 0)));
+    const isAll = this.#waitingBytes <= FRAME_BYTES_MAX && this.#queuedReplies.length <= FRAME_OPERATIONS_MAX;
+    const to = isAll ? this.#queuedReplies.length : batchEndIndex(this.#queuedReplies, from, itemBytes);
+    const part =
+      from === 0 && to === this.#queuedReplies.length ? this.#queuedReplies : this.#queuedReplies.slice(from, to);
+    this.#adjustQueuedBytes(-(isAll ? this.#waitingBytes : part.reduce((sum, item) => sum + itemBytes(item), 0)));
     this.call.send(encodeReplies(part, this.#deps.now()));
     return to;
   }
 
-  #count(bytes: number): void {
+  #adjustQueuedBytes(bytes: number): void {
     this.#waitingBytes += bytes;
     this.#deps.unread.count(this.call.remote, bytes);
   }
@@ -111,25 +112,25 @@ export const REPLY_DROPPED: ErrorDetails = {
 /** Tracks the bytes of unread replies, in total and per connection. */
 export class UnreadReplies {
   #bytes = 0;
-  readonly #held = new Map<string, { bytes: number }>();
+  readonly #bytesByConnection = new Map<string, { bytes: number }>();
   readonly #bytesMax: number;
 
   constructor(memoryScale = 1) {
-    this.#bytesMax = UNREAD_BYTES_MAX * memoryScale;
+    this.#bytesMax = UNREAD_REPLY_BYTES_MAX * memoryScale;
   }
 
   hasCapacityFor(connection: string): boolean {
     // Fast path: if even a connection that held all the bytes would be admitted, skip the lookup.
     if (mayTakeMore(this.#bytes, this.#bytes, this.#bytesMax)) return true;
-    return mayTakeMore(this.#held.get(connection)?.bytes ?? 0, this.#bytes, this.#bytesMax);
+    return mayTakeMore(this.#bytesByConnection.get(connection)?.bytes ?? 0, this.#bytes, this.#bytesMax);
   }
 
   /** Adds to a connection's unread bytes. Pass a negative number when replies are sent or discarded. */
   count(connection: string, bytes: number): void {
     this.#bytes += bytes;
-    let held = this.#held.get(connection);
-    if (held === undefined) this.#held.set(connection, (held = { bytes: 0 }));
+    let held = this.#bytesByConnection.get(connection);
+    if (held === undefined) this.#bytesByConnection.set(connection, (held = { bytes: 0 }));
     held.bytes += bytes;
-    if (held.bytes <= 0) this.#held.delete(connection);
+    if (held.bytes <= 0) this.#bytesByConnection.delete(connection);
   }
 }

@@ -11,11 +11,17 @@ import { refusal, type CallStatus } from './grpc-errors.js';
 import { PROTO_OPTIONS, requestTypeOf, textFieldsIn, type TextFields } from './grpc-services.js';
 import { messageProblem } from './message-check.js';
 
-/** Includes nested and repeated fields. The largest valid request, Admin.Marks for all slots, has a third of this. */
+/**
+ * Maximum fields per request, including nested and repeated ones. The largest valid request, Admin.Marks for all slots,
+ * has a third as many.
+ */
 const FIELDS_MAX = 10_000;
 const TOO_MANY_FIELDS = `the message has more than ${FIELDS_MAX} fields. A Commit or Snapshot has 1 to ${TRANSACTION_KEYS_MAX} keys`;
 
-/** Counts inside the parser, because it ignores wire types and can therefore find fields that a prior scan skips. */
+/**
+ * A protobuf reader that limits the number of fields during parsing. Counting beforehand is not enough: the parser
+ * ignores wire types, so it can find fields that a separate scan skips.
+ */
 class CountingReader extends protobuf.BufferReader {
   #reads = 0;
 

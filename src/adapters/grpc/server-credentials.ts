@@ -1,7 +1,7 @@
 /** Server TLS credentials that reload when the certificate files change. */
 import { experimental, ServerCredentials } from '@grpc/grpc-js';
 import type { Tls } from '../../ports/tls.js';
-import { pemNow, samePem, type Pem } from './tls.js';
+import { loadCurrentPem, samePem, type Pem } from './tls.js';
 
 /** Interval between checks for changed certificate files. */
 const POLL_MS = 1_000;
@@ -17,12 +17,12 @@ export function serverCredentialsWith(tls: Tls | undefined): ServerCredentials {
 class ReloadingCertificateProvider implements experimental.CertificateProvider {
   readonly #tls: Tls;
   readonly #listeners = new Map<unknown, (now: Pem) => void>();
-  #last: Pem;
+  #currentPem: Pem;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(tls: Tls) {
     this.#tls = tls;
-    this.#last = pemNow(tls);
+    this.#currentPem = loadCurrentPem(tls);
   }
 
   addCaCertificateListener(listener: experimental.CaCertificateUpdateListener): void {
@@ -44,7 +44,7 @@ class ReloadingCertificateProvider implements experimental.CertificateProvider {
   #add(listener: unknown, notify: (now: Pem) => void): void {
     this.#listeners.set(listener, notify);
     // Defer the first update until the server has registered all its listeners.
-    queueMicrotask(() => notify(this.#last));
+    queueMicrotask(() => notify(this.#currentPem));
     this.#timer ??= setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
@@ -56,9 +56,9 @@ class ReloadingCertificateProvider implements experimental.CertificateProvider {
   }
 
   #poll(): void {
-    const now = pemNow(this.#tls);
-    if (samePem(this.#last, now)) return;
-    this.#last = now;
+    const now = loadCurrentPem(this.#tls);
+    if (samePem(this.#currentPem, now)) return;
+    this.#currentPem = now;
     for (const notify of this.#listeners.values()) notify(now);
   }
 }

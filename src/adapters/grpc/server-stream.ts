@@ -1,8 +1,8 @@
 /** The server's end of a bidirectional gRPC stream that carries frames (batches of messages). */
-import { callMessages } from './call-messages.js';
+import { createCallMessageIo } from './call-message-io.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
-import { FrameStream, type CallMessages, type FrameCall } from './frame-stream.js';
+import { FrameSender, type CallMessageIo, type DuplexFrameStream } from './frame-stream.js';
 import { refusal, frameRefusal, type CallStatus } from './grpc-errors.js';
 import type { FairScheduler } from './fair-scheduler.js';
 
@@ -31,43 +31,43 @@ const IMMEDIATE_SCHEDULER: Pick<FairScheduler, 'run'> = {
 export class ServerStream {
   /** The caller's host:port. */
   readonly remote: string;
-  readonly #call: FrameCall;
-  readonly #messages: CallMessages;
-  readonly #stream: FrameStream;
+  readonly #call: DuplexFrameStream;
+  readonly #messages: CallMessageIo;
+  readonly #stream: FrameSender;
   readonly #events: ServerStreamEvents;
   readonly #log: RateLimitedLog;
-  readonly #turns: Pick<FairScheduler, 'run'>;
+  readonly #scheduler: Pick<FairScheduler, 'run'>;
   /** Number of frames and end-of-stream events waiting in the scheduler. */
-  #waiting = 0;
+  #queuedEventCount = 0;
   #isPaused = false;
   #isClosed = false;
 
-  constructor(call: FrameCall, log: RateLimitedLog, events: ServerStreamEvents, turns = IMMEDIATE_SCHEDULER) {
+  constructor(call: DuplexFrameStream, log: RateLimitedLog, events: ServerStreamEvents, turns = IMMEDIATE_SCHEDULER) {
     this.remote = call.getPeer();
     this.#call = call;
     this.#log = log;
     this.#events = events;
-    this.#turns = turns;
-    this.#messages = callMessages(call, {
-      received: (frame) => this.#schedule((sinceMs) => this.#received(frame, sinceMs)),
+    this.#scheduler = turns;
+    this.#messages = createCallMessageIo(call, {
+      received: (frame) => this.#schedule((sinceMs) => this.#onFrame(frame, sinceMs)),
       progressed: () => {
         if (!this.#isClosed && !this.isBackedUp) events.progressed();
       },
-      broken: (why) => this.#failed(why),
+      broken: (why) => this.#closeWithError(why),
       ended: () =>
         this.#schedule(() => {
-          this.#closed('the caller ended the stream');
+          this.#markClosed('the caller ended the stream');
           call.end();
         }),
     });
-    this.#stream = new FrameStream(this.#messages, () => {
+    this.#stream = new FrameSender(this.#messages, () => {
       if (!this.#isClosed) this.#events.drained();
     });
     call.on('cancelled', () => {
-      this.#closed('the connection is gone');
+      this.#markClosed('the connection is gone');
     });
     call.on('error', (error: Error) => {
-      this.#closed(error.message);
+      this.#markClosed(error.message);
     });
   }
 
@@ -86,12 +86,12 @@ export class ServerStream {
 
   pauseReading(): void {
     this.#isPaused = true;
-    this.#readOrNot();
+    this.#updateReadPause();
   }
 
   resumeReading(): void {
     this.#isPaused = false;
-    this.#readOrNot();
+    this.#updateReadPause();
   }
 
   /** Closes this stream because the other stream of the same connection has closed. */
@@ -102,7 +102,7 @@ export class ServerStream {
   /** Closes the stream with a status that says why. */
   refuse(why: CallStatus): void {
     if (this.#isClosed) return;
-    this.#closed(why.details);
+    this.#markClosed(why.details);
     this.#call.emit('error', why);
   }
 
@@ -113,37 +113,37 @@ export class ServerStream {
 
   #schedule(work: (sinceMs: number) => void): void {
     if (this.#isClosed) return;
-    this.#waiting += 1;
-    const isDone = this.#turns.run(this.remote, (sinceMs) => {
-      this.#waiting -= 1;
+    this.#queuedEventCount += 1;
+    const isDone = this.#scheduler.run(this.remote, (sinceMs) => {
+      this.#queuedEventCount -= 1;
       work(sinceMs);
-      this.#readOrNot();
+      this.#updateReadPause();
     });
-    if (!isDone) this.#readOrNot();
+    if (!isDone) this.#updateReadPause();
   }
 
   /** Pauses reading while a frame waits in the scheduler, so further frames queue at the sender. */
-  #readOrNot(): void {
-    this.#messages.pause(this.#isPaused || this.#waiting > 0);
+  #updateReadPause(): void {
+    this.#messages.pause(this.#isPaused || this.#queuedEventCount > 0);
   }
 
-  #received(frame: Buffer, sinceMs: number): void {
+  #onFrame(frame: Buffer, sinceMs: number): void {
     if (this.#isClosed) return;
     try {
       this.#events.received(frame, sinceMs);
     } catch (error) {
-      this.#failed(error);
+      this.#closeWithError(error);
     }
   }
 
-  #failed(error: unknown): void {
+  #closeWithError(error: unknown): void {
     if (error instanceof CodecError)
       this.#log.warn(this.remote, { reason: error.message }, 'Closed a stream because of a malformed frame');
     else this.#log.error(this.remote, { error }, 'Closed a stream because a frame could not be handled');
     this.refuse(frameRefusal(error));
   }
 
-  #closed(reason: string): void {
+  #markClosed(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#events.closed(reason);

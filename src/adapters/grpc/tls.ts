@@ -33,25 +33,29 @@ const INSECURE: DialSettings = { credentials: credentials.createInsecure(), opti
 const SNI_PLACEHOLDER = 'fulcrum';
 
 /** Plaintext connection settings. */
-export const PLAIN: Dialer = () => INSECURE;
+export const PLAINTEXT_DIALER: Dialer = () => INSECURE;
 
 /**
  * Returns connection settings for the credentials (plaintext without `tls`). Certificates are reparsed only on change.
  */
 export function createDialer({ tls, token }: Credentials = {}): Dialer {
-  const dialer = tls === undefined ? PLAIN : securely(tls);
+  const dialer = tls === undefined ? PLAINTEXT_DIALER : createTlsDialer(tls);
   if (token === undefined) return dialer;
   const authorization = `Bearer ${token}`;
   return (address) => {
     const dialled = dialer(address);
-    return { ...dialled, authorization, options: { ...dialled.options, interceptors: [sending(authorization)] } };
+    return {
+      ...dialled,
+      authorization,
+      options: { ...dialled.options, interceptors: [authHeaderInterceptor(authorization)] },
+    };
   };
 }
 
 /**
  * Adds the authorization header with an interceptor, because grpc-js omits call credentials on plaintext connections.
  */
-function sending(authorization: string): Interceptor {
+function authHeaderInterceptor(authorization: string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
       start: (metadata, listener, next) => {
@@ -61,10 +65,10 @@ function sending(authorization: string): Interceptor {
     });
 }
 
-function securely(tls: Tls): Dialer {
+function createTlsDialer(tls: Tls): Dialer {
   let parsed: { readonly tls: Pem; readonly context: SecureContext } | undefined;
   return (address) => {
-    const now = pemNow(tls);
+    const now = loadCurrentPem(tls);
     if (parsed === undefined || !samePem(parsed.tls, now)) parsed = { tls: now, context: createSecureContext(now) };
     const { context } = parsed;
     const name = tls.name ?? hostOf(address);
@@ -90,7 +94,7 @@ export interface Pem {
   readonly key: Buffer;
 }
 
-export function pemNow(tls: Tls): Pem {
+export function loadCurrentPem(tls: Tls): Pem {
   tls.refresh?.();
   return { ca: Buffer.from(tls.ca), cert: Buffer.from(tls.cert), key: Buffer.from(tls.key) };
 }
@@ -99,7 +103,7 @@ export function samePem(one: Pem, other: Pem): boolean {
   return one.ca.equals(other.ca) && one.cert.equals(other.cert) && one.key.equals(other.key);
 }
 
-const PROBLEMS: readonly (readonly [RegExp, string])[] = [
+const TLS_ERROR_EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
   [
     /does not match certificate's altnames/,
     "the node's certificate does not name the host that was dialled: add a subject alternative name for the host, or set tls.name to a name in the certificate",
@@ -128,5 +132,5 @@ const PROBLEMS: readonly (readonly [RegExp, string])[] = [
 
 /** Explains an OpenSSL or gRPC error message. Returns undefined if the message is not about TLS. */
 export function tlsProblem(errorText: string): string | undefined {
-  return PROBLEMS.find(([pattern]) => pattern.test(errorText))?.[1];
+  return TLS_ERROR_EXPLANATIONS.find(([pattern]) => pattern.test(errorText))?.[1];
 }

@@ -13,7 +13,10 @@ export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
   return codes.includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
-/** File systems with checksums report their own corruption with the second code. */
+/**
+ * Returns whether the error indicates an unreadable sector: EIO, or EBADMSG from a file system that detected a checksum
+ * mismatch.
+ */
 export function isBadSector(error: unknown): boolean {
   return hasCode(error, 'EIO', 'EBADMSG');
 }
@@ -24,7 +27,7 @@ export async function readDamagedFile(path: string): Promise<DamagedFile> {
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return { bytes: Buffer.alloc(0), hasBadPages: false };
     if (!isBadSector(error)) throw error;
-    return { bytes: await readByPage(path).catch(ifBadSector(Buffer.alloc(0))), hasBadPages: true };
+    return { bytes: await readByPage(path).catch(fallbackOnBadSector(Buffer.alloc(0))), hasBadPages: true };
   }
 }
 
@@ -33,14 +36,14 @@ async function readByPage(path: string): Promise<Buffer> {
   try {
     const bytes = Buffer.alloc((await file.stat()).size);
     for (let at = 0; at < bytes.length; at += PAGE_BYTES)
-      await file.read(bytes, at, Math.min(PAGE_BYTES, bytes.length - at), at).catch(ifBadSector(undefined));
+      await file.read(bytes, at, Math.min(PAGE_BYTES, bytes.length - at), at).catch(fallbackOnBadSector(undefined));
     return bytes;
   } finally {
     await file.close();
   }
 }
 
-function ifBadSector<T>(result: T): (error: unknown) => T {
+function fallbackOnBadSector<T>(result: T): (error: unknown) => T {
   return (error) => {
     if (isBadSector(error)) return result;
     throw error;
@@ -53,9 +56,9 @@ export async function numberedFiles(folder: string, pattern: RegExp): Promise<st
     if (hasCode(error, 'ENOENT')) return [];
     throw error;
   });
-  return names.filter((name) => pattern.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
+  return names.filter((name) => pattern.test(name)).sort((a, b) => fileNumberOf(a) - fileNumberOf(b));
 }
 
-export function numberOf(name: string): number {
+export function fileNumberOf(name: string): number {
   return Number(/\d+/.exec(name)![0]);
 }

@@ -43,7 +43,7 @@ export async function* newestEntries(survey: LevelSurvey, prefix: string): Async
   let cursors = [new Cursor(logged.values())];
   const page: NewestEntry[] = [];
   for (;;) {
-    const newest = firstOf(cursors);
+    const newest = lowestKeyCursor(cursors);
     const key = newest?.entry!.key ?? end;
     if (waiting.length > 0 && waiting.at(-1)!.from <= key) {
       cursors = [...cursors.filter(({ entry }) => entry !== undefined), await openTable(survey, waiting.pop()!)];
@@ -60,7 +60,7 @@ export async function* newestEntries(survey: LevelSurvey, prefix: string): Async
 }
 
 /** Returns the cursor at the newest version of the lowest key. */
-function firstOf(cursors: readonly Cursor[]): Cursor | undefined {
+function lowestKeyCursor(cursors: readonly Cursor[]): Cursor | undefined {
   let first: Cursor | undefined;
   for (const cursor of cursors) {
     const [one, best] = [cursor.entry, first?.entry];

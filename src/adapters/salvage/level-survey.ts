@@ -1,9 +1,9 @@
 /** Finds out which files make up a damaged LevelDB database, and which parts of them cannot be read. */
 import { join } from 'node:path';
-import { changesIn, recordsPastDamage, sequencesIn } from '../disk/level-log-format.js';
+import { changesIn, recordsAndDamageOffsets, recordSequenceRange } from '../disk/level-log-format.js';
 import { fileName, parseManifest, type LevelManifest, type ListedTable } from '../disk/level-manifest.js';
 import { LAST_KEY, type ByteKey, type KeySpan } from './byte-keys.js';
-import { numberedFiles, numberOf, readDamagedFile } from './damaged-file.js';
+import { numberedFiles, fileNumberOf, readDamagedFile } from './damaged-file.js';
 import { dataBlocksOf, entriesOfBlock, userKeyOf, type LevelEntry } from './table-blocks.js';
 
 export interface SurveyedTable extends KeySpan {
@@ -48,17 +48,17 @@ export async function surveyLevel(
   const names = hasManifest ? listed : present;
   const tables: SurveyedTable[] = [];
   for (const name of names) {
-    tables.push(await surveyTable(folder, name, manifest.tables.get(numberOf(name)), hasManifest));
+    tables.push(await surveyTable(folder, name, manifest.tables.get(fileNumberOf(name)), hasManifest));
     onTable(tables.length, names.length);
   }
   for (const name of hasManifest ? [] : missing) {
-    const lost = await surveyTable(folder, name, manifest.tables.get(numberOf(name)), false);
+    const lost = await surveyTable(folder, name, manifest.tables.get(fileNumberOf(name)), false);
     const replacesIt = ({ name: other, from, to, readableBlocks }: SurveyedTable): boolean =>
       !listed.includes(other) && readableBlocks > 0 && from <= lost.to && to >= lost.from;
     // A compaction that the manifest no longer shows may have replaced the table.
     if (!tables.some(replacesIt)) tables.push(lost);
   }
-  const live = logs.filter((name) => numberOf(name) >= manifest.logNumber);
+  const live = logs.filter((name) => fileNumberOf(name) >= manifest.logNumber);
   const isLogMissing = hasManifest ? !hasLog : live.length === 0;
   const damagedLogs = new Set(isLogMissing ? [fileName(manifest.logNumber, 'log')] : []);
   const logged = await readLogs(folder, live, damagedLogs);
@@ -70,7 +70,8 @@ async function newestManifest(folder: string): Promise<{ manifest: LevelManifest
   const names = await numberedFiles(folder, /^MANIFEST-\d+$/);
   const current = (await readDamagedFile(join(folder, 'CURRENT'))).bytes.toString().trimEnd();
   const name = names.includes(current) ? current : names.at(-1);
-  const read = name === undefined ? [] : [...recordsPastDamage((await readDamagedFile(join(folder, name))).bytes)];
+  const read =
+    name === undefined ? [] : [...recordsAndDamageOffsets((await readDamagedFile(join(folder, name))).bytes)];
   const records = read.filter((record) => typeof record !== 'number');
   const manifest = parseManifest(records);
   return { manifest, isIntact: records.length === read.length && manifest.logNumber > 0 };
@@ -95,7 +96,7 @@ async function surveyTable(
     gaps.push({ from: keyIn(before, -1) ?? from, to: keyIn(blocks[at], 0) ?? to });
   }
   // The tables of level 0 overlap, and are numbered in the order of their age.
-  const rank = listed === undefined || !isRanked ? undefined : listed.level === 0 ? numberOf(name) : -listed.level;
+  const rank = listed === undefined || !isRanked ? undefined : listed.level === 0 ? fileNumberOf(name) : -listed.level;
   return { name, from, to, rank, gaps, readableBlocks: blocks.filter((block) => block !== undefined).length };
 }
 
@@ -103,12 +104,12 @@ async function readLogs(folder: string, names: readonly string[], damaged: Set<s
   const logged: LoggedEntry[] = [];
   let next: number | undefined;
   for (const name of names)
-    for (const record of recordsPastDamage((await readDamagedFile(join(folder, name))).bytes)) {
+    for (const record of recordsAndDamageOffsets((await readDamagedFile(join(folder, name))).bytes)) {
       if (typeof record === 'number') {
         damaged.add(name);
         continue;
       }
-      let { first: sequence } = sequencesIn(record);
+      let { first: sequence } = recordSequenceRange(record);
       if (sequence > (next ?? sequence)) damaged.add(name);
       for (const { key, value } of changesIn(record))
         logged.push({ key: key.toString('latin1'), sequence: sequence++, value, followsDamage: damaged.size > 0 });

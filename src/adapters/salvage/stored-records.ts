@@ -14,7 +14,7 @@ import {
   type EntryLocation,
 } from '../disk/value-entry.js';
 import { VALUE_FILE_BYTES } from '../disk/value-files.js';
-import { pointerIn, recordAt } from '../disk/value-pointer.js';
+import { decodePointer, recordAt } from '../disk/value-pointer.js';
 import { byteKey, textKey, type ByteKey } from './byte-keys.js';
 import { hasCode, isBadSector, numberedFiles, readDamagedFile } from './damaged-file.js';
 
@@ -35,13 +35,13 @@ export class StoredRecords {
 
   /** `stored` is the key's value in LevelDB. */
   read(key: ByteKey, stored: Uint8Array): StoredRecord {
-    const pointer = unlessMalformed(() => pointerIn(textKey(key), stored));
+    const pointer = tryDecode(() => decodePointer(textKey(key), stored));
     const entry = pointer && this.#entryAt(pointer);
-    const record = unlessMalformed(() =>
+    const record = tryDecode(() =>
       pointer === undefined ? decodeStoredRecord(stored) : recordAt(textKey(key), pointer, entry, decodeRecord),
     );
     if (record !== undefined && !isDamaged(record)) return { record };
-    const file = pointer === undefined ? '' : nameOf(pointer.file);
+    const file = pointer === undefined ? '' : valueFileName(pointer.file);
     this.unreadByFile.set(file, (this.unreadByFile.get(file) ?? 0) + 1);
     return { unread: record?.accepted ?? NO_BALLOT };
   }
@@ -68,7 +68,7 @@ export class StoredRecords {
     try {
       if (!this.#descriptors.has(file)) {
         if (this.#descriptors.size === OPEN_FILES_MAX) this.close();
-        this.#descriptors.set(file, openSync(join(this.folder, nameOf(file)), 'r'));
+        this.#descriptors.set(file, openSync(join(this.folder, valueFileName(file)), 'r'));
       }
       const entry = Buffer.allocUnsafe(length);
       return readSync(this.#descriptors.get(file)!, entry, 0, length, offset) === length ? entry : undefined;
@@ -83,14 +83,14 @@ function intactRecordIn(entry: Buffer): Uint8Array | undefined {
   if (entry.length <= ENTRY_HEAD_BYTES || keyEndOf(entry) >= entry.length) return undefined;
   // Without a pointer, only a limit of the record's size is known.
   const location = { file: 0, offset: 0, length: entry.length, recordBytes: VALUE_FILE_BYTES };
-  return unlessMalformed(() => {
+  return tryDecode(() => {
     const encoded = recordOfEntry(keyOfEntry(entry), entry, location);
     decodeRecord(encoded);
     return encoded;
   });
 }
 
-function unlessMalformed<T>(decode: () => T): T | undefined {
+function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode();
   } catch {
@@ -98,6 +98,6 @@ function unlessMalformed<T>(decode: () => T): T | undefined {
   }
 }
 
-function nameOf(file: number): string {
+function valueFileName(file: number): string {
   return `${String(file).padStart(6, '0')}.val`;
 }

@@ -19,11 +19,11 @@ export interface LevelEntry {
 
 /** Each block ends with its compression byte. Undefined stands for one or more blocks that cannot be read. */
 export function dataBlocksOf(table: Buffer): (Buffer | undefined)[] {
-  const index = indexOf(table);
+  const index = readIndexBlock(table);
   return index === undefined ? scanBlocks(table) : blockHandlesIn(index).map((place) => blockAt(table, place));
 }
 
-function indexOf(table: Buffer): Buffer | undefined {
+function readIndexBlock(table: Buffer): Buffer | undefined {
   try {
     const footer = footerOf(table);
     // Skip the handle of the metaindex block.

@@ -5,7 +5,7 @@ import { entriesIn, ENTRY_HEAD_BYTES, isTorn, type LogEntry } from '../../core/l
 import { incarnationAt, readUint32 } from '../../core/register/packed-numbers.js';
 import { numberedFiles, readDamagedFile } from './damaged-file.js';
 
-const LENGTH_AT = 12;
+const ENTRY_LENGTH_OFFSET = 12;
 
 export interface WalSurvey {
   readonly segments: number;
@@ -26,7 +26,7 @@ export async function surveyWal(folder: string, knownId: string | undefined): Pr
     segments.push(new Uint8Array(file.bytes.buffer, file.bytes.byteOffset, file.bytes.length));
     hasBadPages ||= file.hasBadPages;
   }
-  const id = knownId ?? likeliestId(segments);
+  const id = knownId ?? inferWalId(segments);
   const found = segments.map((bytes) => entriesIn(bytes, id, checksum));
   const entries = found.flat().sort((a, b) => a.position - b.position);
   const last = entries.at(-1);
@@ -38,11 +38,14 @@ export async function surveyWal(folder: string, knownId: string | undefined): Pr
   return { segments: segments.length, entries, isEndDamaged: isEndDamaged || hasBadPages };
 }
 
-/** An entry's checksum does not cover the id, so this compares the ids of each segment's first two entries. */
-function likeliestId(segments: readonly Uint8Array[]): string {
+/**
+ * Infers the WAL's ID. Checksums do not cover the ID, so any one copy may be corrupt. Of the IDs in each segment's
+ * first two entries, returns the one that matches the most entries.
+ */
+function inferWalId(segments: readonly Uint8Array[]): string {
   const ids = segments.flatMap((bytes) =>
-    (bytes.length < ENTRY_HEAD_BYTES ? [] : [0, readUint32(bytes, LENGTH_AT)])
-      .filter((at) => at + ENTRY_HEAD_BYTES <= bytes.length && readUint32(bytes, at + LENGTH_AT) > 0)
+    (bytes.length < ENTRY_HEAD_BYTES ? [] : [0, readUint32(bytes, ENTRY_LENGTH_OFFSET)])
+      .filter((at) => at + ENTRY_HEAD_BYTES <= bytes.length && readUint32(bytes, at + ENTRY_LENGTH_OFFSET) > 0)
       .map((at) => incarnationAt(bytes, at)),
   );
   const counted = [...new Set(ids)].map((id) => ({

@@ -10,7 +10,7 @@ import forge from 'node-forge';
 const RSA_BITS = 2_048;
 const DAY_MS = 86_400_000;
 /** Certificates are backdated by this much to tolerate clock skew. */
-const BEFORE_MS = DAY_MS;
+const BACKDATE_MS = DAY_MS;
 const COMMON_NAME = 'commonName';
 /** ub-common-name in RFC 5280, appendix A. */
 const COMMON_NAME_LENGTH_MAX = 64;
@@ -37,8 +37,8 @@ interface Attribute {
 
 export async function newAuthority(name: string, days: number): Promise<Certificate> {
   const keys = await newKeys();
-  const certificate = unsigned(name.slice(0, COMMON_NAME_LENGTH_MAX), keys.public, days);
-  return { cert: selfSigned(certificate, keys.pem), key: keys.pem };
+  const certificate = newUnsignedCertificate(name.slice(0, COMMON_NAME_LENGTH_MAX), keys.public, days);
+  return { cert: selfSign(certificate, keys.pem), key: keys.pem };
 }
 
 /**
@@ -46,14 +46,14 @@ export async function newAuthority(name: string, days: number): Promise<Certific
  * require. The key, name and validity stay the same, so every issued certificate chains to both CA certificates.
  * Returns undefined for any other CA.
  */
-export function upgradedAuthority({ cert, key }: Certificate): string | undefined {
+export function upgradeAuthority({ cert, key }: Certificate): string | undefined {
   const certificate = forge.pki.certificateFromPem(cert);
   const extensions = (certificate.extensions as Extension[]).map(({ name }) => name).join();
   const subject = subjectOf(certificate);
   const isOwn = subject.length === 1 && subject[0]!.value.endsWith(' authority') && forge.pem.decode(cert).length === 1;
   if (!isOwn || extensions !== 'basicConstraints,keyUsage' || !certificate.isIssuer(certificate)) return undefined;
-  certificate.setSubject(fields(subject.map(wellEncoded)));
-  return selfSigned(certificate, key);
+  certificate.setSubject(asCertificateFields(subject.map(withValidStringType)));
+  return selfSign(certificate, key);
 }
 
 /** Issues a node certificate for `hosts`, or a client certificate if `hosts` is empty. */
@@ -64,7 +64,7 @@ export async function newCertificate(
   days: number,
 ): Promise<Certificate> {
   const keys = await newKeys();
-  const certificate = unsigned(name, keys.public, days);
+  const certificate = newUnsignedCertificate(name, keys.public, days);
   const isNode = hosts.length > 0;
   const altNames = hosts.map((host) => (isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host }));
   certificate.setExtensions([
@@ -72,41 +72,41 @@ export async function newCertificate(
     // Nodes act as both client and server. Clients get no serverAuth, so they cannot impersonate a node.
     { name: 'extKeyUsage', clientAuth: true, serverAuth: isNode },
   ]);
-  return { cert: issued(certificate, authority), key: keys.pem };
+  return { cert: issueCertificate(certificate, authority), key: keys.pem };
 }
 
 /** Reissues a certificate with the same key and a new validity period. Adds whatever RFC 5280 requires and it lacks. */
-export function renewed(authority: Certificate, cert: string, days: number): string {
+export function renewCertificate(authority: Certificate, cert: string, days: number): string {
   const certificate = forge.pki.certificateFromPem(cert);
-  certificate.setSubject(fields(subjectOf(certificate).map(wellEncoded)));
-  date(certificate, days);
-  return issued(certificate, authority);
+  certificate.setSubject(asCertificateFields(subjectOf(certificate).map(withValidStringType)));
+  setValidityPeriod(certificate, days);
+  return issueCertificate(certificate, authority);
 }
 
-function unsigned(name: string, key: forge.pki.rsa.PublicKey, days: number): forge.pki.Certificate {
+function newUnsignedCertificate(name: string, key: forge.pki.rsa.PublicKey, days: number): forge.pki.Certificate {
   const certificate = forge.pki.createCertificate();
   certificate.publicKey = key;
-  certificate.setSubject(fields([{ name: COMMON_NAME, value: name, valueTagClass: UTF8 }]));
-  date(certificate, days);
+  certificate.setSubject(asCertificateFields([{ name: COMMON_NAME, value: name, valueTagClass: UTF8 }]));
+  setValidityPeriod(certificate, days);
   return certificate;
 }
 
-function date(certificate: forge.pki.Certificate, days: number): void {
-  certificate.validity.notBefore = new Date(Date.now() - BEFORE_MS);
+function setValidityPeriod(certificate: forge.pki.Certificate, days: number): void {
+  certificate.validity.notBefore = new Date(Date.now() - BACKDATE_MS);
   certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS);
 }
 
-function selfSigned(certificate: forge.pki.Certificate, key: string): string {
+function selfSign(certificate: forge.pki.Certificate, key: string): string {
   certificate.setExtensions([
     { name: 'basicConstraints', cA: true, critical: true },
     { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
     { name: 'subjectKeyIdentifier' },
   ]);
   certificate.setIssuer(certificate.subject.attributes);
-  return signed(certificate, key);
+  return signCertificate(certificate, key);
 }
 
-function issued(certificate: forge.pki.Certificate, authority: Certificate): string {
+function issueCertificate(certificate: forge.pki.Certificate, authority: Certificate): string {
   const issuer = forge.pki.certificateFromPem(authority.cert);
   const kept = (certificate.extensions as Extension[]).filter(({ name = '' }) => !KEY_IDENTIFIERS.includes(name));
   const usage = { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true };
@@ -117,11 +117,11 @@ function issued(certificate: forge.pki.Certificate, authority: Certificate): str
     { name: 'authorityKeyIdentifier', keyIdentifier: keyIdentifierOf(issuer) },
   ]);
   // Some verifiers compare names byte for byte, so the issuer keeps the string types of the CA's subject.
-  certificate.setIssuer(fields(subjectOf(issuer)));
-  return signed(certificate, authority.key);
+  certificate.setIssuer(asCertificateFields(subjectOf(issuer)));
+  return signCertificate(certificate, authority.key);
 }
 
-/** Returns the CA's key identifier or, if it has none, the one that {@link upgradedAuthority} will give it. */
+/** Returns the CA's key identifier or, if it has none, the one that {@link upgradeAuthority} will give it. */
 function keyIdentifierOf(authority: forge.pki.Certificate): string {
   const stated = authority.getExtension('subjectKeyIdentifier') as { subjectKeyIdentifier: string } | null;
   return stated
@@ -137,17 +137,17 @@ function subjectOf({ subject }: forge.pki.Certificate): Attribute[] {
 }
 
 /** Turns a PrintableString that holds other characters, such as `_` or `@`, into a UTF8String. */
-function wellEncoded(attribute: Attribute): Attribute {
+function withValidStringType(attribute: Attribute): Attribute {
   const isInvalid = attribute.valueTagClass === PRINTABLESTRING && !PRINTABLE.test(attribute.value);
   return isInvalid ? { ...attribute, valueTagClass: UTF8 } : attribute;
 }
 
 /** The type declarations of node-forge give `valueTagClass` the wrong enum. */
-function fields(attributes: readonly Attribute[]): forge.pki.CertificateField[] {
+function asCertificateFields(attributes: readonly Attribute[]): forge.pki.CertificateField[] {
   return attributes as unknown as forge.pki.CertificateField[];
 }
 
-function signed(certificate: forge.pki.Certificate, key: string): string {
+function signCertificate(certificate: forge.pki.Certificate, key: string): string {
   // A first byte below 0x80 keeps the serial number positive.
   certificate.serialNumber = `01${randomBytes(15).toString('hex')}`;
   certificate.sign(forge.pki.privateKeyFromPem(key), forge.md.sha256.create());

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 
 /** Signs scan cursors with HMAC-SHA-256 (RFC 2104) and encodes them as unpadded base64url (RFC 4648). */
-export const hmacCursorSeal: CursorSigner = {
+export const hmacCursorSigner: CursorSigner = {
   mac: (secret, bytes) => createHmac('sha256', secret).update(bytes).digest(),
   toText: (bytes) => Buffer.from(bytes).toString('base64url'),
   fromText: (text) => {

@@ -7,8 +7,11 @@ import { isIP, type LookupFunction } from 'node:net';
 import { LOOKUP_TIMEOUT_MS } from '../../core/defaults.js';
 import { setRealTimer } from './real-timers.js';
 
-/** Half of libuv's default pool. With one, a name that never resolves would delay all others. */
-const RUNNING_MAX = 2;
+/**
+ * Maximum concurrent DNS look-ups: half of libuv's default thread pool. With a limit of one, a name that never resolves
+ * would delay all others.
+ */
+const CONCURRENT_LOOKUPS_MAX = 2;
 /** How long a connection waits for new addresses if earlier ones are known. */
 const REFRESH_WAIT_MS = 100;
 /** A result is reused for this multiple of its look-up's duration, so a slow resolver is asked less often. */
@@ -24,7 +27,7 @@ class LookupError extends Error {
   }
 }
 
-interface Host {
+interface HostCacheEntry {
   /** The last addresses found, or the error if there are none. Undefined until the first look-up ends. */
   result: Addresses | LookupError | undefined;
   reuseUntilMs: number;
@@ -32,10 +35,10 @@ interface Host {
   pending: Promise<void> | undefined;
 }
 
-const hosts = new Map<string, Host>();
+const hosts = new Map<string, HostCacheEntry>();
 const queue: (() => void)[] = [];
 const slowListeners = new Set<(host: string, tookMs: number) => void>();
-let running = 0;
+let runningLookups = 0;
 
 /** Returns the addresses of a host name. Rejects with a LookupError. */
 export async function resolveHost(name: string): Promise<Addresses> {
@@ -43,8 +46,9 @@ export async function resolveHost(name: string): Promise<Addresses> {
   hosts.set(name, host);
   if (performance.now() >= host.reuseUntilMs) {
     host.pending ??= refresh(name, host);
-    const isDone = await within(isKnown(name) ? REFRESH_WAIT_MS : LOOKUP_TIMEOUT_MS, host.pending);
-    if (!isDone && !isKnown(name)) throw new LookupError(name, `did not finish within ${LOOKUP_TIMEOUT_MS} ms`);
+    const isDone = await finishesWithin(hasCachedAddresses(name) ? REFRESH_WAIT_MS : LOOKUP_TIMEOUT_MS, host.pending);
+    if (!isDone && !hasCachedAddresses(name))
+      throw new LookupError(name, `did not finish within ${LOOKUP_TIMEOUT_MS} ms`);
   }
   if (host.result instanceof LookupError) throw host.result;
   return host.result!;
@@ -55,7 +59,7 @@ export async function resolveHost(name: string): Promise<Addresses> {
  * their time limits after it. Rejects with a LookupError.
  */
 export function requiredLookup(host: string): Promise<unknown> | undefined {
-  return host === '' || isIP(host) !== 0 || isKnown(host) ? undefined : resolveHost(host);
+  return host === '' || isIP(host) !== 0 || hasCachedAddresses(host) ? undefined : resolveHost(host);
 }
 
 /** The `lookup` option for sockets. */
@@ -75,12 +79,12 @@ export function onSlowLookup(listener: (host: string, tookMs: number) => void): 
   slowListeners.add(listener);
 }
 
-function isKnown(name: string): boolean {
+function hasCachedAddresses(name: string): boolean {
   return Array.isArray(hosts.get(name)?.result);
 }
 
-async function refresh(name: string, host: Host): Promise<void> {
-  if (running < RUNNING_MAX) running += 1;
+async function refresh(name: string, host: HostCacheEntry): Promise<void> {
+  if (runningLookups < CONCURRENT_LOOKUPS_MAX) runningLookups += 1;
   else await new Promise<void>((start) => queue.push(start));
   const startedMs = performance.now();
   try {
@@ -89,21 +93,21 @@ async function refresh(name: string, host: Host): Promise<void> {
     });
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    // The last addresses outlive a failure of the resolver, but not the removal of the name.
-    if (code === 'ENOTFOUND' || !isKnown(name))
+    // Keep the cached addresses if the resolver fails, but discard them if the name no longer exists.
+    if (code === 'ENOTFOUND' || !hasCachedAddresses(name))
       host.result = new LookupError(name, `failed (${code ?? message})`, error);
   }
   const tookMs = performance.now() - startedMs;
   host.reuseUntilMs = performance.now() + Math.min(REUSE_FACTOR * tookMs, LOOKUP_TIMEOUT_MS);
   host.pending = undefined;
   const next = queue.shift();
-  if (next === undefined) running -= 1;
+  if (next === undefined) runningLookups -= 1;
   else next();
   if (tookMs >= SLOW_MS) for (const listener of slowListeners) listener(name, Math.round(tookMs));
 }
 
 /** Resolves with whether `work` finished in time. */
-function within(timeoutMs: number, work: Promise<void>): Promise<boolean> {
+function finishesWithin(timeoutMs: number, work: Promise<void>): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = setRealTimer(timeoutMs, () => resolve(false));
     void work.then(() => {

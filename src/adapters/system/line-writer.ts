@@ -21,10 +21,10 @@ export class LineWriter {
   readonly #queue: Buffer[] = [];
   #queuedBytes = 0;
   /** The remainder of the text that is being written, and the number of lines that are lost if the write fails. */
-  #current: { bytes: Buffer; readonly lines: number } | undefined;
-  /** Whether `#current` is the report of dropped lines. */
+  #currentWrite: { bytes: Buffer; readonly lines: number } | undefined;
+  /** Whether `#currentWrite` is the report of dropped lines. */
   #isReporting = false;
-  #unreported = 0;
+  #unreportedDrops = 0;
   #endsMidLine = false;
   #isRetryDue = false;
 
@@ -38,20 +38,21 @@ export class LineWriter {
     this.#queue.push(bytes);
     this.#queuedBytes += bytes.length;
     this.flush();
-    while (this.#queuedBytes > QUEUE_BYTES_MAX && this.#queue.length > 1) this.#drop(linesIn(this.#shift()!));
+    while (this.#queuedBytes > QUEUE_BYTES_MAX && this.#queue.length > 1)
+      this.#countDroppedLines(countLines(this.#shift()!));
   }
 
   /** Writes the waiting lines. Returns false if some still wait for the reader, and then tries again later. */
   flush(): boolean {
-    if (this.#current === undefined && this.#queue.length === 0) return true;
+    if (this.#currentWrite === undefined && this.#queue.length === 0) return true;
     try {
       this.beforeWriting?.();
-      while ((this.#current ??= this.#next()) !== undefined) {
-        const { bytes } = this.#current;
+      while ((this.#currentWrite ??= this.#takeNextWrite()) !== undefined) {
+        const { bytes } = this.#currentWrite;
         const written = writeSync(this.descriptor, bytes);
         this.#endsMidLine = written < bytes.length;
-        if (this.#endsMidLine) this.#current.bytes = bytes.subarray(written);
-        else this.#current = undefined;
+        if (this.#endsMidLine) this.#currentWrite.bytes = bytes.subarray(written);
+        else this.#currentWrite = undefined;
       }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return this.#retryLater();
@@ -60,25 +61,25 @@ export class LineWriter {
     return true;
   }
 
-  #next(): { bytes: Buffer; lines: number } | undefined {
-    if (this.#unreported > 0) {
-      const [lines, bytes] = [this.#unreported, Buffer.from(this.#report())];
-      this.#unreported = 0;
+  #takeNextWrite(): { bytes: Buffer; lines: number } | undefined {
+    if (this.#unreportedDrops > 0) {
+      const [lines, bytes] = [this.#unreportedDrops, Buffer.from(this.#formatDropReport())];
+      this.#unreportedDrops = 0;
       this.#isReporting = true;
       return { bytes, lines };
     }
     this.#isReporting = false;
     const bytes = this.#shift();
-    return bytes && { bytes, lines: linesIn(bytes) };
+    return bytes && { bytes, lines: countLines(bytes) };
   }
 
-  #report(): string {
+  #formatDropReport(): string {
     const line = {
       level: 'warn',
       time: new Date().toISOString(),
       ...this.fields,
       event: 'linesDropped',
-      dropped: this.#unreported,
+      dropped: this.#unreportedDrops,
       msg: 'Log lines were dropped, because their reader was too slow or they could not be written',
     };
     // A full disk may have taken only a part of the last line.
@@ -102,21 +103,21 @@ export class LineWriter {
   }
 
   #dropAll(): void {
-    const lines = this.#current?.lines ?? 0;
+    const lines = this.#currentWrite?.lines ?? 0;
     // The lines of a failed report have been counted before.
-    if (this.#isReporting) this.#unreported += lines;
-    else this.#drop(lines);
-    this.#current = undefined;
-    while (this.#queue.length > 0) this.#drop(linesIn(this.#shift()!));
+    if (this.#isReporting) this.#unreportedDrops += lines;
+    else this.#countDroppedLines(lines);
+    this.#currentWrite = undefined;
+    while (this.#queue.length > 0) this.#countDroppedLines(countLines(this.#shift()!));
   }
 
-  #drop(lines: number): void {
-    this.#unreported += lines;
+  #countDroppedLines(lines: number): void {
+    this.#unreportedDrops += lines;
     droppedInProcess += lines;
   }
 }
 
-function linesIn(bytes: Buffer): number {
+function countLines(bytes: Buffer): number {
   let lines = 0;
   for (let at = bytes.indexOf(LINE_END); at >= 0; at = bytes.indexOf(LINE_END, at + 1)) lines += 1;
   return Math.max(1, lines);

@@ -1,6 +1,6 @@
 /** Sizes a node's caches and buffers from the memory of its machine or container. */
 import { totalmem } from 'node:os';
-import { CACHE_BYTES_MAX, CACHE_SHARE, MEMORY_BYTES_FULL, MEMORY_BYTES_MIN } from '../../core/defaults.js';
+import { CACHE_BYTES_MAX, CACHE_SHARE, UNSCALED_MEMORY_BYTES_MIN, MEMORY_BYTES_MIN } from '../../core/defaults.js';
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -16,7 +16,7 @@ export function defaultCacheBytes(memoryBytes = machineMemoryBytes()): number {
 
 /** Returns the factor, at most 1, by which the caches and buffers of fixed size shrink to fit the memory. */
 export function memoryScale(memoryBytes = machineMemoryBytes()): number {
-  return Math.min(Math.max(memoryBytes, MEMORY_BYTES_MIN) / MEMORY_BYTES_FULL, 1);
+  return Math.min(Math.max(memoryBytes, MEMORY_BYTES_MIN) / UNSCALED_MEMORY_BYTES_MIN, 1);
 }
 
 /**

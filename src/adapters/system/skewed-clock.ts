@@ -10,7 +10,7 @@ export class SkewedClock implements Clock {
   #offsetMs = 0;
   #driftPpm = 0;
   /** When the drift started, on the monotonic clock. */
-  #sinceMs = 0;
+  #driftStartedAtMs = 0;
 
   constructor(private readonly real: Clock) {}
 
@@ -19,13 +19,13 @@ export class SkewedClock implements Clock {
   }
 
   errorMs(): number {
-    return this.#offsetMs + ((this.real.monotonicMs() - this.#sinceMs) * this.#driftPpm) / MILLION;
+    return this.#offsetMs + ((this.real.monotonicMs() - this.#driftStartedAtMs) * this.#driftPpm) / MILLION;
   }
 
   set({ offsetMs, driftPpm }: ClockFault): void {
     this.#offsetMs = offsetMs;
     this.#driftPpm = driftPpm;
-    this.#sinceMs = this.real.monotonicMs();
+    this.#driftStartedAtMs = this.real.monotonicMs();
   }
 
   physicalMicros(): Micros {

@@ -1,4 +1,4 @@
-/** Keeps a server independent of the readers of its standard output and standard error. */
+/** Prevents a slow or closed reader of standard output or standard error from blocking or crashing a server. */
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { LineWriter } from './line-writer.js';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Random } from '../../ports/random.js';
-import { interned } from '../../core/register/interned-incarnations.js';
+import { internString } from '../../core/register/interned-incarnations.js';
 
 export const systemRandom: Random = {
   unit: () => Math.random(),
-  hex64: () => interned(randomBytes(8).toString('hex')),
+  hex64: () => internString(randomBytes(8).toString('hex')),
 };

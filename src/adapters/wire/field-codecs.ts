@@ -5,7 +5,7 @@ import {
   BALLOT_SUB_MAX,
   BALLOT_TIME_MAX,
   isIncarnation,
-  isWellFormed,
+  isWellFormedBallot,
   NO_BALLOT,
   type Ballot,
 } from '../../core/register/ballot.js';
@@ -13,13 +13,13 @@ import { keyProblem } from '../../core/limits/key-value-limits.js';
 import { VERSION_INDEX_MAX, type Version } from '../../core/register/version.js';
 import { CodecError } from './codec-error.js';
 
-export interface Field<T> {
+export interface FieldCodec<T> {
   pack(value: T): unknown;
   unpack(raw: unknown): T;
 }
 
 /** Maps each property of a message, except `kind`, to its field codec. */
-type Fields<M> = { readonly [F in Exclude<keyof M, 'kind'>]: Field<M[F]> };
+type Fields<M> = { readonly [F in Exclude<keyof M, 'kind'>]: FieldCodec<M[F]> };
 /** Maps each message kind to the codecs of its fields. */
 type Schema<M extends { readonly kind: string }> = {
   readonly [K in M['kind']]: Fields<Extract<M, { readonly kind: K }>>;
@@ -29,17 +29,20 @@ type Schema<M extends { readonly kind: string }> = {
  * A flag that a later wire version added as the last field of a message or group. It is omitted unless it is set, so
  * that older releases can read the rest.
  */
-export const addedFlag: Field<true | undefined> = { pack: same, unpack: (raw) => raw === true || fail('true') };
+export const optionalTrailingFlag: FieldCodec<true | undefined> = {
+  pack: identity,
+  unpack: (raw) => raw === true || fail('true'),
+};
 
-type FieldList = readonly (readonly [name: string, field: Field<unknown>])[];
+type FieldList = readonly (readonly [name: string, field: FieldCodec<unknown>])[];
 
 function withoutUnsetFlag(fields: FieldList, raw: unknown[]): unknown[] {
-  if (raw.at(-1) === undefined && fields.at(-1)?.[1] === addedFlag) raw.pop();
+  if (raw.at(-1) === undefined && fields.at(-1)?.[1] === optionalTrailingFlag) raw.pop();
   return raw;
 }
 
 function isFieldCount(fields: FieldList, count: number): boolean {
-  return count === fields.length || (count === fields.length - 1 && fields[count]?.[1] === addedFlag);
+  return count === fields.length || (count === fields.length - 1 && fields[count]?.[1] === optionalTrailingFlag);
 }
 
 const packr = new Packr({ useRecords: false, moreTypes: false });
@@ -57,7 +60,7 @@ export interface MessageCodec<M> {
 export function messageCodec<M extends { readonly kind: string }>(schema: Schema<M>): MessageCodec<M> {
   const kinds = Object.entries<object>(schema).map(([kind, fields]) => ({
     kind,
-    fields: Object.entries<Field<unknown>>(fields as { readonly [name: string]: Field<unknown> }),
+    fields: Object.entries<FieldCodec<unknown>>(fields as { readonly [name: string]: FieldCodec<unknown> }),
   }));
   const indexes = new Map(kinds.map(({ kind }, index) => [kind, index]));
   const rawOf = (message: M): unknown[] => {
@@ -79,23 +82,23 @@ export function messageCodec<M extends { readonly kind: string }>(schema: Schema
   };
   return {
     pack: (message) => packr.pack(rawOf(message)),
-    unpack: (bytes) => messageOf(unpacked(bytes)),
+    unpack: (bytes) => messageOf(unpackOrThrow(bytes)),
     packAll: (messages) => packr.pack(messages.map(rawOf), RESET_BUFFER_MODE),
     unpackAll: (bytes) => {
-      const raw = unpacked(bytes);
+      const raw = unpackOrThrow(bytes);
       return Array.isArray(raw) ? raw.map(messageOf) : fail('a list of messages');
     },
   };
 }
 
-export const flag: Field<boolean> = {
-  pack: same,
+export const flag: FieldCodec<boolean> = {
+  pack: identity,
   unpack: (raw) => (typeof raw === 'boolean' ? raw : fail('a boolean')),
 };
 
-export function uint(max = Number.MAX_SAFE_INTEGER): Field<number> {
+export function uint(max = Number.MAX_SAFE_INTEGER): FieldCodec<number> {
   return {
-    pack: same,
+    pack: identity,
     unpack: (raw) =>
       typeof raw === 'number' && Number.isInteger(raw) && raw >= 0 && raw <= max
         ? raw
@@ -103,16 +106,16 @@ export function uint(max = Number.MAX_SAFE_INTEGER): Field<number> {
   };
 }
 
-export function text(lengthMax: number): Field<string> {
+export function text(lengthMax: number): FieldCodec<string> {
   return {
-    pack: same,
+    pack: identity,
     unpack: (raw) =>
       typeof raw === 'string' && raw.length <= lengthMax ? raw : fail(`a string of at most ${lengthMax} characters`),
   };
 }
 
-export const keyField: Field<string> = {
-  pack: same,
+export const keyField: FieldCodec<string> = {
+  pack: identity,
   unpack: (raw) => {
     const problem = keyProblem(raw);
     if (problem !== undefined) throw new CodecError(problem);
@@ -120,17 +123,17 @@ export const keyField: Field<string> = {
   },
 };
 
-export const bytesField: Field<Uint8Array> = {
-  pack: same,
+export const bytesField: FieldCodec<Uint8Array> = {
+  pack: identity,
   unpack: (raw) => (types.isUint8Array(raw) ? raw : fail('bytes')),
 };
 
 /** Returns a codec for a field that must be one of the given strings. */
-export function word<W extends string>(words: readonly W[]): Field<W> {
-  return { pack: same, unpack: (raw) => words.find((known) => known === raw) ?? fail(words.join(' or ')) };
+export function enumField<W extends string>(words: readonly W[]): FieldCodec<W> {
+  return { pack: identity, unpack: (raw) => words.find((known) => known === raw) ?? fail(words.join(' or ')) };
 }
 
-export function list<T>(item: Field<T>, lengthMax: number): Field<readonly T[]> {
+export function list<T>(item: FieldCodec<T>, lengthMax: number): FieldCodec<readonly T[]> {
   return {
     pack: (values) => values.map((value) => item.pack(value)),
     unpack: (raw) =>
@@ -141,7 +144,7 @@ export function list<T>(item: Field<T>, lengthMax: number): Field<readonly T[]> 
 }
 
 /** Wraps a field codec so that it also accepts null. */
-export function optional<T>(field: Field<T>): Field<T | null> {
+export function nullable<T>(field: FieldCodec<T>): FieldCodec<T | null> {
   return {
     pack: (value) => (value === null ? null : field.pack(value)),
     unpack: (raw) => (raw === null ? null : field.unpack(raw)),
@@ -149,7 +152,7 @@ export function optional<T>(field: Field<T>): Field<T | null> {
 }
 
 /** A field that may be undefined, which is encoded as null. */
-export function maybe<T>(field: Field<T>): Field<T | undefined> {
+export function orUndefined<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
   return {
     pack: (value) => (value === undefined ? null : field.pack(value)),
     unpack: (raw) => (raw === null ? undefined : field.unpack(raw)),
@@ -157,8 +160,8 @@ export function maybe<T>(field: Field<T>): Field<T | undefined> {
 }
 
 /** An object field, encoded as an array of its values. */
-export function group<T extends object>(fields: { readonly [F in keyof T]: Field<T[F]> }): Field<T> {
-  const entries = Object.entries<Field<unknown>>(fields);
+export function objectField<T extends object>(fields: { readonly [F in keyof T]: FieldCodec<T[F]> }): FieldCodec<T> {
+  const entries = Object.entries<FieldCodec<unknown>>(fields);
   return {
     pack: (value) =>
       withoutUnsetFlag(
@@ -174,38 +177,38 @@ export function group<T extends object>(fields: { readonly [F in keyof T]: Field
   };
 }
 
-export const micros = uint(BALLOT_TIME_MAX);
+export const microsField = uint(BALLOT_TIME_MAX);
 
 /** The codec for a Paxos ballot. It also accepts the empty ballot, NO_BALLOT. */
-export const ballotField: Field<Ballot> = {
+export const ballotField: FieldCodec<Ballot> = {
   pack: ({ time, node, incarnation, sub }) => [time, node, incarnation, sub],
   unpack: (raw) => {
     if (!Array.isArray(raw) || raw.length !== 4) return fail('a ballot');
     const [time, node, incarnation, sub] = raw as [number, string, string, number];
     const ballot = { time, node, incarnation, sub };
     if (time === 0 && node === '') return NO_BALLOT;
-    return isWellFormed(ballot) ? ballot : fail('a ballot');
+    return isWellFormedBallot(ballot) ? ballot : fail('a ballot');
   },
 };
 
-export const incarnationField: Field<string> = {
-  pack: same,
+export const incarnationField: FieldCodec<string> = {
+  pack: identity,
   unpack: (raw) => (isIncarnation(raw) ? raw : fail('an ID of 16 hexadecimal digits')),
 };
 
 /** The codec for a value's version. It also accepts an empty `incarnation` (the writer's process ID). */
-export const versionField = group<Version>({
-  time: micros,
-  incarnation: { pack: same, unpack: (raw) => (raw === '' ? raw : incarnationField.unpack(raw)) },
+export const versionField = objectField<Version>({
+  time: microsField,
+  incarnation: { pack: identity, unpack: (raw) => (raw === '' ? raw : incarnationField.unpack(raw)) },
   sub: uint(BALLOT_SUB_MAX),
   index: uint(VERSION_INDEX_MAX),
 });
 
-function same(value: unknown): unknown {
+function identity(value: unknown): unknown {
   return value;
 }
 
-function unpacked(bytes: Uint8Array): unknown {
+function unpackOrThrow(bytes: Uint8Array): unknown {
   try {
     return packr.unpack(bytes);
   } catch (cause) {

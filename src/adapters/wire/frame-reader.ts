@@ -4,10 +4,10 @@
  */
 import { CodecError } from './codec-error.js';
 import { ENVELOPE_TAG } from './frame-writer.js';
-import { nameAt } from './packed-fields.js';
+import { readInternedName } from './packed-fields.js';
 
 /** Strings up to this length are interned, because they are usually node and process names that repeat. */
-const NAME_BYTES_MAX = 31;
+const INTERNED_TEXT_BYTES_MAX = 31;
 
 /** Parses a serialized `message Frame { bytes payload = 1; }` with `read`, rejecting trailing bytes. */
 export function readFrame<T>(message: Buffer, read: (reader: FrameReader) => T): T {
@@ -20,38 +20,38 @@ export function readFrame<T>(message: Buffer, read: (reader: FrameReader) => T):
 export class FrameReader {
   readonly #bytes: Buffer;
   readonly #view: DataView;
-  #at: number;
+  #offset: number;
 
   /** @param message - a serialized `message Frame { bytes payload = 1; }` */
   constructor(message: Buffer) {
     this.#bytes = message;
     this.#view = new DataView(message.buffer, message.byteOffset, message.byteLength);
-    this.#at = 0;
+    this.#offset = 0;
     this.#openEnvelope();
   }
 
   get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
+    return this.#offset === this.#bytes.length;
   }
 
   /** Throws if unread bytes remain. */
   end(): void {
     if (!this.isAtEnd)
-      throw new CodecError(`found ${this.#bytes.length - this.#at} unexpected bytes after the end of the frame`);
+      throw new CodecError(`found ${this.#bytes.length - this.#offset} unexpected bytes after the end of the frame`);
   }
 
   bool(): boolean {
-    const token = this.#token();
-    if (token !== 0xc2 && token !== 0xc3) throw this.#unexpected('a boolean', token);
+    const token = this.#readByte();
+    if (token !== 0xc2 && token !== 0xc3) throw this.#unexpectedTokenError('a boolean', token);
     return token === 0xc3;
   }
 
   /** Reads a finite number. */
   number(): number {
-    const token = this.#token();
+    const token = this.#readByte();
     if (token < 0x80) return token;
-    if (token !== 0xcb) throw this.#unexpected('a number', token);
-    const value = this.#view.getFloat64(this.#take(8));
+    if (token !== 0xcb) throw this.#unexpectedTokenError('a number', token);
+    const value = this.#view.getFloat64(this.#advance(8));
     if (!Number.isFinite(value)) throw new CodecError('the frame contains a number that is not finite');
     return value;
   }
@@ -70,40 +70,42 @@ export class FrameReader {
 
   /** Whether the next token is nil; it is consumed if so. */
   nil(): boolean {
-    if (this.#at >= this.#bytes.length || this.#bytes[this.#at] !== 0xc0) return false;
-    this.#at += 1;
+    if (this.#offset >= this.#bytes.length || this.#bytes[this.#offset] !== 0xc0) return false;
+    this.#offset += 1;
     return true;
   }
 
   /** Whether the next token is an empty text; it is consumed if so. */
   emptyText(): boolean {
-    if (this.#at >= this.#bytes.length || this.#bytes[this.#at] !== 0xa0) return false;
-    this.#at += 1;
+    if (this.#offset >= this.#bytes.length || this.#bytes[this.#offset] !== 0xa0) return false;
+    this.#offset += 1;
     return true;
   }
 
   /** Returns whether the next MessagePack token starts a byte array, which is how a frame stores a column. */
   atColumn(): boolean {
-    const token = this.#bytes[this.#at];
+    const token = this.#bytes[this.#offset];
     return token === 0xc4 || token === 0xc5 || token === 0xc6;
   }
 
   /** Reads a UTF-8 string of at most `max` bytes. */
   text(max: number): string {
-    const token = this.#token();
-    const length = (token & 0xe0) === 0xa0 ? token & 0x1f : this.#length(token, 0xd9, 'a string');
+    const token = this.#readByte();
+    const length = (token & 0xe0) === 0xa0 ? token & 0x1f : this.#readLength(token, 0xd9, 'a string');
     if (length > max)
       throw new CodecError(`the frame contains a string of ${length} bytes, but at most ${max} are allowed`);
-    const at = this.#take(length);
-    return length <= NAME_BYTES_MAX ? nameAt(this.#bytes, at, length) : this.getUtf8(at, at + length);
+    const at = this.#advance(length);
+    return length <= INTERNED_TEXT_BYTES_MAX
+      ? readInternedName(this.#bytes, at, length)
+      : this.getUtf8(at, at + length);
   }
 
   /** Reads an array header and returns its length, which must not exceed `max`. */
   array(max: number): number {
-    const token = this.#token();
+    const token = this.#readByte();
     let length = token & 0x0f;
-    if (token === 0xdc) length = this.#view.getUint16(this.#take(2));
-    else if ((token & 0xf0) !== 0x90) throw this.#unexpected('an array', token);
+    if (token === 0xdc) length = this.#view.getUint16(this.#advance(2));
+    else if ((token & 0xf0) !== 0x90) throw this.#unexpectedTokenError('an array', token);
     if (length > max)
       throw new CodecError(`the frame contains an array of ${length} items, but at most ${max} are allowed`);
     return length;
@@ -128,13 +130,13 @@ export class FrameReader {
     const found = this.#columnLength();
     if (found !== length)
       throw new CodecError(`the frame contains a column of ${found} bytes, but ${length} are expected`);
-    return this.#take(length);
+    return this.#advance(length);
   }
 
   /** Consumes a column of any length and returns its offset and length. */
   openColumn(): { readonly at: number; readonly length: number } {
     const length = this.#columnLength();
-    return { at: this.#take(length), length };
+    return { at: this.#advance(length), length };
   }
 
   getWord(at: number): number {
@@ -169,41 +171,43 @@ export class FrameReader {
   }
 
   #columnLength(): number {
-    return this.#length(this.#token(), 0xc4, 'a byte array');
+    return this.#readLength(this.#readByte(), 0xc4, 'a byte array');
   }
 
-  #length(token: number, first: number, expected: string): number {
-    if (token === first) return this.#bytes[this.#take(1)]!;
-    if (token === first + 1) return this.#view.getUint16(this.#take(2));
-    if (token === first + 2) return this.#view.getUint32(this.#take(4));
-    throw this.#unexpected(expected, token);
+  #readLength(token: number, first: number, expected: string): number {
+    if (token === first) return this.#bytes[this.#advance(1)]!;
+    if (token === first + 1) return this.#view.getUint16(this.#advance(2));
+    if (token === first + 2) return this.#view.getUint32(this.#advance(4));
+    throw this.#unexpectedTokenError(expected, token);
   }
 
-  #token(): number {
-    return this.#bytes[this.#take(1)]!;
+  #readByte(): number {
+    return this.#bytes[this.#advance(1)]!;
   }
 
-  #take(length: number): number {
-    const at = this.#at;
+  #advance(length: number): number {
+    const at = this.#offset;
     if (length > this.#bytes.length - at) throw new CodecError('the frame is truncated');
-    this.#at = at + length;
+    this.#offset = at + length;
     return at;
   }
 
-  #unexpected(expected: string, token: number): CodecError {
-    return new CodecError(`byte ${this.#at - 1} of the frame is 0x${token.toString(16)}, but ${expected} is expected`);
+  #unexpectedTokenError(expected: string, token: number): CodecError {
+    return new CodecError(
+      `byte ${this.#offset - 1} of the frame is 0x${token.toString(16)}, but ${expected} is expected`,
+    );
   }
 
   #openEnvelope(): void {
-    if (this.#token() !== ENVELOPE_TAG) throw new CodecError('the input is not a Frame message with a payload');
+    if (this.#readByte() !== ENVELOPE_TAG) throw new CodecError('the input is not a Frame message with a payload');
     let length = 0;
     for (let weight = 1; ; weight *= 0x80) {
-      const byte = this.#token();
+      const byte = this.#readByte();
       length += (byte & 0x7f) * weight;
       if (byte < 0x80) break;
       if (weight > 2 ** 28) throw new CodecError('the payload length varint is too long');
     }
-    if (length !== this.#bytes.length - this.#at)
+    if (length !== this.#bytes.length - this.#offset)
       throw new CodecError('the declared payload length does not match the payload');
   }
 }

@@ -15,12 +15,12 @@ import { rowsBytes } from '../../core/scan/range-rows.js';
 import { payloadBytes } from '../../core/register/operation.js';
 
 /** Estimated overhead per item, excluding keys, values and strings. */
-const ITEM_BYTES = 64;
+const ITEM_OVERHEAD_BYTES = 64;
 /** Maximum UTF-8 bytes per UTF-16 code unit. */
-const UNIT_BYTES = 3;
+const BYTES_PER_CODE_UNIT_MAX = 3;
 
 /** Returns the end index of the largest batch that starts at `from` and fits a frame. A batch has at least one item. */
-export function partEnd<T>(items: readonly T[], from: number, bytesOf: (item: T) => number): number {
+export function batchEndIndex<T>(items: readonly T[], from: number, bytesOf: (item: T) => number): number {
   const end = Math.min(items.length, from + FRAME_OPERATIONS_MAX);
   let bytes = bytesOf(items[from]!);
   let to = from + 1;
@@ -31,10 +31,10 @@ export function partEnd<T>(items: readonly T[], from: number, bytesOf: (item: T)
   return to;
 }
 
-export function inParts<T>(items: readonly T[], bytesOf: (item: T) => number): (readonly T[])[] {
+export function splitIntoFrameBatches<T>(items: readonly T[], bytesOf: (item: T) => number): (readonly T[])[] {
   const parts: (readonly T[])[] = [];
   for (let from = 0; from < items.length;) {
-    const to = partEnd(items, from, bytesOf);
+    const to = batchEndIndex(items, from, bytesOf);
     parts.push(from === 0 && to === items.length ? items : items.slice(from, to));
     from = to;
   }
@@ -42,8 +42,9 @@ export function inParts<T>(items: readonly T[], bytesOf: (item: T) => number): (
 }
 
 export function requestBytes(request: Request): number {
-  if (isRangeRequest(request)) return ITEM_BYTES + (request.from.length + request.to.length) * UNIT_BYTES;
-  return ITEM_BYTES + request.key.length * UNIT_BYTES + valueBytes(request);
+  if (isRangeRequest(request))
+    return ITEM_OVERHEAD_BYTES + (request.from.length + request.to.length) * BYTES_PER_CODE_UNIT_MAX;
+  return ITEM_OVERHEAD_BYTES + request.key.length * BYTES_PER_CODE_UNIT_MAX + valueBytes(request);
 }
 
 /** Returns the size of a write's values, or 0 for other requests. */
@@ -54,51 +55,56 @@ export function valueBytes(request: Request): number {
 export function replyBytes(reply: Reply): number {
   switch (reply.kind) {
     case 'value':
-      return ITEM_BYTES + (reply.value?.length ?? 0);
+      return ITEM_OVERHEAD_BYTES + (reply.value?.length ?? 0);
     case 'mutated':
-      return ITEM_BYTES;
+      return ITEM_OVERHEAD_BYTES;
     case 'keys':
-      return ITEM_BYTES + listBytes(reply);
+      return ITEM_OVERHEAD_BYTES + listBytes(reply);
     case 'page':
-      return ITEM_BYTES + pageBytes(reply);
+      return ITEM_OVERHEAD_BYTES + pageBytes(reply);
     case 'snapshot':
-      return ITEM_BYTES + snapshotBytes(reply);
+      return ITEM_OVERHEAD_BYTES + snapshotBytes(reply);
     case 'error':
-      return ITEM_BYTES + reply.error.message.length * UNIT_BYTES;
+      return ITEM_OVERHEAD_BYTES + reply.error.message.length * BYTES_PER_CODE_UNIT_MAX;
   }
 }
 
 function listBytes({ keys, deleted }: ListReply): number {
-  const live = keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, 0);
-  return deleted.reduce((sum, { key }) => sum + key.length * UNIT_BYTES + ITEM_BYTES, live);
+  const live = keys.reduce((sum, key) => sum + key.length * BYTES_PER_CODE_UNIT_MAX, 0);
+  return deleted.reduce((sum, { key }) => sum + key.length * BYTES_PER_CODE_UNIT_MAX + ITEM_OVERHEAD_BYTES, live);
 }
 
 function pageBytes({ keys, items }: PageReply): number {
-  const keyBytes = keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, 0);
-  return items.reduce((sum, { value }) => sum + ITEM_BYTES + value!.length, keyBytes);
+  const keyBytes = keys.reduce((sum, key) => sum + key.length * BYTES_PER_CODE_UNIT_MAX, 0);
+  return items.reduce((sum, { value }) => sum + ITEM_OVERHEAD_BYTES + value!.length, keyBytes);
 }
 
 function snapshotBytes({ values }: SnapshotReply): number {
-  let bytes = ITEM_BYTES;
-  for (const [key, { value }] of values) bytes += key.length * UNIT_BYTES + ITEM_BYTES + value!.length;
+  let bytes = ITEM_OVERHEAD_BYTES;
+  for (const [key, { value }] of values)
+    bytes += key.length * BYTES_PER_CODE_UNIT_MAX + ITEM_OVERHEAD_BYTES + value!.length;
   return bytes;
 }
 
 export function peerReplyBytes(reply: PeerReply): number {
-  if (reply.kind === 'alarm') return ITEM_BYTES + reply.reason.length * UNIT_BYTES;
-  if (reply.kind !== 'promised' && reply.kind !== 'found') return ITEM_BYTES;
+  if (reply.kind === 'alarm') return ITEM_OVERHEAD_BYTES + reply.reason.length * BYTES_PER_CODE_UNIT_MAX;
+  if (reply.kind !== 'promised' && reply.kind !== 'found') return ITEM_OVERHEAD_BYTES;
   const { state } = reply;
-  return ITEM_BYTES * 2 + (state?.size ?? 0);
+  return ITEM_OVERHEAD_BYTES * 2 + (state?.size ?? 0);
 }
 
 export function repairReplyBytes(reply: RepairReply): number {
-  if (reply.kind === 'record') return ITEM_BYTES * 2 + (reply.state?.size ?? 0);
-  if (reply.kind === 'rows') return ITEM_BYTES + rowsBytes(reply.rows);
-  if (reply.kind === 'digests') return ITEM_BYTES + reply.digests.byteLength;
+  if (reply.kind === 'record') return ITEM_OVERHEAD_BYTES * 2 + (reply.state?.size ?? 0);
+  if (reply.kind === 'rows') return ITEM_OVERHEAD_BYTES + rowsBytes(reply.rows);
+  if (reply.kind === 'digests') return ITEM_OVERHEAD_BYTES + reply.digests.byteLength;
   if (reply.kind === 'records')
-    return reply.records.reduce((sum, record) => sum + transferBytes(record.key, record), ITEM_BYTES);
+    return reply.records.reduce((sum, record) => sum + transferBytes(record.key, record), ITEM_OVERHEAD_BYTES);
   if (reply.kind === 'keys' || reply.kind === 'recent')
-    return reply.keys.reduce((sum, { key }) => sum + key.length * UNIT_BYTES + ITEM_BYTES, ITEM_BYTES);
-  if (reply.kind === 'ahead') return reply.keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, ITEM_BYTES);
-  return ITEM_BYTES;
+    return reply.keys.reduce(
+      (sum, { key }) => sum + key.length * BYTES_PER_CODE_UNIT_MAX + ITEM_OVERHEAD_BYTES,
+      ITEM_OVERHEAD_BYTES,
+    );
+  if (reply.kind === 'ahead')
+    return reply.keys.reduce((sum, key) => sum + key.length * BYTES_PER_CODE_UNIT_MAX, ITEM_OVERHEAD_BYTES);
+  return ITEM_OVERHEAD_BYTES;
 }

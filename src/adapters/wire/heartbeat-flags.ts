@@ -1,4 +1,4 @@
-/** The optional number at the end of a heartbeat and of its reply. */
+/** Encodes the optional bit flags at the end of a heartbeat and of a heartbeat reply. */
 import { supportsFeature } from '../../core/wire-version.js';
 import type { Heartbeat, HeartbeatReply } from '../../ports/peers.js';
 import type { FrameReader } from './frame-reader.js';

@@ -26,15 +26,15 @@ import {
 } from './columns/consensus-columns.js';
 import { writeTexts } from './columns/variable-length-columns.js';
 import { CodecError } from './codec-error.js';
-import { replicationCodec, readMutations, requestOf } from './replication-codec.js';
+import { replicationCodec, readMutations, toMutateRequest } from './replication-codec.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { readHeartbeatFlags, writeHeartbeatFlags } from './heartbeat-flags.js';
 import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, readWireVersion } from './pipe-frames.js';
-import { peerMessages, readMessages, repairRequests, writeMessages } from './message-codec.js';
+import { peerMessageCodec, readMessages, repairRequestCodec, writeMessages } from './message-codec.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
-import { requestFrameAt } from './older-states.js';
+import { downgradeRequestFrame } from './frame-downgrade.js';
 
 const HELLO = 1;
 const HEARTBEAT = 2;
@@ -88,10 +88,12 @@ export interface LinkHello {
   readonly software: SoftwareVersion;
 }
 
-type LinkRequest = PositionedFrame<RequestFrame | Heartbeat> | { readonly kind: 'hello'; readonly hello: LinkHello };
+type LinkRequest =
+  | FrameWithWalPosition<RequestFrame | Heartbeat>
+  | { readonly kind: 'hello'; readonly hello: LinkHello };
 
 /** A frame with its sender's durable WAL position at the time of sending. */
-export interface PositionedFrame<F> {
+export interface FrameWithWalPosition<F> {
   readonly kind: 'positioned';
   readonly position: number;
   readonly frame: F;
@@ -118,7 +120,7 @@ export function encodeRequestFrame(
   writer.bool(frame.bulk);
   writeEpochs(writer, frame.epochs);
   writer.number(frame.messages.length);
-  writeColumns(requestFrameAt(wireVersion, frame), kind);
+  writeColumns(downgradeRequestFrame(wireVersion, frame), kind);
   return writer.finish();
 }
 
@@ -193,18 +195,18 @@ function writeColumns(frame: RequestFrame, kind: number): void {
   switch (frame.kind) {
     case 'prepare':
       if (kind === PREPARE_COLUMNS) return writePrepares(writer, frame.messages);
-      return writeMessages(writer, peerMessages, frame.messages);
+      return writeMessages(writer, peerMessageCodec, frame.messages);
     case 'accept':
       if (kind === ACCEPT_COLUMNS) return writeAccepts(writer, frame.messages);
-      return writeMessages(writer, peerMessages, frame.messages);
+      return writeMessages(writer, peerMessageCodec, frame.messages);
     case 'create':
       return writeAccepts(writer, frame.messages);
     case 'read':
-      return writeMessages(writer, peerMessages, frame.messages);
+      return writeMessages(writer, peerMessageCodec, frame.messages);
     case 'ownerWrite':
       return writer.putBytes(writer.column(frame.packed.length), frame.packed);
     case 'write': {
-      const requests = frame.messages.map(requestOf);
+      const requests = frame.messages.map(toMutateRequest);
       writeRequests(writer, requests);
       return writeBallots(
         writer,
@@ -222,7 +224,7 @@ function writeColumns(frame: RequestFrame, kind: number): void {
     case 'forward':
       return writeRequests(writer, frame.messages);
     case 'repair':
-      return writeMessages(writer, repairRequests, frame.messages);
+      return writeMessages(writer, repairRequestCodec, frame.messages);
   }
 }
 
@@ -253,7 +255,7 @@ function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Hea
     case READ:
       return { kind: 'read', id, bulk, epochs, messages: readPeerMessages(reader, count, 'read') };
     case COMPARE:
-      return { kind: 'compare', id, bulk, epochs, messages: readCompared(reader, count) };
+      return { kind: 'compare', id, bulk, epochs, messages: readCompareMessages(reader, count) };
     case WRITE:
       return { kind: 'write', id, bulk, epochs, messages: readWrites(reader, count) };
     case OWNER_WRITE: {
@@ -263,20 +265,20 @@ function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Hea
     case FORWARD:
       return { kind: 'forward', id, bulk, epochs, messages: readRequests(reader, count).map(checkForwarded) };
     case REPAIR:
-      return { kind: 'repair', id, bulk, epochs, messages: readMessages(reader, repairRequests, count) };
+      return { kind: 'repair', id, bulk, epochs, messages: readMessages(reader, repairRequestCodec, count) };
     default:
       throw new CodecError(`received a frame of unknown kind ${kind}`);
   }
 }
 
 function readPeerMessages<K extends PeerMessage['kind']>(reader: FrameReader, count: number, kind: K) {
-  const messages = readMessages(reader, peerMessages, count);
+  const messages = readMessages(reader, peerMessageCodec, count);
   if (messages.some((message) => message.kind !== kind))
     throw new CodecError(`the "${kind}" frame contains messages of another kind`);
   return messages as Extract<PeerMessage, { readonly kind: K }>[];
 }
 
-function readCompared(reader: FrameReader, count: number): ReadMessage[] {
+function readCompareMessages(reader: FrameReader, count: number): ReadMessage[] {
   const keys = readKeys(reader, count);
   const known = readBallots(reader, count, true);
   return keys.map((key, i) => ({ kind: 'read', key, known: known[i]! }));

@@ -5,54 +5,54 @@ import type { PeerReply } from '../../core/register/peer-message.js';
 import { supportsFeature, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 import { CodecError } from './codec-error.js';
-import { inParts, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-splitting.js';
+import { splitIntoFrameBatches, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-splitting.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { readPeerView, writePeerView } from './heartbeat-flags.js';
-import { FRAME_ID_MAX, readLinkHello, type LinkHello, type PositionedFrame } from './link-frames.js';
+import { FRAME_ID_MAX, readLinkHello, type LinkHello, type FrameWithWalPosition } from './link-frames.js';
 import { areSamePromise } from './columns/consensus-columns.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
-import { peerReplies, readMessages, repairReplies, writeMessages } from './message-codec.js';
-import { replyFrameAt } from './older-states.js';
+import { peerReplyCodec, readMessages, repairReplyCodec, writeMessages } from './message-codec.js';
+import { downgradeReplyFrame } from './frame-downgrade.js';
 
-const HELLO = 1;
-const HEARTBEAT = 2;
-const UNIFORM = 3;
-const REPLIES = 4;
-const FORWARDED = 5;
-const REPAIRED = 6;
-const AGREED = 7;
+const KIND_HELLO = 1;
+const KIND_HEARTBEAT = 2;
+const KIND_UNIFORM = 3;
+const KIND_REPLIES = 4;
+const KIND_FORWARDED = 5;
+const KIND_REPAIRED = 6;
+const KIND_AGREED = 7;
 
 /**
- * Reports that a slow request frame is still arriving. No request has the ID 0, so a node that does not know this
- * report only notes that the peer responds.
+ * A reply that reports that a slow request frame is still arriving. It answers frame ID 0, which no request uses, so an
+ * older node treats it only as a sign that the peer is alive.
  */
 export const UPLOAD_PROGRESS = { kind: 'uniform', to: 0, bulk: false, indexes: null, reply: 'same' } as const;
 /** One reply that answers all the listed requests. */
-const REPEATED = 8;
+const KIND_REPEATED = 8;
 
 const KIND_NUMBERS = {
-  uniform: UNIFORM,
-  replies: REPLIES,
-  forwarded: FORWARDED,
-  repaired: REPAIRED,
-  agreed: AGREED,
+  uniform: KIND_UNIFORM,
+  replies: KIND_REPLIES,
+  forwarded: KIND_FORWARDED,
+  repaired: KIND_REPAIRED,
+  agreed: KIND_AGREED,
 } as const;
 
 /** The highest index of a message within a frame. */
 const INDEX_MAX = FRAME_OPERATIONS_MAX - 1;
 
-type LinkReply = PositionedFrame<ReplyFrame> | { readonly kind: 'hello'; readonly hello: LinkHello };
+type LinkReply = FrameWithWalPosition<ReplyFrame> | { readonly kind: 'hello'; readonly hello: LinkHello };
 
 const writer = new FrameWriter();
 
 /** Encodes a reply to another node. `position` is how far this node's write-ahead log is synced to disk. */
 export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersion = WIRE_VERSION_MIN): Buffer {
-  const frame = replyFrameAt(wireVersion, reply);
+  const frame = downgradeReplyFrame(wireVersion, reply);
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
-    writer.number(HEARTBEAT);
+    writer.number(KIND_HEARTBEAT);
     writer.number(frame.sentMs);
     writer.number(frame.clock);
     writer.number(frame.users);
@@ -61,7 +61,7 @@ export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersio
   }
   const isRepeated =
     frame.kind === 'replies' && supportsFeature('consensusColumns', wireVersion) && areSamePromise(frame.replies);
-  writer.number(isRepeated ? REPEATED : KIND_NUMBERS[frame.kind]);
+  writer.number(isRepeated ? KIND_REPEATED : KIND_NUMBERS[frame.kind]);
   writer.number(frame.to);
   writer.bool(frame.bulk);
   const indexes = frame.kind === 'agreed' ? frame.exceptions : frame.indexes;
@@ -71,16 +71,16 @@ export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersio
   if (frame.kind === 'agreed') return writer.finish();
   if (frame.kind === 'uniform') writer.bool(frame.reply === 'accepted');
   else if (frame.kind === 'replies')
-    writeMessages(writer, peerReplies, isRepeated ? frame.replies.slice(0, 1) : frame.replies);
-  else if (frame.kind === 'repaired') writeMessages(writer, repairReplies, frame.replies);
+    writeMessages(writer, peerReplyCodec, isRepeated ? frame.replies.slice(0, 1) : frame.replies);
+  else if (frame.kind === 'repaired') writeMessages(writer, repairReplyCodec, frame.replies);
   else writeReplies(writer, frame.replies);
   return writer.finish();
 }
 
 /** Splits replies into frames within the size limit. Each frame lists the indexes of the requests it answers. */
-export function replyParts(frame: ReplyFrame): readonly ReplyFrame[] {
+export function splitReplyFrame(frame: ReplyFrame): readonly ReplyFrame[] {
   if (!('replies' in frame)) return [frame];
-  const parts = partsOf(frame);
+  const parts = splitReplies(frame);
   if (parts.length === 1) return [frame];
   let from = 0;
   return parts.map((replies) => {
@@ -89,9 +89,11 @@ export function replyParts(frame: ReplyFrame): readonly ReplyFrame[] {
   });
 }
 
-function partsOf(frame: Extract<ReplyFrame, { readonly replies: unknown }>): (readonly unknown[])[] {
-  if (frame.kind === 'replies') return inParts(frame.replies, peerReplyBytes);
-  return frame.kind === 'forwarded' ? inParts(frame.replies, replyBytes) : inParts(frame.replies, repairReplyBytes);
+function splitReplies(frame: Extract<ReplyFrame, { readonly replies: unknown }>): (readonly unknown[])[] {
+  if (frame.kind === 'replies') return splitIntoFrameBatches(frame.replies, peerReplyBytes);
+  return frame.kind === 'forwarded'
+    ? splitIntoFrameBatches(frame.replies, replyBytes)
+    : splitIntoFrameBatches(frame.replies, repairReplyBytes);
 }
 
 /** Decodes a reply frame or a handshake from another node. Throws a CodecError for malformed input. */
@@ -101,35 +103,37 @@ export function decodeLinkReply(message: Buffer): LinkReply {
 
 function readLinkReply(reader: FrameReader): LinkReply {
   const position = reader.uint(Number.MAX_SAFE_INTEGER);
-  const kind = reader.uint(REPEATED);
-  if (kind === HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
+  const kind = reader.uint(KIND_REPEATED);
+  if (kind === KIND_HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
   return { kind: 'positioned', position, frame: readReplyFrame(reader, kind) };
 }
 
 function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {
-  if (kind === HEARTBEAT) {
+  if (kind === KIND_HEARTBEAT) {
     const fields = { sentMs: reader.number(), clock: reader.uint(Number.MAX_SAFE_INTEGER) };
     return { kind: 'heartbeat', ...fields, users: reader.uint(Number.MAX_SAFE_INTEGER), ...readPeerView(reader) };
   }
   const to = reader.uint(FRAME_ID_MAX);
   const bulk = reader.bool();
   const indexes = reader.nil() ? null : readNumbers(reader, INDEX_MAX);
-  if (kind === UNIFORM) return { kind: 'uniform', to, bulk, indexes, reply: reader.bool() ? 'accepted' : 'same' };
-  if (kind === AGREED) return { kind: 'agreed', to, bulk, exceptions: indexes ?? [] };
+  if (kind === KIND_UNIFORM) return { kind: 'uniform', to, bulk, indexes, reply: reader.bool() ? 'accepted' : 'same' };
+  if (kind === KIND_AGREED) return { kind: 'agreed', to, bulk, exceptions: indexes ?? [] };
   if (indexes === null) throw new CodecError('the reply frame does not list the requests that it answers');
-  if (kind === REPLIES) return { kind: 'replies', to, bulk, indexes, replies: readPeerReplies(reader, indexes.length) };
-  if (kind === REPEATED) {
+  if (kind === KIND_REPLIES)
+    return { kind: 'replies', to, bulk, indexes, replies: readPeerReplies(reader, indexes.length) };
+  if (kind === KIND_REPEATED) {
     const [reply] = readPeerReplies(reader, 1);
     return { kind: 'replies', to, bulk, indexes, replies: indexes.map(() => reply!) };
   }
-  if (kind === FORWARDED) return { kind: 'forwarded', to, bulk, indexes, replies: readReplies(reader, indexes.length) };
-  if (kind === REPAIRED)
-    return { kind: 'repaired', to, bulk, indexes, replies: readMessages(reader, repairReplies, indexes.length) };
+  if (kind === KIND_FORWARDED)
+    return { kind: 'forwarded', to, bulk, indexes, replies: readReplies(reader, indexes.length) };
+  if (kind === KIND_REPAIRED)
+    return { kind: 'repaired', to, bulk, indexes, replies: readMessages(reader, repairReplyCodec, indexes.length) };
   throw new CodecError(`received a frame of unknown kind ${kind}`);
 }
 
 function readPeerReplies(reader: FrameReader, count: number): PeerReply[] {
-  const replies = readMessages(reader, peerReplies, count);
+  const replies = readMessages(reader, peerReplyCodec, count);
   for (const reply of replies)
     if ('state' in reply && (reply.state === null) !== (reply.accepted === NO_BALLOT))
       throw new CodecError("a replica's reply must have both a state and an accepted ballot, or neither");

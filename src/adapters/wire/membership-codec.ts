@@ -1,41 +1,44 @@
 /** Encodes the membership configuration. Without zones and transactions, it is the same in every wire version. */
 import type { MembershipConfig, VoterId } from '../../core/members/membership-config.js';
 import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
-import { SLOTS, type ReplicaSet } from '../../core/placement/placement-table.js';
+import { HASH_SLOT_COUNT, type ReplicaSet } from '../../core/placement/placement-table.js';
 import { zoneOf } from '../../core/placement/zones.js';
 import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
-import type { Membership, Move } from '../../core/placement/ring.js';
+import type { Membership, RebalanceStep } from '../../core/placement/ring.js';
 import { CodecError } from './codec-error.js';
 import {
-  addedFlag,
+  optionalTrailingFlag,
   flag,
-  group,
+  objectField,
   incarnationField,
   list,
-  maybe,
+  orUndefined,
   messageCodec,
-  optional,
+  nullable,
   text,
   uint,
-  type Field,
+  type FieldCodec,
 } from './field-codecs.js';
 import type { FrameReader } from './frame-reader.js';
 import type { FrameWriter } from './frame-writer.js';
 
 const NODES_MAX = 1_024;
 const REPLICAS_MAX = 64;
-/** While a cluster adopts zones, its ranges end at slots and at virtual nodes. */
-const RANGES_MAX = 2 * SLOTS;
+/**
+ * The maximum number of hash ranges in a placement table. It exceeds the number of hash slots because, while a cluster
+ * adopts zones, ranges also end at the old ring's virtual nodes.
+ */
+const RANGES_MAX = 2 * HASH_SLOT_COUNT;
 /** Fits a 253-character host name and a port. */
 const ADDRESS_LENGTH_MAX = 260;
 
-export const voterField = group<VoterId>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationField });
+export const voterField = objectField<VoterId>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationField });
 
 const nodeName = text(NODE_NAME_LENGTH_MAX);
 
 /** A map keyed by node name. It is sent as pairs because a node name may not be a safe object key. */
-function perNode<T>(field: Field<T>): Field<Readonly<{ [node: string]: T }>> {
-  const pairs = list(group<{ node: string; of: T }>({ node: nodeName, of: field }), NODES_MAX);
+function mapByNodeField<T>(field: FieldCodec<T>): FieldCodec<Readonly<{ [node: string]: T }>> {
+  const pairs = list(objectField<{ node: string; of: T }>({ node: nodeName, of: field }), NODES_MAX);
   return {
     pack: (byNode) => pairs.pack(Object.entries(byNode).map(([node, of]) => ({ node, of }))),
     unpack: (raw) => Object.fromEntries(pairs.unpack(raw).map(({ node, of }) => [node, of])),
@@ -44,18 +47,22 @@ function perNode<T>(field: Field<T>): Field<Readonly<{ [node: string]: T }>> {
 
 type ZoneFields = Pick<Membership, 'zones' | 'placement' | 'targetPlacement'>;
 
-const replicaSet = group<ReplicaSet>({
+const replicaSet = objectField<ReplicaSet>({
   nodes: list(uint(NODES_MAX), REPLICAS_MAX),
   ends: list(uint(0xffff_ffff), RANGES_MAX),
 });
-const table = maybe(list(replicaSet, RANGES_MAX));
-const zoneFields = group<ZoneFields>({ zones: maybe(perNode(nodeName)), placement: table, targetPlacement: table });
+const placementTableField = orUndefined(list(replicaSet, RANGES_MAX));
+const zoneFields = objectField<ZoneFields>({
+  zones: orUndefined(mapByNodeField(nodeName)),
+  placement: placementTableField,
+  targetPlacement: placementTableField,
+});
 
 /** Like `group`, but appends the zone fields as one more item if the membership has zones. */
 function withZoneFields<T extends Membership>(
-  fields: Parameters<typeof group<Omit<T, keyof ZoneFields>>>[0],
-): Field<T> {
-  const plain = group(fields);
+  fields: Parameters<typeof objectField<Omit<T, keyof ZoneFields>>>[0],
+): FieldCodec<T> {
+  const plain = objectField(fields);
   const { length } = Object.keys(fields);
   return {
     pack: (value) => [...(plain.pack(value) as unknown[]), ...(value.zones ? [zoneFields.pack(value)] : [])],
@@ -85,34 +92,34 @@ function isConsistent({ nodes, replicas, zones, placement, targetPlacement }: Me
 
 const membership = withZoneFields<Membership>({ nodes: list(nodeName, NODES_MAX), replicas: uint(REPLICAS_MAX) });
 const address = text(ADDRESS_LENGTH_MAX);
-const memberAddress = group<MemberAddress>({ address, clients: address, http: address });
+const memberAddress = objectField<MemberAddress>({ address, clients: address, http: address });
 const layout = withZoneFields<Layout>({
   nodes: list(nodeName, NODES_MAX),
   replicas: uint(REPLICAS_MAX),
-  addresses: perNode(memberAddress),
-  goal: optional(membership),
-  move: optional(group<Move>({ to: membership, isSettling: flag })),
+  addresses: mapByNodeField(memberAddress),
+  goal: nullable(membership),
+  move: nullable(objectField<RebalanceStep>({ to: membership, isSettling: flag })),
 });
 
-export const configField = group<MembershipConfig>({
+export const configField = objectField<MembershipConfig>({
   epoch: uint(0xffff_ffff),
-  learner: optional(voterField),
-  logs: perNode(incarnationField),
-  layout: optional(layout),
-  transactions: addedFlag,
+  learner: nullable(voterField),
+  logs: mapByNodeField(incarnationField),
+  layout: nullable(layout),
+  transactions: optionalTrailingFlag,
 });
 
-const handshakeField = messageCodec<{ readonly kind: 'members'; readonly members: Membership }>({
+const handshakeMembersCodec = messageCodec<{ readonly kind: 'members'; readonly members: Membership }>({
   members: { members: membership },
 });
 
 /** Appends a membership, including any zones and placement, to a handshake. */
 export function writeZonedMembership(writer: FrameWriter, members: Membership): void {
-  const packed = handshakeField.pack({ kind: 'members', members });
+  const packed = handshakeMembersCodec.pack({ kind: 'members', members });
   writer.putBytes(writer.column(packed.length), packed);
 }
 
 export function readZonedMembership(reader: FrameReader): Membership {
   const { at, length } = reader.openColumn();
-  return handshakeField.unpack(reader.getBytes(at, length)).members;
+  return handshakeMembersCodec.unpack(reader.getBytes(at, length)).members;
 }

@@ -1,11 +1,11 @@
 /** Schemas of the non-columnar peer messages: per-key consensus, repair and membership. */
-import { ACKNOWLEDGED_KEPT, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
+import { ACKED_WRITES_PER_KEY, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import { NO_BALLOT, NODE_NAME_LENGTH_MAX, type Ballot } from '../../core/register/ballot.js';
 import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
-import { DEPTH, LEAVES } from '../../core/repair/merkle-tree.js';
+import { DEPTH, LEAF_COUNT } from '../../core/repair/merkle-tree.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import { KEY_BYTES_MAX, LIST_BATCH_MAX, STREAM_PAGE_BYTES_MAX, STREAM_PAGE_KEYS_MAX } from '../../core/defaults.js';
-import { RECENT_DEPTH_MAX } from '../../core/repair/recent-changes.js';
+import { RECENT_KEYS_PER_LEAF } from '../../core/repair/recent-changes.js';
 import type { StreamedRecord } from '../../core/register/replica-catch-up.js';
 import { POLICIES, type PolicyState } from '../../core/policy.js';
 import type { BackgroundMessage, RepairReply } from '../../core/repair/repair-message.js';
@@ -15,26 +15,26 @@ import { CodecError } from './codec-error.js';
 import type { FrameReader } from './frame-reader.js';
 import type { FrameWriter } from './frame-writer.js';
 import {
-  addedFlag,
-  optional,
+  optionalTrailingFlag,
+  nullable,
   ballotField,
   bytesField,
   flag,
-  group,
+  objectField,
   keyField,
   list,
   incarnationField,
-  maybe,
+  orUndefined,
   messageCodec,
-  micros,
+  microsField,
   text,
   uint,
   versionField,
-  word,
-  type Field,
+  enumField,
+  type FieldCodec,
   type MessageCodec,
 } from './field-codecs.js';
-import { checkField, createdField, markField, rangeField, rowsField } from './range-codec.js';
+import { creationCheckField, createdBoundsField, creationMarkField, rangeField, rowsField } from './range-codec.js';
 import { stateField as state } from './state-codec.js';
 import { configField, voterField } from './membership-codec.js';
 
@@ -50,7 +50,7 @@ const REPLICAS_MAX = 64;
 const replicaSetName = text(NODE_NAME_LENGTH_MAX * 32);
 
 /** An array of little-endian 32-bit integers. */
-const wordsField: Field<Uint32Array> = {
+const uint32ArrayField: FieldCodec<Uint32Array> = {
   pack: (words) => {
     const bytes = new Uint8Array(words.length * 4);
     const view = new DataView(bytes.buffer);
@@ -68,13 +68,13 @@ const wordsField: Field<Uint32Array> = {
 };
 
 /** A human-readable reason, truncated to the length limit. */
-const reason: Field<string> = {
+const reason: FieldCodec<string> = {
   pack: (words) => words.slice(0, REASON_CHARACTERS_MAX),
   unpack: (raw) => text(REASON_CHARACTERS_MAX).unpack(raw),
 };
 
 /** A codec for Paxos ballots that rejects the empty ballot, NO_BALLOT. */
-const minted: Field<Ballot> = {
+const nonEmptyBallotField: FieldCodec<Ballot> = {
   pack: (ballot) => ballotField.pack(ballot),
   unpack: (raw) => {
     const ballot = ballotField.unpack(raw);
@@ -83,61 +83,61 @@ const minted: Field<Ballot> = {
   },
 };
 
-const skewEvidence = maybe(group<SkewEvidence>({ above: minted, clock: uint() }));
+const skewEvidence = orUndefined(objectField<SkewEvidence>({ above: nonEmptyBallotField, clock: uint() }));
 
-export const peerMessages = messageCodec<PeerMessage>({
-  prepare: { key: keyField, ballot: minted, skewEvidence },
-  accept: { key: keyField, ballot: minted, state, skewEvidence, base: maybe(ballotField) },
+export const peerMessageCodec = messageCodec<PeerMessage>({
+  prepare: { key: keyField, ballot: nonEmptyBallotField, skewEvidence },
+  accept: { key: keyField, ballot: nonEmptyBallotField, state, skewEvidence, base: orUndefined(ballotField) },
   read: { key: keyField, known: ballotField },
 });
 
-export const peerReplies = messageCodec<PeerReply>({
+export const peerReplyCodec = messageCodec<PeerReply>({
   promised: {
     accepted: ballotField,
-    state: optional(state),
-    maxOpTime: micros,
+    state: nullable(state),
+    maxOpTime: microsField,
     incarnation: incarnationField,
     floor: ballotField,
   },
   accepted: {},
   same: {},
-  found: { accepted: ballotField, state: optional(state) },
+  found: { accepted: ballotField, state: nullable(state) },
   nack: { promised: ballotField, accepted: ballotField },
   skew: { clock: uint() },
   alarm: { reason },
-  refused: { code: word(['OVERLOADED', 'STALE_EPOCH', 'UNAVAILABLE']) },
+  refused: { code: enumField(['OVERLOADED', 'STALE_EPOCH', 'UNAVAILABLE']) },
 });
 
 /** A duration sent as whole microseconds. Infinity (no response) is sent as null. */
-const milliseconds: Field<number> = {
+const durationMsField: FieldCodec<number> = {
   pack: (ms) => (ms === Infinity ? null : Math.round(ms * 1_000)),
-  unpack: (raw) => (raw === null ? Infinity : micros.unpack(raw) / 1_000),
+  unpack: (raw) => (raw === null ? Infinity : microsField.unpack(raw) / 1_000),
 };
 
-const timedWrite = group<TimedWrite>({
+const timedWrite = objectField<TimedWrite>({
   required: uint(REPLICAS_MAX),
   delays: list(
-    group<NodeDelay>({ node: text(NODE_NAME_LENGTH_MAX), there: milliseconds, back: milliseconds }),
+    objectField<NodeDelay>({ node: text(NODE_NAME_LENGTH_MAX), there: durationMsField, back: durationMsField }),
     REPLICAS_MAX,
   ),
 });
 
 const nodeName = text(NODE_NAME_LENGTH_MAX);
 
-const policyState = group<PolicyState>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
+const policyState = objectField<PolicyState>({ epoch: uint(0xffff_ffff), policy: enumField(POLICIES), settled: flag });
 
-export const repairRequests = messageCodec<BackgroundMessage>({
+export const repairRequestCodec = messageCodec<BackgroundMessage>({
   inspect: { key: keyField },
-  collect: { key: keyField, accepted: ballotField, before: micros },
+  collect: { key: keyField, accepted: ballotField, before: microsField },
   hint: { target: text(NODE_NAME_LENGTH_MAX), key: keyField, ballot: ballotField, state },
   settle: { key: keyField, ballot: ballotField, state },
   roots: { groups: list(replicaSetName, GROUPS_MAX) },
-  children: { group: replicaSetName, level: uint(DEPTH), nodes: list(uint(LEAVES), NODES_MAX) },
-  leaves: { group: replicaSetName, leaves: list(uint(LEAVES - 1), NODES_MAX) },
+  children: { group: replicaSetName, level: uint(DEPTH), nodes: list(uint(LEAF_COUNT), NODES_MAX) },
+  leaves: { group: replicaSetName, leaves: list(uint(LEAF_COUNT - 1), NODES_MAX) },
   barrier: { epoch: uint(0xffff_ffff) },
   policy: { policyState },
   acknowledged: { key: keyField },
-  membership: { config: configField, votes: flag, isNewCluster: addedFlag },
+  membership: { config: configField, votes: flag, isNewCluster: optionalTrailingFlag },
   exchange: { voterId: voterField, hasSynced: flag },
   moved: { epoch: uint(0xffff_ffff) },
   ahead: { after: text(KEY_BYTES_MAX), epoch: uint(0xffff_ffff) },
@@ -147,13 +147,13 @@ export const repairRequests = messageCodec<BackgroundMessage>({
     limit: uint(LIST_BATCH_MAX),
     valuesFrom: list(nodeName, NODES_MAX),
     digestOnly: flag,
-    check: optional(checkField),
+    check: nullable(creationCheckField),
   },
   recent: {
     group: replicaSetName,
-    leaves: list(uint(LEAVES - 1), NODES_MAX),
-    depth: uint(RECENT_DEPTH_MAX),
-    hashes: list(uint(0xffff_ffff), NODES_MAX * RECENT_DEPTH_MAX),
+    leaves: list(uint(LEAF_COUNT - 1), NODES_MAX),
+    depth: uint(RECENT_KEYS_PER_LEAF),
+    hashes: list(uint(0xffff_ffff), NODES_MAX * RECENT_KEYS_PER_LEAF),
   },
   stream: {
     groups: list(replicaSetName, GROUPS_MAX),
@@ -163,14 +163,14 @@ export const repairRequests = messageCodec<BackgroundMessage>({
   },
 });
 
-const keyBallots = list(group<KeyBallot>({ key: keyField, accepted: ballotField }), KEYS_MAX);
+const keyBallots = list(objectField<KeyBallot>({ key: keyField, accepted: ballotField }), KEYS_MAX);
 
-export const repairReplies = messageCodec<RepairReply>({
+export const repairReplyCodec = messageCodec<RepairReply>({
   inspected: {
     promised: ballotField,
     accepted: ballotField,
     isTombstone: flag,
-    maxOpTime: micros,
+    maxOpTime: microsField,
     epoch: uint(0xffff_ffff),
   },
   collected: { removed: flag },
@@ -178,32 +178,37 @@ export const repairReplies = messageCodec<RepairReply>({
   settled: { settled: flag },
   policy: { policyState },
   barrier: { done: flag, permille: uint(1_000), keys: uint() },
-  digests: { digests: wordsField },
+  digests: { digests: uint32ArrayField },
   keys: { keys: keyBallots },
   declined: { reason },
   acknowledged: {
-    writes: list(group<AcknowledgedWrite>({ version: versionField, at: micros }), ACKNOWLEDGED_KEPT),
-    timed: optional(timedWrite),
+    writes: list(objectField<AcknowledgedWrite>({ version: versionField, at: microsField }), ACKED_WRITES_PER_KEY),
+    timed: nullable(timedWrite),
   },
-  membership: { config: configField, votes: flag, lossEvidence: reason, isNewCluster: addedFlag },
+  membership: { config: configField, votes: flag, lossEvidence: reason, isNewCluster: optionalTrailingFlag },
   moved: { permille: uint(1_000) },
   ahead: { keys: list(keyField, KEYS_MAX), more: flag, floor: ballotField },
-  record: { accepted: ballotField, state: optional(state), maxOpTime: micros },
+  record: { accepted: ballotField, state: nullable(state), maxOpTime: microsField },
   rows: {
     rows: rowsField,
-    digest: optional(wordsField),
-    through: optional(keyField),
-    mark: markField,
+    digest: nullable(uint32ArrayField),
+    through: nullable(keyField),
+    mark: creationMarkField,
     isChecked: flag,
-    created: optional(createdField),
+    created: nullable(createdBoundsField),
   },
-  recent: { keys: keyBallots, remainders: wordsField },
+  recent: { keys: keyBallots, remainders: uint32ArrayField },
   records: {
     records: list(
-      group<StreamedRecord>({ key: keyField, accepted: ballotField, state: optional(state), maxOpTime: micros }),
+      objectField<StreamedRecord>({
+        key: keyField,
+        accepted: ballotField,
+        state: nullable(state),
+        maxOpTime: microsField,
+      }),
       STREAM_PAGE_KEYS_MAX,
     ),
-    through: optional(keyField),
+    through: nullable(keyField),
     scanned: uint(),
     scannedValues: uint(),
     storedValues: uint(),

@@ -4,12 +4,12 @@
  * cannot exhaust memory.
  */
 import { NODE_NAME_LENGTH_MAX, type Micros } from '../../core/register/ballot.js';
-import { interned } from '../../core/register/interned-incarnations.js';
+import { internString } from '../../core/register/interned-incarnations.js';
 import { packedIncarnation } from '../../core/register/packed-numbers.js';
 import { readUint64, writeUint32, writeUint64 } from '../../core/register/packed-numbers.js';
 import { CodecError } from './codec-error.js';
 
-const SLOTS = 1024;
+const NAME_CACHE_SIZE = 1024;
 
 /** Writes 16 hexadecimal digits as 8 bytes. */
 export function writeIncarnation(bytes: Uint8Array, at: number, incarnation: string): void {
@@ -24,12 +24,14 @@ interface InternedName {
   readonly text: string;
 }
 
-const names: (InternedName | undefined)[] = new Array<InternedName | undefined>(SLOTS).fill(undefined);
+const decodedNameCache: (InternedName | undefined)[] = new Array<InternedName | undefined>(NAME_CACHE_SIZE).fill(
+  undefined,
+);
 /** Caches the UTF-8 bytes of node names. Cleared when full. */
 const packedNames = new Map<string, Uint8Array>();
 let lastName: InternedName | undefined;
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const toUtf8 = new TextEncoder();
+const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const utf8Encoder = new TextEncoder();
 
 /** Returns a node name as UTF-8 (at most 255 bytes). The array is shared, so do not modify it. */
 export function packName(name: string): Uint8Array {
@@ -51,28 +53,28 @@ function bytesOfName(name: string): Uint8Array {
   if (name.length === 0 || name.length > NODE_NAME_LENGTH_MAX || !name.isWellFormed()) {
     throw new CodecError(`invalid node name: ${JSON.stringify(name)}`);
   }
-  const bytes = toUtf8.encode(name);
-  if (packedNames.size >= SLOTS) packedNames.clear();
+  const bytes = utf8Encoder.encode(name);
+  if (packedNames.size >= NAME_CACHE_SIZE) packedNames.clear();
   packedNames.set(name, bytes);
   return bytes;
 }
 
 /** Decodes and interns a short UTF-8 string. The caller must ensure that `length` bytes are available. */
-export function nameAt(bytes: Uint8Array, at: number, length: number): string {
+export function readInternedName(bytes: Uint8Array, at: number, length: number): string {
   let hash = length;
   for (let i = at; i < at + length; i += 1) hash = (Math.imul(hash, 31) + bytes[i]!) | 0;
-  const slot = (hash ^ (hash >>> 11)) & (SLOTS - 1);
-  const known = names[slot];
-  if (known !== undefined && isAt(bytes, at, length, known.bytes)) return known.text;
+  const slot = (hash ^ (hash >>> 11)) & (NAME_CACHE_SIZE - 1);
+  const known = decodedNameCache[slot];
+  if (known !== undefined && matchesBytesAt(bytes, at, length, known.bytes)) return known.text;
   const packed = Uint8Array.from(bytes.subarray(at, at + length));
-  const text = interned(decodeName(packed));
-  names[slot] = { bytes: packed, text };
+  const text = internString(decodeName(packed));
+  decodedNameCache[slot] = { bytes: packed, text };
   return text;
 }
 
 /** Decodes a node name and validates its length. */
 export function unpackName(bytes: Uint8Array, at: number, length: number): string {
-  const text = nameAt(bytes, at, length);
+  const text = readInternedName(bytes, at, length);
   if (text.length === 0 || text.length > NODE_NAME_LENGTH_MAX)
     throw new CodecError('the encoded node name is empty or too long');
   return text;
@@ -80,13 +82,13 @@ export function unpackName(bytes: Uint8Array, at: number, length: number): strin
 
 function decodeName(packed: Uint8Array): string {
   try {
-    return utf8.decode(packed);
+    return utf8Decoder.decode(packed);
   } catch (cause) {
     throw new CodecError('the encoded name is not valid UTF-8', { cause });
   }
 }
 
-function isAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): boolean {
+function matchesBytesAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): boolean {
   if (name.length !== length) return false;
   for (let i = 0; i < length; i += 1) if (bytes[at + i] !== name[i]) return false;
   return true;

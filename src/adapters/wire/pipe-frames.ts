@@ -4,7 +4,7 @@
  */
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
-import type { Move } from '../../core/placement/ring.js';
+import type { RebalanceStep } from '../../core/placement/ring.js';
 import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, NodeAddress, PipeReply, PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';
@@ -13,7 +13,7 @@ import { CodecError } from './codec-error.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
-import { readWord, writeWord } from './columns/reply-fields.js';
+import { readEnum, writeEnum } from './columns/reply-fields.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
@@ -60,7 +60,7 @@ type NodeFrame =
 const writer = new FrameWriter();
 
 export function encodeClientHello(hello: ClientHello): Buffer {
-  begin(HELLO);
+  beginFrame(HELLO);
   writer.number(WIRE_VERSION_MIN);
   writeProcess(writer, hello.client);
   writer.number(hello.pipe);
@@ -69,7 +69,7 @@ export function encodeClientHello(hello: ClientHello): Buffer {
 }
 
 export function encodeRequests(batch: readonly PipeRequest[]): Buffer {
-  begin(BATCH);
+  beginFrame(BATCH);
   writeIds(batch);
   const requests = batch.map((item) => item.request);
   writeRequests(writer, requests);
@@ -77,7 +77,7 @@ export function encodeRequests(batch: readonly PipeRequest[]): Buffer {
 }
 
 export function encodeEcho(batch: readonly Echo[]): Buffer {
-  begin(ECHO);
+  beginFrame(ECHO);
   writeIds(batch);
   const keys = batch.map((item) => item.key);
   writeTexts(writer, keys);
@@ -90,11 +90,11 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
  * Encodes the handshake that a node sends to a client. `wireVersion` is the protocol version negotiated for the stream.
  */
 export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
-  begin(HELLO);
+  beginFrame(HELLO);
   writer.number(wireVersion);
   writer.text(hello.cluster);
   writeProcess(writer, hello.process);
-  writeWord(writer, POLICIES, hello.policy);
+  writeEnum(writer, POLICIES, hello.policy);
   writer.number(hello.policyEpoch);
   writer.number(hello.replicas);
   writer.array(hello.nodes.length * 2);
@@ -102,7 +102,7 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
     writer.text(node.id);
     writer.text(node.address);
   }
-  writeMove(hello.move);
+  writeRebalanceStep(hello.move);
   writer.number(hello.membersEpoch);
   writer.number(hello.clock);
   if (hasZones(hello) && supportsFeature('zones', wireVersion)) writeZones(hello);
@@ -111,7 +111,7 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
 }
 
 export function encodeReplies(batch: readonly PipeReply[], clock: Micros): Buffer {
-  begin(BATCH);
+  beginFrame(BATCH);
   writer.number(clock);
   writeIds(batch);
   const replies = batch.map((item) => item.reply);
@@ -168,13 +168,18 @@ function readNodeHello(reader: FrameReader): Hello {
   const wireVersion = readWireVersion(reader);
   const cluster = reader.text(CLUSTER_NAME_BYTES_MAX);
   const process = readProcess(reader);
-  const policy = readWord(reader, POLICIES);
+  const policy = readEnum(reader, POLICIES);
   const policyEpoch = reader.uint(Number.MAX_SAFE_INTEGER);
   const replicas = reader.uint(HELLO_NODES_MAX);
   const count = reader.array(HELLO_NODES_MAX * 2);
   const nodes: NodeAddress[] = [];
   for (let i = 0; i < count; i += 2) nodes.push({ id: readNodeName(reader), address: reader.text(ADDRESS_BYTES_MAX) });
-  const members = { replicas, nodes, move: readMove(reader), membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER) };
+  const members = {
+    replicas,
+    nodes,
+    move: readRebalanceStep(reader),
+    membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER),
+  };
   const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX), wireVersion };
   return reader.isAtEnd ? hello : withOptionalFields(reader, hello);
 }
@@ -198,14 +203,14 @@ function writeZones({ nodes, replicas, zones, placement, move, lost = [] }: Hell
   if (move !== null) writeZonedMembership(writer, move.to);
 }
 
-function writeMove(move: Move | null): void {
+function writeRebalanceStep(move: RebalanceStep | null): void {
   writeNodeNames(move?.to.nodes ?? []);
   if (move === null) return;
   writer.number(move.to.replicas);
   writer.bool(move.isSettling);
 }
 
-function readMove(reader: FrameReader): Move | null {
+function readRebalanceStep(reader: FrameReader): RebalanceStep | null {
   const nodes = readNodeNames(reader);
   if (nodes.length === 0) return null;
   return { to: { nodes, replicas: reader.uint(HELLO_NODES_MAX) }, isSettling: reader.bool() };
@@ -237,7 +242,7 @@ function readIds(reader: FrameReader): number[] {
   return readNumbers(reader, Number.MAX_SAFE_INTEGER);
 }
 
-function begin(kind: number): void {
+function beginFrame(kind: number): void {
   writer.begin();
   writer.number(kind);
 }

@@ -15,7 +15,16 @@ import { readBallots, writeBallots } from './columns/ballot-column.js';
 import { readIntegers, readUints, writeIntegers, writeUints } from './columns/number-column.js';
 import { readByteArrays, readTexts, writeByteArrays, writeTexts } from './columns/variable-length-columns.js';
 import { readVersions, writeVersions } from './columns/version-column.js';
-import { bytesField, flag, group, incarnationField, keyField, text, uint, type Field } from './field-codecs.js';
+import {
+  bytesField,
+  flag,
+  objectField,
+  incarnationField,
+  keyField,
+  text,
+  uint,
+  type FieldCodec,
+} from './field-codecs.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 
@@ -26,19 +35,23 @@ const LWW = 16;
 const KNOWN_BITS = 31;
 
 /** A bound is one character longer than the longest key if it is that key's successor. */
-const bound = text(KEY_BYTES_MAX + 1);
+const rangeBoundField = text(KEY_BYTES_MAX + 1);
 
-export const rangeField = group<KeyRange>({ from: bound, to: bound, reverse: flag });
-export const markField = group<CreationMark>({ incarnation: incarnationField, position: uint() });
-export const checkField = group<CreationCheck>({ from: bound, to: bound, since: markField });
-export const createdField = group<CreatedBounds>({ first: keyField, last: keyField });
+export const rangeField = objectField<KeyRange>({ from: rangeBoundField, to: rangeBoundField, reverse: flag });
+export const creationMarkField = objectField<CreationMark>({ incarnation: incarnationField, position: uint() });
+export const creationCheckField = objectField<CreationCheck>({
+  from: rangeBoundField,
+  to: rangeBoundField,
+  since: creationMarkField,
+});
+export const createdBoundsField = objectField<CreatedBounds>({ first: keyField, last: keyField });
 
 const writer = new FrameWriter();
 /** The encoding of no rows, as in a reply that has only a digest. */
-const NOTHING = new Uint8Array(0);
+const ENCODED_EMPTY_ROWS = new Uint8Array(0);
 
-export const rowsField: Field<readonly RangeRow[]> = {
-  pack: (rows) => (rows.length === 0 ? NOTHING : encodeRows(rows)),
+export const rowsField: FieldCodec<readonly RangeRow[]> = {
+  pack: (rows) => (rows.length === 0 ? ENCODED_EMPTY_ROWS : encodeRows(rows)),
   unpack: (raw) => {
     const { buffer, byteOffset, length } = bytesField.unpack(raw);
     return length === 0 ? [] : readFrame(Buffer.from(buffer, byteOffset, length), readRows);
@@ -48,7 +61,7 @@ export const rowsField: Field<readonly RangeRow[]> = {
 function encodeRows(rows: readonly RangeRow[]): Buffer {
   const contents = rows.map(({ content }) => content).filter((content) => content !== null);
   writer.begin().number(rows.length);
-  writeUints(writer, rows.map(bitsOf));
+  writeUints(writer, rows.map(rowFlagsOf));
   writeTexts(
     writer,
     rows.map(({ key }) => key),
@@ -72,7 +85,7 @@ function encodeRows(rows: readonly RangeRow[]): Buffer {
   return writer.finish();
 }
 
-function bitsOf({ status, content }: RangeRow): number {
+function rowFlagsOf({ status, content }: RangeRow): number {
   const bits = ROW_STATUSES.indexOf(status);
   if (content === null) return bits;
   return bits | HAS_CONTENT | (content.encoding === 'msgpack' ? MSGPACK : 0) | (content.lww ? LWW : 0);

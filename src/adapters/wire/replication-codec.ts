@@ -19,7 +19,7 @@ import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import type { Ballot } from '../../core/register/ballot.js';
 
-const RETAINS = 1;
+const RETAINS_OUTCOMES_MARKER = 1;
 const RETENTION_CHANGE = /^(\d+(?:,\d+)*)?;(?:([\da-f]{16})(.{1,255}))?$/s;
 
 const writer = new FrameWriter();
@@ -55,18 +55,18 @@ function readOwnerWrites(reader: FrameReader): OwnerWrites {
 
 function ownerRequestOf(message: OwnerWriteMessage): MutateRequest {
   const { key, operation, dropped } = message;
-  if (dropped === undefined) return requestOf(message);
+  if (dropped === undefined) return toMutateRequest(message);
   const { retention } = operation;
   const added = retention === undefined ? '' : retention.recorder + retention.idempotencyKey;
   const change = added === '' && dropped.length === 0 ? null : `${dropped.join()};${added}`;
-  return { kind: 'mutate', key, level: null, operation, idempotencyKey: change, timeoutMs: RETAINS };
+  return { kind: 'mutate', key, level: null, operation, idempotencyKey: change, timeoutMs: RETAINS_OUTCOMES_MARKER };
 }
 
 function ownerWriteOf(
   { key, operation, idempotencyKey: change, timeoutMs }: MutateRequest,
   parent: Ballot,
 ): OwnerWriteMessage {
-  if (timeoutMs !== RETAINS) return { kind: 'ownerWrite', key, parent, operation };
+  if (timeoutMs !== RETAINS_OUTCOMES_MARKER) return { kind: 'ownerWrite', key, parent, operation };
   if (change === null) return { kind: 'ownerWrite', key, parent, operation, dropped: NOTHING_DROPPED };
   const match = RETENTION_CHANGE.exec(change);
   if (match === null) throw new CodecError('a replicated write has a malformed change to its retained outcomes');
@@ -89,7 +89,7 @@ export function readMutations(reader: FrameReader, count: number): MutateRequest
   });
 }
 
-export function requestOf({ key, operation }: Pick<OwnerWriteMessage, 'key' | 'operation'>): MutateRequest {
+export function toMutateRequest({ key, operation }: Pick<OwnerWriteMessage, 'key' | 'operation'>): MutateRequest {
   return { kind: 'mutate', key, level: null, operation, idempotencyKey: null, timeoutMs: 0 };
 }
 

@@ -20,7 +20,7 @@ import type { Version } from '../../core/register/version.js';
 import type { RecordReadMode } from '../../ports/codecs.js';
 import { CodecError } from './codec-error.js';
 import { packName, unpackName, writeIncarnation, writeName, readTime, TIME_BYTES, writeTime } from './packed-fields.js';
-import { bytesField, type Field } from './field-codecs.js';
+import { bytesField, type FieldCodec } from './field-codecs.js';
 import { readIncarnation } from '../../core/register/interned-incarnations.js';
 import { pendingBytes } from '../../core/register/intent.js';
 import { intentBytes, readIntent, writeIntent } from './transaction-codec.js';
@@ -37,7 +37,10 @@ const HAS_OWNER = 8;
 const BLIND = 16;
 const LWW = 32;
 const HAS_INTENT = 64;
-/** Only a node's own disk holds such a state (docs/protocol.md rule 28). */
+/**
+ * Flag: the state's content was lost to disk damage. Such a state is only stored locally, and never sent to peers
+ * (docs/protocol.md rule 28).
+ */
 const DAMAGED = 128;
 
 const NO_BYTES = new Uint8Array(0);
@@ -45,8 +48,8 @@ const NO_BYTES = new Uint8Array(0);
 const FLAGS_AT = 1;
 const VERSION_AT = 2;
 const VERSION_BYTES = TIME_BYTES + INCARNATION_BYTES + 4 + 2;
-const FLOOR_AT = VERSION_AT + VERSION_BYTES;
-const HEAD_BYTES = FLOOR_AT + TIME_BYTES;
+const WINDOW_FLOOR_AT = VERSION_AT + VERSION_BYTES;
+const HEAD_BYTES = WINDOW_FLOOR_AT + TIME_BYTES;
 const LENGTH_BYTES = 4;
 
 /**
@@ -68,7 +71,7 @@ export function decodeState(bytes: Uint8Array): State {
 
 /** Like {@link decodeState}, but the state may be a damaged one. */
 export function decodeStoredState(bytes: Uint8Array): State {
-  const state = fullState(bytes);
+  const state = decodeFullState(bytes);
   if (!state.isDamaged && OpWindow.fromBytes(state.window.bytes) === undefined)
     throw new CodecError("the key's stored list of recent operations is damaged");
   if (state.retained?.isWellFormed === false) throw new CodecError("the key's retained outcomes are damaged");
@@ -79,16 +82,16 @@ export function decodeStoredState(bytes: Uint8Array): State {
  * Returns a decoder for key states that this process encoded itself. It skips validating their list of recent
  * operations.
  */
-export function ownStateReader(reading: RecordReadMode): (bytes: Uint8Array) => State {
-  return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : fullState;
+export function trustedStateDecoder(reading: RecordReadMode): (bytes: Uint8Array) => State {
+  return reading === 'lent' ? unpack : reading === 'windowless' ? decodeWithoutWindow : decodeFullState;
 }
 
-function fullState(bytes: Uint8Array): State {
+function decodeFullState(bytes: Uint8Array): State {
   return unpack(copyOf(bytes));
 }
 
-function windowlessState(bytes: Uint8Array): State {
-  if ((bytes[FLAGS_AT]! & (HAS_INTENT | DAMAGED)) !== 0) return fullState(bytes);
+function decodeWithoutWindow(bytes: Uint8Array): State {
+  if ((bytes[FLAGS_AT]! & (HAS_INTENT | DAMAGED)) !== 0) return decodeFullState(bytes);
   const { version, value: lent, encoding, expiresAt, owner, blind, lww, windowFloor } = unpack(bytes);
   const value = lent && copyOf(lent);
   return new State({ version, value, encoding, expiresAt, owner, blind, lww, window: OpWindow.EMPTY, windowFloor });
@@ -131,7 +134,7 @@ export function writeState(state: State, bytes: Uint8Array, start: number): void
   bytes[start] = retained === null ? FORMAT : FORMAT_WITH_RETAINED;
   bytes[start + FLAGS_AT] = flagsOf(state);
   writeVersion(bytes, start + VERSION_AT, state.version);
-  writeTime(bytes, start + FLOOR_AT, state.windowFloor);
+  writeTime(bytes, start + WINDOW_FLOOR_AT, state.windowFloor);
   let at = start + HEAD_BYTES;
   if (state.expiresAt !== 0) {
     writeTime(bytes, at, state.expiresAt);
@@ -186,7 +189,7 @@ function unpack(bytes: Uint8Array): State {
     owner,
     blind: (flags & BLIND) !== 0,
     lww: (flags & LWW) !== 0,
-    windowFloor: readTime(bytes, FLOOR_AT),
+    windowFloor: readTime(bytes, WINDOW_FLOOR_AT),
     retained,
     intent,
     isDamaged: (flags & DAMAGED) !== 0,
@@ -241,7 +244,10 @@ function writeRetained(bytes: Uint8Array, at: number, retained: RetainedOutcomes
   return writeBlock(bytes, at + TIME_BYTES, retained.bytes);
 }
 
-/** Copies the entries, because they pass to the key's next state even if `bytes` are only lent. */
+/**
+ * Decodes a key's retained outcomes into a copy. The key's next state inherits them, so they must stay valid after
+ * `bytes` is reused.
+ */
 function readRetained(bytes: Uint8Array, at: number): RetainedOutcomes {
   const start = at + TIME_BYTES + LENGTH_BYTES;
   const end = endOfBlock(bytes, at + TIME_BYTES);
@@ -267,7 +273,7 @@ function requireBytes(bytes: Uint8Array, at: number, count: number): void {
 }
 
 /** The codec for a key's state (its value and metadata) inside a MessagePack message. */
-export const stateField: Field<State> = {
+export const stateField: FieldCodec<State> = {
   pack: encodeState,
   unpack: (raw) => readState(bytesField.unpack(raw)),
 };

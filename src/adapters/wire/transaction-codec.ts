@@ -31,23 +31,23 @@ import {
 } from '../../core/register/transaction.js';
 import { CodecError } from './codec-error.js';
 
-type Transactional = Transaction | Lock | Release;
+type TransactionMutation = Transaction | Lock | Release;
 type Write = Pick<PendingWrite, 'value' | 'encoding'> | Addition | null;
 
-const KINDS = ['transaction', 'lock', 'release'] as const;
-const STORED_WRITES = ['none', 'delete', 'bytes', 'msgpack'] as const;
-/** The further kinds need wire version 13, and are never stored (rule 26c). */
-const WRITES = [...STORED_WRITES, 'bytes, kept expiry', 'msgpack, kept expiry', 'increment'] as const;
-const UNCHECKED = 0;
-const ABSENT = 1;
-const VERSION = 2;
+const MUTATION_KINDS = ['transaction', 'lock', 'release'] as const;
+const STORED_WRITE_KINDS = ['none', 'delete', 'bytes', 'msgpack'] as const;
+/** All kinds of write in a request. The last three need wire version 13, and are never stored (rule 26c). */
+const WRITE_KINDS = [...STORED_WRITE_KINDS, 'bytes, kept expiry', 'msgpack, kept expiry', 'increment'] as const;
+const CHECK_NONE = 0;
+const CHECK_ABSENT = 1;
+const CHECK_VERSION = 2;
 const ATTEMPT_BYTES = ID_BYTES + 2 + 8;
 
 const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
 
-export function encodeTransactional(mutation: Transactional): Uint8Array {
+export function encodeTransactionMutation(mutation: TransactionMutation): Uint8Array {
   const writer = new ByteWriter(allocateBytes(1 + bodyBytes(mutation)));
-  writer.uint8(KINDS.indexOf(mutation.kind));
+  writer.uint8(MUTATION_KINDS.indexOf(mutation.kind));
   if (mutation.kind === 'transaction') {
     writer.uint8(TRANSACTION_ACTIONS.indexOf(mutation.action));
     writer.uint16(mutation.items.length);
@@ -56,7 +56,7 @@ export function encodeTransactional(mutation: Transactional): Uint8Array {
     writeAttempt(writer, mutation.attempt);
     writer.uint16(mutation.holdMs);
     writer.uint8(Number(mutation.waits));
-    writeWrite(writer, mutation.write, mutation.write?.expiresAt);
+    encodeWrite(writer, mutation.write, mutation.write?.expiresAt);
   } else {
     writer.id(mutation.attempt);
     writer.uint8(Number(mutation.stamp !== null));
@@ -65,8 +65,11 @@ export function encodeTransactional(mutation: Transactional): Uint8Array {
   return writer.bytes;
 }
 
-/** `expect` is a lock's check, which travels in the request's own columns. */
-export function decodeTransactional(bytes: Uint8Array, expect: Expectation | null): Transactional {
+/**
+ * Decodes a transaction, lock or release. A lock's precondition is encoded outside `bytes`, so the caller passes it as
+ * `expect`.
+ */
+export function decodeTransactionMutation(bytes: Uint8Array, expect: Expectation | null): TransactionMutation {
   try {
     const reader = new ByteReader(bytes);
     const mutation = readBody(reader, expect);
@@ -78,7 +81,7 @@ export function decodeTransactional(bytes: Uint8Array, expect: Expectation | nul
 }
 
 export function intentBytes({ write }: Intent): number {
-  return ATTEMPT_BYTES + 2 + 8 + VERSION_BYTES + writeBytes(write, write?.expiresAt);
+  return ATTEMPT_BYTES + 2 + 8 + VERSION_BYTES + encodedWriteSize(write, write?.expiresAt);
 }
 
 /** Returns the end offset. */
@@ -88,11 +91,11 @@ export function writeIntent(bytes: Uint8Array, at: number, intent: Intent): numb
   writer.uint16(intent.holdMs);
   writer.uint64(intent.recoverAt);
   writer.version(intent.stamp);
-  writeWrite(writer, intent.write, intent.write?.expiresAt);
+  encodeWrite(writer, intent.write, intent.write?.expiresAt);
   return writer.at;
 }
 
-/** The pending value is a view of `bytes`. */
+/** Decodes the intent at offset `at`. The value of its pending write shares memory with `bytes`. */
 export function readIntent(bytes: Uint8Array, at: number): Intent {
   try {
     const reader = new ByteReader(bytes, at);
@@ -100,15 +103,16 @@ export function readIntent(bytes: Uint8Array, at: number): Intent {
     const holdMs = reader.uint16();
     const recoverAt = reader.uint64();
     const stamp = reader.version();
-    const kind = STORED_WRITES[reader.uint8(STORED_WRITES.length - 1)]!;
-    return { attempt, holdMs, recoverAt, stamp, write: readStoredWrite(reader, kind) };
+    const kind = STORED_WRITE_KINDS[reader.uint8(STORED_WRITE_KINDS.length - 1)]!;
+    return { attempt, holdMs, recoverAt, stamp, write: decodeStoredWrite(reader, kind) };
   } catch (cause) {
     throw new CodecError(`the key's transaction lock is malformed: ${messageOf(cause)}`, { cause });
   }
 }
 
-function bodyBytes(mutation: Transactional): number {
-  if (mutation.kind === 'lock') return ATTEMPT_BYTES + 2 + 1 + writeBytes(mutation.write, mutation.write?.expiresAt);
+function bodyBytes(mutation: TransactionMutation): number {
+  if (mutation.kind === 'lock')
+    return ATTEMPT_BYTES + 2 + 1 + encodedWriteSize(mutation.write, mutation.write?.expiresAt);
   if (mutation.kind === 'release') return ID_BYTES + 1 + (mutation.stamp === null ? 0 : VERSION_BYTES);
   let bytes = 1 + 2;
   for (const { key, expect, write } of mutation.items)
@@ -116,15 +120,15 @@ function bodyBytes(mutation: Transactional): number {
       textBytes(key) +
       1 +
       (expect === null || expect === 'absent' ? 0 : VERSION_BYTES) +
-      writeBytes(write, write?.ttlMs);
+      encodedWriteSize(write, write?.ttlMs);
   return bytes;
 }
 
-function readBody(reader: ByteReader, expect: Expectation | null): Transactional {
-  const kind = KINDS[reader.uint8(KINDS.length - 1)]!;
+function readBody(reader: ByteReader, expect: Expectation | null): TransactionMutation {
+  const kind = MUTATION_KINDS[reader.uint8(MUTATION_KINDS.length - 1)]!;
   if (kind === 'lock') {
     const attempt = readAttempt(reader);
-    return { kind, attempt, holdMs: reader.uint16(), waits: reader.uint8(1) === 1, write: readWrite(reader), expect };
+    return { kind, attempt, holdMs: reader.uint16(), waits: reader.uint8(1) === 1, write: decodeWrite(reader), expect };
   }
   if (expect !== null) throw new RangeError('only a lock has a condition');
   if (kind === 'release')
@@ -138,16 +142,16 @@ function readBody(reader: ByteReader, expect: Expectation | null): Transactional
 
 function writeItem(writer: ByteWriter, { key, expect, write }: TransactionItem): void {
   writer.text(key);
-  writer.uint8(expect === null ? UNCHECKED : expect === 'absent' ? ABSENT : VERSION);
+  writer.uint8(expect === null ? CHECK_NONE : expect === 'absent' ? CHECK_ABSENT : CHECK_VERSION);
   if (expect !== null && expect !== 'absent') writer.version(expect);
-  writeWrite(writer, write, write?.ttlMs);
+  encodeWrite(writer, write, write?.ttlMs);
 }
 
 function readItem(reader: ByteReader): TransactionItem {
   const key = reader.text();
-  const check = reader.uint8(VERSION);
-  const expect = check === UNCHECKED ? null : check === ABSENT ? 'absent' : reader.version();
-  const write = readWrite(reader);
+  const check = reader.uint8(CHECK_VERSION);
+  const expect = check === CHECK_NONE ? null : check === CHECK_ABSENT ? 'absent' : reader.version();
+  const write = decodeWrite(reader);
   if (isAddition(write)) return { key, expect, write: makeIncrement(write.by, write, write.expiresAt) };
   return { key, expect, write: write && { value: write.value, encoding: write.encoding, ttlMs: write.expiresAt } };
 }
@@ -167,33 +171,33 @@ function readAttempt(reader: ByteReader): TransactionAttempt {
   };
 }
 
-function writeBytes(write: Write, expiry = 0): number {
+function encodedWriteSize(write: Write, expiry = 0): number {
   if (isAddition(write)) return 1 + 3 * SIGNED_BYTES + 8;
   return write?.value == null ? 1 : 1 + 4 + write.value.length + (expiry === KEEP_EXPIRY ? 0 : 8);
 }
 
-function writeWrite(writer: ByteWriter, write: Write, expiry = 0): void {
+function encodeWrite(writer: ByteWriter, write: Write, expiry = 0): void {
   if (isAddition(write)) {
-    writer.uint8(WRITES.indexOf('increment'));
+    writer.uint8(WRITE_KINDS.indexOf('increment'));
     for (const field of [write.by, write.min, write.max]) writer.signed(field);
     return writer.uint64(expiry);
   }
-  if (write?.value == null) return writer.uint8(WRITES.indexOf(write === null ? 'none' : 'delete'));
-  writer.uint8(WRITES.indexOf(expiry === KEEP_EXPIRY ? `${write.encoding}, kept expiry` : write.encoding));
+  if (write?.value == null) return writer.uint8(WRITE_KINDS.indexOf(write === null ? 'none' : 'delete'));
+  writer.uint8(WRITE_KINDS.indexOf(expiry === KEEP_EXPIRY ? `${write.encoding}, kept expiry` : write.encoding));
   writer.block(write.value);
   if (expiry !== KEEP_EXPIRY) writer.uint64(expiry);
 }
 
-function readWrite(reader: ByteReader): LockWrite | null {
-  const kind = WRITES[reader.uint8(WRITES.length - 1)]!;
+function decodeWrite(reader: ByteReader): LockWrite | null {
+  const kind = WRITE_KINDS[reader.uint8(WRITE_KINDS.length - 1)]!;
   if (kind === 'increment')
     return { kind, by: reader.signed(), min: reader.signed(), max: reader.signed(), expiresAt: reader.uint64() };
   if (kind === 'bytes, kept expiry') return { value: reader.block(), encoding: 'bytes', expiresAt: KEEP_EXPIRY };
   if (kind === 'msgpack, kept expiry') return { value: reader.block(), encoding: 'msgpack', expiresAt: KEEP_EXPIRY };
-  return readStoredWrite(reader, kind);
+  return decodeStoredWrite(reader, kind);
 }
 
-function readStoredWrite(reader: ByteReader, kind: (typeof STORED_WRITES)[number]): PendingWrite | null {
+function decodeStoredWrite(reader: ByteReader, kind: (typeof STORED_WRITE_KINDS)[number]): PendingWrite | null {
   if (kind === 'none') return null;
   if (kind === 'delete') return { value: null, encoding: 'bytes', expiresAt: 0 };
   return { value: reader.block(), encoding: kind, expiresAt: reader.uint64() };

@@ -22,7 +22,7 @@ export class ValueNormalizer {
   errors: Map<Error, Fields> | undefined;
   /** Describes the first part that was left out, if any. */
   dropped: string | undefined;
-  #items = 0;
+  #itemCount = 0;
   #droppedItems = 0;
   #optionalDepth = 0;
 
@@ -37,39 +37,41 @@ export class ValueNormalizer {
       case 'symbol':
         throw new TypeError(`a ${typeof value} cannot be stored`);
       case 'object':
-        return value === null ? null : this.#object(value, depth);
+        return value === null ? null : this.#normalizeObject(value, depth);
       default:
         return value;
     }
   }
 
-  #object(value: object, depth: number): unknown {
-    if (Array.isArray(value)) return this.#array(value, depth);
+  #normalizeObject(value: object, depth: number): unknown {
+    if (Array.isArray(value)) return this.#normalizeArray(value, depth);
     if (Object.getPrototypeOf(value) === Object.prototype) {
-      this.dropped ??= symbolField(value);
-      return this.#fields(value as Fields, depth);
+      this.dropped ??= describeSymbolField(value);
+      return this.#normalizeFields(value as Fields, depth);
     }
-    if (!hasCustomToJson(value)) return this.#instance(value, depth);
-    if (!isBuiltIn(value)) return this.#json(value, depth);
+    if (!hasCustomToJson(value)) return this.#normalizeInstance(value, depth);
+    if (!isBuiltIn(value)) return this.#normalizeViaToJson(value, depth);
     // The toJSON result of an HTTP client's error can hold functions. The error itself can still be stored.
-    const json = this.#optional(`the toJSON result of its ${classOf(value)}`, () => this.#json(value, depth));
-    return json === DROPPED ? this.#instance(value, depth) : json;
+    const json = this.#convertOrDrop(`the toJSON result of its ${classOf(value)}`, () =>
+      this.#normalizeViaToJson(value, depth),
+    );
+    return json === DROPPED ? this.#normalizeInstance(value, depth) : json;
   }
 
-  #json(value: { toJSON(): unknown }, depth: number): unknown {
+  #normalizeViaToJson(value: { toJSON(): unknown }, depth: number): unknown {
     const json = value.toJSON();
-    if (json === value) return this.#instance(value, depth);
-    this.#enter(0, depth);
+    if (json === value) return this.#normalizeInstance(value, depth);
+    this.#enforceLimits(0, depth);
     return this.normalize(json, depth + 1);
   }
 
-  #instance(value: object, depth: number): object {
-    if (ArrayBuffer.isView(value)) return localView(value);
-    if (isError(value)) return this.#error(value, depth);
-    const builtIn = localLeaf(value) ?? this.#collection(value, depth);
-    if (builtIn === undefined) return this.#fields(this.#publicFields(value), depth);
+  #normalizeInstance(value: object, depth: number): object {
+    if (ArrayBuffer.isView(value)) return viewInThisRealm(value);
+    if (isError(value)) return this.#normalizeError(value, depth);
+    const builtIn = copyLeafToThisRealm(value) ?? this.#normalizeCollection(value, depth);
+    if (builtIn === undefined) return this.#normalizeFields(this.#publicFields(value), depth);
     const [extra] = Object.keys(value);
-    if (extra !== undefined) this.dropped ??= fieldOf(value, extra);
+    if (extra !== undefined) this.dropped ??= describeField(value, extra);
     return builtIn;
   }
 
@@ -77,7 +79,7 @@ export class ValueNormalizer {
   #publicFields(value: object): Fields {
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (prototype === null || Object.getPrototypeOf(prototype) === null) {
-      this.dropped ??= symbolField(value);
+      this.dropped ??= describeSymbolField(value);
       return { ...value };
     }
     const isPromise = typeof (value as Fields)['then'] === 'function';
@@ -95,15 +97,15 @@ export class ValueNormalizer {
    * Converts a part that the value can be stored without, or returns DROPPED. A cycle or an exceeded limit drops the
    * outermost such part, because dropping the innermost one would store the cycle unrolled up to the nesting limit.
    */
-  #optional<T>(part: string, convert: () => T): T | typeof DROPPED {
-    const [items, dropped] = [this.#items, this.dropped];
+  #convertOrDrop<T>(part: string, convert: () => T): T | typeof DROPPED {
+    const [items, dropped] = [this.#itemCount, this.dropped];
     this.#optionalDepth += 1;
     try {
       if (this.#droppedItems <= DROPPED_ITEMS_MAX) return convert();
     } catch (error) {
       if (error instanceof LimitError && this.#optionalDepth > 1) throw error;
-      this.#droppedItems += Math.min(this.#items - items, VALUE_BYTES_MAX);
-      this.#items = items;
+      this.#droppedItems += Math.min(this.#itemCount - items, VALUE_BYTES_MAX);
+      this.#itemCount = items;
     } finally {
       this.#optionalDepth -= 1;
     }
@@ -115,17 +117,17 @@ export class ValueNormalizer {
    * Enforces the limits on nesting depth and item count. Each item takes at least one byte, so counting items rejects
    * oversized values, such as huge sparse arrays, before encoding.
    */
-  #enter(items: number, depth: number): void {
+  #enforceLimits(items: number, depth: number): void {
     if (depth > NESTING_MAX) throw new LimitError(`it contains itself, or is nested more than ${NESTING_MAX} deep`);
-    this.#items += items;
-    if (this.#items <= VALUE_BYTES_MAX) return;
+    this.#itemCount += items;
+    if (this.#itemCount <= VALUE_BYTES_MAX) return;
     throw new LimitError(
       `a value is at most ${VALUE_BYTES_MAX} bytes; this one has more items than that, or contains itself`,
     );
   }
 
-  #array(array: readonly unknown[], depth: number): readonly unknown[] {
-    this.#enter(array.length, depth);
+  #normalizeArray(array: readonly unknown[], depth: number): readonly unknown[] {
+    this.#enforceLimits(array.length, depth);
     let copy: unknown[] | undefined;
     let holes = 0;
     for (let index = 0; index < array.length; index += 1) {
@@ -136,13 +138,13 @@ export class ValueNormalizer {
     }
     // Object.values is much cheaper than Object.keys, which creates a string for each index.
     if (Object.values(array).length + holes <= array.length) return copy ?? array;
-    this.dropped ??= fieldOf(array, Object.keys(array)[array.length - holes]!);
+    this.dropped ??= describeField(array, Object.keys(array)[array.length - holes]!);
     return copy ?? Array.from(array);
   }
 
-  #fields(fields: Fields, depth: number): Fields {
+  #normalizeFields(fields: Fields, depth: number): Fields {
     const names = Object.keys(fields);
-    this.#enter(names.length, depth);
+    this.#enforceLimits(names.length, depth);
     let copy: Record<string, unknown> | undefined;
     for (const name of names) {
       // Reject two field names: msgpackr renames __proto__, and uses __keys__ internally, so such a field would corrupt
@@ -158,11 +160,11 @@ export class ValueNormalizer {
   }
 
   /** Normalizes a Map or Set, including a Proxy of one. Returns undefined for other objects. */
-  #collection(value: object, depth: number): object | undefined {
+  #normalizeCollection(value: object, depth: number): object | undefined {
     const isMap = value instanceof Map || types.isMap(value);
     if (!isMap && !(value instanceof Set) && !types.isSet(value)) return undefined;
     const items = Array.from(value as Iterable<unknown>);
-    this.#enter(items.length, depth);
+    this.#enforceLimits(items.length, depth);
     const convert = (item: unknown): unknown => this.normalize(item, depth + 1);
     const copy = isMap
       ? new Map((items as [unknown, unknown][]).map(([key, item]) => [convert(key), convert(item)]))
@@ -171,8 +173,8 @@ export class ValueNormalizer {
     return copy;
   }
 
-  #error(error: Error, depth: number): Error {
-    this.#enter(1, depth);
+  #normalizeError(error: Error, depth: number): Error {
+    this.#enforceLimits(1, depth);
     const { name, message, cause } = error as unknown as Fields;
     const extra = errorFieldNames(error);
     const copy = new Error('', { cause: this.normalize(cause, depth + 1) });
@@ -185,8 +187,8 @@ export class ValueNormalizer {
     else extra.push('message');
     const fields = {};
     for (const field of extra) {
-      const convert = (): Fields => this.#fields({ [field]: Reflect.get(error, field) as unknown }, depth);
-      const converted = this.#optional(fieldOf(error, field), convert);
+      const convert = (): Fields => this.#normalizeFields({ [field]: Reflect.get(error, field) as unknown }, depth);
+      const converted = this.#convertOrDrop(describeField(error, field), convert);
       if (converted !== DROPPED) Object.assign(fields, converted);
     }
     if (Object.keys(fields).length > 0) (this.errors ??= new Map()).set(copy, fields);
@@ -194,7 +196,7 @@ export class ValueNormalizer {
   }
 }
 
-function localLeaf(value: object): object | undefined {
+function copyLeafToThisRealm(value: object): object | undefined {
   if (types.isDate(value)) return new Date(value.getTime());
   if (types.isRegExp(value)) return new RegExp(checkText(value.source), value.flags);
   if (!types.isArrayBuffer(value)) return undefined;
@@ -207,7 +209,7 @@ function localLeaf(value: object): object | undefined {
  * msgpackr takes a typed array's bytes and the name of its constructor, and requires the realm of the global Uint8Array.
  * In a sandbox, Buffer and the other array classes can belong to another realm, so each is passed as a labelled Uint8Array.
  */
-function localView(view: ArrayBufferView): ArrayBufferView {
+function viewInThisRealm(view: ArrayBufferView): ArrayBufferView {
   if (view instanceof Uint8Array && (view.constructor === Buffer || view.constructor === Uint8Array)) return view;
   const { buffer, byteOffset, byteLength } = view;
   if (types.isDataView(view)) return new DataView(buffer, byteOffset, byteLength);
@@ -240,14 +242,14 @@ function checkText(text: string): string {
 }
 
 /** Describes the first enumerable field whose name is a symbol, if any. */
-function symbolField(value: object): string | undefined {
+function describeSymbolField(value: object): string | undefined {
   for (const symbol of Object.getOwnPropertySymbols(value)) {
     if (Object.prototype.propertyIsEnumerable.call(value, symbol)) return `the field ${symbol.toString()}`;
   }
   return undefined;
 }
 
-function fieldOf(value: object, name: string): string {
+function describeField(value: object, name: string): string {
   return `the field ${JSON.stringify(name)} of its ${classOf(value)}`;
 }
 

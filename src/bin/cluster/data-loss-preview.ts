@@ -1,12 +1,12 @@
 /** Previews which data `fulcrum members --accept-loss` would give up if the unavailable nodes were declared lost. */
-import { hasMajoritiesWithout, lossOf } from '../../core/members/data-loss-estimate.js';
+import { hasMajoritiesWithout, estimateDataLoss } from '../../core/members/data-loss-estimate.js';
 import type { Members, Membership } from '../../index.js';
 import type { Output } from '../terminal/output.js';
 
 /** Prints which data would be lost by continuing without the unavailable nodes. Does not change the cluster. */
 export function printLossPreview(members: Members, placed: Membership, output: Output): void {
   const { lost, left, isProved } = lostAndSurviving(members);
-  const loss = lossOf(placed, lost);
+  const loss = estimateDataLoss(placed, lost);
   const known = { accepted: false, lost, left, keysWithoutMajority: loss.still, keysWithoutCopy: loss.gone };
   if (isProved && hasMajoritiesWithout(placed, lost))
     return output.result(known, 'Every key has a majority of its replicas: there is no loss to accept.');
@@ -19,12 +19,12 @@ export function printLossPreview(members: Members, placed: Membership, output: O
     );
   output.result(
     known,
-    `${share(loss.still)} of the keys are unavailable: ${those} ${lost.length === 1 ? 'is' : 'are'} not voting, and a majority is needed to find`,
+    `${formatPercent(loss.still)} of the keys are unavailable: ${those} ${lost.length === 1 ? 'is' : 'are'} not voting, and a majority is needed to find`,
     'the latest acknowledged write. Waiting loses no data. Restarting one node with its original disk may be enough.',
     '',
     `If the disks are permanently lost, the cluster can continue with the data on ${these}:`,
     `- writes acknowledged by ${those} that had not reached ${these} are lost, and older values may reappear;`,
-    `- ${loss.gone === 0 ? 'every key still has a replica' : `${share(loss.gone)} of the keys have no replica left and are lost`};`,
+    `- ${loss.gone === 0 ? 'every key still has a replica' : `${formatPercent(loss.gone)} of the keys have no replica left and are lost`};`,
     ...(isProved
       ? []
       : [`- the data on ${these} cannot be verified either, and may come from a stale copy of the disk;`]),
@@ -45,6 +45,6 @@ function lostAndSurviving({ nodes }: Members): { lost: string[]; left: string[];
   return { lost: others.map(({ id }) => id), left: kept.map(({ id }) => id), isProved: voting.length > 0 };
 }
 
-function share(part: number): string {
+function formatPercent(part: number): string {
   return `${Math.round(part * 100)} %`;
 }

@@ -37,7 +37,7 @@ export async function clusterFileForJoin({ at, id, host, zone, file }: JoinOptio
   if (before?.topology.nodes.some((node) => node.id === id) === true) return before;
   const hasCertificates = existsSync(join(dirname(path), CERTIFICATE_FILES.ca));
   const tls = before?.topology.tls ?? (hasCertificates ? CERTIFICATE_FILES : undefined);
-  if (tls === undefined && (await readSecret(path)) === undefined) throw secretMissing(path);
+  if (tls === undefined && (await readSecret(path)) === undefined) throw missingSecretError(path);
   const draft = { file: path, topology: { tls } as Topology };
   const admin = await connectAdmin({ nodes: [formatAddress(at)], ...(await clientCredentials(draft)) });
   try {
@@ -45,8 +45,8 @@ export async function clusterFileForJoin({ at, id, host, zone, file }: JoinOptio
     const zones = (members.goal ?? members).zones && { ...members.zones, ...members.goal?.zones };
     const problem = newNodeZoneProblem(zones, id, zone);
     if (problem !== undefined) throw invalidArgument(`The node cannot join: ${problem}. Nothing was started.`);
-    const others = othersIn(members, zones);
-    const node = await newNode(id, host ?? (await addressTowards(at)), others);
+    const others = existingNodes(members, zones);
+    const node = await newNode(id, host ?? (await localAddressTo(at)), others);
     const joined = parseTopology({ name, policy, replicas, tls, nodes: [...others, { ...node, zone }] });
     return await writeClusterFile(path, before === undefined ? joined : withSettingsOf(before, joined));
   } finally {
@@ -54,7 +54,10 @@ export async function clusterFileForJoin({ at, id, host, zone, file }: JoinOptio
   }
 }
 
-/** Adds the settings that only the existing file knows. The running cluster decides the members and their addresses. */
+/**
+ * Merges the existing cluster file's settings into the `joined` topology. The members and their addresses always come
+ * from `joined`, which describes the running cluster.
+ */
 export function withSettingsOf({ file, topology: before }: ClusterFile, joined: Topology): Topology {
   if (before.name !== joined.name)
     throw invalidArgument(
@@ -69,7 +72,7 @@ export function withSettingsOf({ file, topology: before }: ClusterFile, joined: 
   return parseTopology({ ...before, ...joined, nodes });
 }
 
-function othersIn({ addresses }: MemberReport, zones: Zones | undefined): NodeTopology[] {
+function existingNodes({ addresses }: MemberReport, zones: Zones | undefined): NodeTopology[] {
   return Object.entries(addresses).map(([id, { address, clients, http }]) => ({
     id,
     zone: zoneOf(zones, id),
@@ -81,13 +84,14 @@ function othersIn({ addresses }: MemberReport, zones: Zones | undefined): NodeTo
 }
 
 async function newNode(id: string, host: string, others: readonly NodeTopology[]): Promise<NodeTopology> {
-  // A concurrent cluster may have reserved a free port of the random range, and be about to bind it.
+  // Reserve a port in the randomly assigned range before using it. The port may look free although another starting
+  // cluster has reserved it and is about to bind it.
   const { grpc, http } = await portsForNewNode(others, host, (port) => !isInRandomRange(port) || claimPort(port));
   return { id, address: formatAddress({ host, port: grpc }), http: formatAddress({ host, port: http }), folder: id };
 }
 
 /** Returns the local IP address that this machine uses to connect to `at`. */
-async function addressTowards(at: HostPort): Promise<string> {
+async function localAddressTo(at: HostPort): Promise<string> {
   const socket = dial(at);
   try {
     await once(socket, 'connect');
@@ -100,7 +104,7 @@ async function addressTowards(at: HostPort): Promise<string> {
   }
 }
 
-function secretMissing(file: string): FulcrumError {
+function missingSecretError(file: string): FulcrumError {
   const message =
     `Joining requires the cluster's credentials: copy ${SECRET_FILE} from another node into ${dirname(file)}, or copy ` +
     'certificates into certs/ in that folder. Nothing was started.';

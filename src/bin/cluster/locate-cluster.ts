@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import { readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
 import { isConnectionString, readConnectionString } from '../../adapters/cluster-file/connection-string.js';
-import { clientCredentials, nodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
+import { clientCredentials, loadNodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
@@ -23,7 +23,7 @@ export async function locateCluster(options: ClusterOptions): Promise<ClusterFil
   );
 }
 
-interface Located extends Credentials {
+interface ConnectionTarget extends Credentials {
   /** gRPC addresses of the nodes to talk to. */
   readonly nodes: readonly string[];
 }
@@ -44,7 +44,7 @@ export function preferLocalCluster(options: NodesOptions, output: Output): Nodes
 }
 
 /** Resolves the command's options to node addresses and credentials for {@link connect}. */
-export async function locateNodes(options: NodesOptions): Promise<Located> {
+export async function locateNodes(options: NodesOptions): Promise<ConnectionTarget> {
   const given = await credentialsFromFlags(options);
   if (options.nodes !== undefined) return { nodes: options.nodes, ...given };
   if (!usesClusterFile(options)) return { ...(await readConnectionString(process.env['FULCRUM_URL']!)), ...given };
@@ -53,18 +53,18 @@ export async function locateNodes(options: NodesOptions): Promise<Located> {
 }
 
 /** Returns the nodes to connect to and their credentials, or FULCRUM_URL if it names another kind of database. */
-export async function locateStore(options: NodesOptions): Promise<Located | { readonly url: string }> {
+export async function locateStore(options: NodesOptions): Promise<ConnectionTarget | { readonly url: string }> {
   const url = process.env['FULCRUM_URL'];
   const isNamed = options.nodes !== undefined || options.cluster !== undefined;
   return url && !isNamed && !isConnectionString(url) ? { url } : locateNodes(options);
 }
 
 /** Returns the first node certificate found on this machine, if any, for use as a server certificate. */
-export async function servedTls(options: NodesOptions): Promise<Tls | undefined> {
+export async function loadServerTls(options: NodesOptions): Promise<Tls | undefined> {
   const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
   const cluster = options.nodes === undefined ? await readClusterFile(path) : undefined;
   for (const { id } of cluster?.topology.nodes ?? []) {
-    const tls = await nodeTls(cluster!, id).catch(() => undefined);
+    const tls = await loadNodeTls(cluster!, id).catch(() => undefined);
     if (tls !== undefined) return tls;
   }
   return undefined;

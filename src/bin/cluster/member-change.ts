@@ -5,7 +5,7 @@ import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberChange, Members } from '../../index.js';
 import type { NodesOptions } from '../arguments.js';
 import { startProgress } from '../terminal/progress.js';
-import { waitNotice } from '../terminal/wait-notice.js';
+import { createWaitReporter } from '../terminal/wait-notice.js';
 import { withAdmin } from './with-connection.js';
 import { usesClusterFile, locateCluster } from './locate-cluster.js';
 
@@ -14,7 +14,7 @@ export async function changeMembers(title: string, change: MemberChange, options
   const progress = startProgress(title, 100, '%');
   const onProgress = (done: number): void => progress.update(Math.floor(done * 100));
   const members = await withAdmin(options, (admin) =>
-    admin.changeMembers(change, { onProgress, onWaiting: waitNotice() }),
+    admin.changeMembers(change, { onProgress, onWaiting: createWaitReporter() }),
   ).finally(() => progress.stop());
   await recordChange(change, members, options);
   return members;

@@ -16,16 +16,16 @@ import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
 import { retryableRefusal } from '../../core/errors.js';
 import type { ClusterOptions } from '../arguments.js';
-import { waitNotice } from '../terminal/wait-notice.js';
+import { createWaitReporter } from '../terminal/wait-notice.js';
 import { locateCluster } from './locate-cluster.js';
 
-interface Found {
+interface LocalNode {
   readonly cluster: ClusterFile;
   readonly node: NodeTopology;
   readonly run: RunFile | undefined;
 }
 
-export async function findNode(id: string, options: ClusterOptions): Promise<Found> {
+export async function findNode(id: string, options: ClusterOptions): Promise<LocalNode> {
   const cluster = await locateCluster(options);
   const node = nodeNamed(cluster.topology, id);
   return { cluster, node, run: runningNode(folderOf(cluster, node)) };
@@ -43,8 +43,9 @@ export async function startLocalNode(
   request: RestartRequest = { wireVersion: process.env['FULCRUM_WIRE_VERSION'] ?? '' },
 ): Promise<number> {
   const supervisor = runningSupervisor(cluster);
-  // An older `up` would ignore the request's content, and one from another folder would start its own release. Both still
-  // stop this node on Ctrl-C.
+  // Spawn the node directly unless a `fulcrum up` of this installation is running. An older `up` would ignore the
+  // request's options, and another installation's would start its own release. Either one still stops this node on
+  // Ctrl-C.
   if (supervisor?.nodeProgram !== NODE_PROGRAM) {
     const child = spawnNode(cluster, node, { ...request, withParent: false });
     const problem = await awaitReady(child, START_TIMEOUT_MS, until, notReadyNotice(node));
@@ -89,6 +90,6 @@ export async function awaitNode(
 }
 
 function notReadyNotice({ id }: NodeTopology): (reason: string | undefined) => void {
-  const notice = waitNotice();
+  const notice = createWaitReporter();
   return (reason) => notice(reason ? `Waiting for ${id}: ${reason}.` : '');
 }

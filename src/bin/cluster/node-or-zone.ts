@@ -5,11 +5,11 @@ import { runningNode, type RunFile } from '../../../cluster/processes/run-file.j
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
-import { addCluster, type ClusterOptions } from '../arguments.js';
+import { addClusterOptions, type ClusterOptions } from '../arguments.js';
 import type { Output } from '../terminal/output.js';
 import { locateCluster } from './locate-cluster.js';
 
-interface Selection {
+interface NodeSelection {
   readonly cluster: ClusterFile;
   /** The zone, if the command named one. */
   readonly zone: string | undefined;
@@ -24,11 +24,11 @@ interface NodeResult {
 
 /** Adds the `<node>` argument, which may also be a zone, and the cluster options. */
 export function addNodeOrZone(command: Command): Command {
-  return addCluster(command.argument('<node>', 'node ID, such as n2, or a zone for all of its nodes'));
+  return addClusterOptions(command.argument('<node>', 'node ID, such as n2, or a zone for all of its nodes'));
 }
 
 /** Finds the processes of a node or zone. Throws INVALID_ARGUMENT if the name is neither. */
-export async function findNodes(name: string, options: ClusterOptions): Promise<Selection> {
+export async function findNodes(name: string, options: ClusterOptions): Promise<NodeSelection> {
   const cluster = await locateCluster(options);
   const selected = selectNodes(cluster.topology.nodes, name);
   const nodes = selected.map((node) => ({ node, run: runningNode(folderOf(cluster, node)) }));
@@ -36,7 +36,7 @@ export async function findNodes(name: string, options: ClusterOptions): Promise<
 }
 
 /** Like {@link findNodes}, but also throws INVALID_ARGUMENT if none of the nodes is running. */
-export async function findRunningNodes(name: string, options: ClusterOptions): Promise<Selection> {
+export async function findRunningNodes(name: string, options: ClusterOptions): Promise<NodeSelection> {
   const selection = await findNodes(name, options);
   if (selection.nodes.some(({ run }) => run !== undefined)) return selection;
   const kind = selection.zone === undefined ? 'Node' : 'Zone';
@@ -45,7 +45,7 @@ export async function findRunningNodes(name: string, options: ClusterOptions): P
 
 /** Acts on each selected node and prints the results. The document of a zone is `{ zone, nodes }`. */
 export async function forEachNode(
-  { zone, nodes }: Selection,
+  { zone, nodes }: NodeSelection,
   output: Output,
   act: (node: NodeTopology, run: RunFile | undefined) => Promise<NodeResult>,
 ): Promise<void> {
@@ -54,6 +54,6 @@ export async function forEachNode(
   output.result(zone === undefined ? documents[0] : { zone, nodes: documents }, ...results.map(({ line }) => line));
 }
 
-export function notRunning(id: string): NodeResult {
+export function notRunningResult(id: string): NodeResult {
   return { document: { node: id, pid: null, state: 'down', changed: false }, line: `${id} is not running` };
 }

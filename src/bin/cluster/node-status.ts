@@ -29,7 +29,7 @@ export interface ProcessStatus {
   readonly peers: NodeReadiness['peers'];
   /** The node's consistency policy and the progress of any change to it. Absent if the node does not respond. */
   readonly policy?: NodeReadiness['stand'] | undefined;
-  /** The Admin service does not report `mended`. */
+  /** Anti-entropy status. The count of repaired keys (`mended`) is absent if the status came from the Admin service. */
   readonly repair?: (Omit<NodeReadiness['repair'], 'mended'> & { readonly mended?: number }) | undefined;
   readonly disk?: NodeReadiness['disk'];
   readonly damage?: NodeReadiness['damage'];

@@ -12,7 +12,7 @@ interface RequestedCluster extends ClusterSettings {
   readonly httpPort?: number | undefined;
 }
 
-interface Plan {
+interface ClusterPlan {
   readonly topology: Topology;
   readonly moved: readonly MovedPort[];
 }
@@ -20,7 +20,7 @@ interface Plan {
 /**
  * Chooses a local cluster's topology and ports. Throws INVALID_ARGUMENT if `wanted` conflicts with the cluster file.
  */
-export async function planCluster(file: string, wanted: RequestedCluster): Promise<Plan> {
+export async function planCluster(file: string, wanted: RequestedCluster): Promise<ClusterPlan> {
   const existing = (await readClusterFile(file))?.topology;
   // Validate the settings before searching for ports.
   plannedTopology('planned', existing, wanted, { grpc: [], http: [] });

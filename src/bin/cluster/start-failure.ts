@@ -14,14 +14,14 @@ export class StartFailure extends FulcrumError {
 }
 
 /** Converts a rejection into a {@link StartFailure} for an invalid configuration. */
-export async function configured<T>(work: Promise<T>): Promise<T> {
+export async function wrapConfigErrors<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', error);
   });
 }
 
 /** Converts a rejection into a {@link StartFailure} for an unusable data folder, keeping the message. */
-export async function opened<T>(work: Promise<T>): Promise<T> {
+export async function wrapDataFolderErrors<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     const code = error instanceof FulcrumError ? error.code : 'UNAVAILABLE';
     throw new StartFailure(NODE_EXIT.folderUnusable, code, error);
@@ -29,7 +29,7 @@ export async function opened<T>(work: Promise<T>): Promise<T> {
 }
 
 /** Returns the error for a node that is in the stored membership but missing from the cluster file. */
-export function unknownMember(id: string, folder: string): StartFailure {
+export function unknownMemberError(id: string, folder: string): StartFailure {
   const message =
     `The data in ${folder} belongs to a cluster with a node ${id}, which is missing from the cluster file. Nothing was ` +
     `changed. Add the node back to the file. To decommission it, run \`npx fulcrum remove ${id}\` while the cluster is up.`;
@@ -37,11 +37,11 @@ export function unknownMember(id: string, folder: string): StartFailure {
 }
 
 /** Converts a failure to listen, usually a port conflict, into a {@link StartFailure}. */
-export async function listening<T>(server: string, address: string, work: Promise<T>): Promise<T> {
+export async function wrapListenErrors<T>(server: string, address: string, work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     // Usage errors already have a suitable message.
     if (error instanceof FulcrumError && error.code === 'INVALID_ARGUMENT') throw error;
-    if (!isTaken(error)) {
+    if (!isAddressInUse(error)) {
       const message = `The ${server} server cannot listen at ${address}: ${messageOf(error)}. Nothing was changed. If this is not a local address, set "listen" in the cluster file to one that is.`;
       throw new StartFailure(NODE_EXIT.badConfiguration, 'UNAVAILABLE', error, message);
     }
@@ -50,7 +50,7 @@ export async function listening<T>(server: string, address: string, work: Promis
   });
 }
 
-function isTaken(error: unknown): boolean {
+function isAddressInUse(error: unknown): boolean {
   for (let one = error; one instanceof Error; one = one.cause) {
     if ((one as NodeJS.ErrnoException).code === 'EADDRINUSE' || one.message.includes('EADDRINUSE')) return true;
   }

@@ -43,7 +43,7 @@ class Supervisor {
   #stopping = false;
   #onSignal = (): void => undefined;
   /** Keeps the event loop alive, because the child processes are unref'd. */
-  readonly #alive = setInterval(() => undefined, 60_000);
+  readonly #keepAliveTimer = setInterval(() => undefined, 60_000);
 
   constructor(private readonly output: Output) {}
 
@@ -63,7 +63,7 @@ class Supervisor {
   }
 
   ignoreSignals(): void {
-    clearInterval(this.#alive);
+    clearInterval(this.#keepAliveTimer);
     for (const signal of STOP_SIGNALS) process.off(signal, this.#onSignal);
   }
 
@@ -81,7 +81,7 @@ class Supervisor {
   async monitor(cluster: ClusterFile): Promise<void> {
     this.#cluster = cluster;
     for (const child of this.#children.values()) this.#watch(child);
-    process.on(RESTART_SIGNAL, () => void this.#startRequested());
+    process.on(RESTART_SIGNAL, () => void this.#startRequestedNodes());
     await writeSupervisorFile(cluster, NODE_PROGRAM);
   }
 
@@ -91,9 +91,9 @@ class Supervisor {
     const running = [...this.#children.values()].filter((child) => child.exit === undefined);
     this.output.note(`\nStopping ${running.map((child) => child.node.id).join(', ') || 'the cluster'} …`);
     const clean = await Promise.all(running.map(stopProcess));
-    const cluster = await this.#present;
+    const cluster = await this.#currentClusterFile;
     if (cluster !== undefined) {
-      await Promise.all(cluster.topology.nodes.map((node) => stopForeign(folderOf(cluster, node))));
+      await Promise.all(cluster.topology.nodes.map((node) => stopNodeInFolder(folderOf(cluster, node))));
       await removeSupervisorFile(cluster);
     }
     const hard = running.filter((_, i) => clean[i] === false).map((child) => child.node.id);
@@ -102,7 +102,7 @@ class Supervisor {
   }
 
   /** Rereads the cluster file, because the membership may have changed. */
-  get #present(): Promise<ClusterFile | undefined> {
+  get #currentClusterFile(): Promise<ClusterFile | undefined> {
     const cluster = this.#cluster;
     return cluster === undefined
       ? Promise.resolve(cluster)
@@ -129,8 +129,8 @@ class Supervisor {
     return `${this.output.noteStyle.warning(withLogTail(`${said}; the other nodes keep running.`, child.folder))}\n${next}`;
   }
 
-  async #startRequested(): Promise<void> {
-    const cluster = (await this.#present)!;
+  async #startRequestedNodes(): Promise<void> {
+    const cluster = (await this.#currentClusterFile)!;
     const starts: Promise<void>[] = [];
     for (const node of cluster.topology.nodes) {
       const asked = await takeRestartRequest(folderOf(cluster, node));
@@ -151,12 +151,12 @@ class Supervisor {
       this.output.note(`${node.id} ${isKnown ? 'is back' : 'has started'} (pid ${child.pid}).`);
     else this.output.note(this.output.noteStyle.bad(problem.message));
     if (child.exit === undefined) this.#watch(child);
-    // Without this report, the requester fails with a timeout instead.
+    // Report the failure to the command that requested the restart, which would otherwise wait until its timeout.
     else if (problem !== undefined) await reportRestartFailure(child.folder, problem.message).catch(() => undefined);
   }
 }
 
-async function stopForeign(folder: string): Promise<void> {
+async function stopNodeInFolder(folder: string): Promise<void> {
   const run = runningNode(folder);
   if (run !== undefined) await stopProcess(run);
 }

@@ -7,7 +7,9 @@ export const TRANSACTION_LINES: Readonly<Record<TransactionStatus, string>> = {
   disabled: 'transactions are disabled; after the upgrade, run: npx fulcrum transactions --enable',
 };
 
-/** `reported` has one entry for each node that answered. Older nodes report nothing. */
+/**
+ * Returns the cluster's transaction status, given the status of each responding node (undefined for older releases).
+ */
 export function transactionStatusOf(reported: readonly (string | undefined)[]): TransactionStatus {
   if (reported.includes('enabled')) return 'enabled';
   return reported.every((status) => status === 'automatic') ? 'automatic' : 'disabled';

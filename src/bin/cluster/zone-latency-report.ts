@@ -1,6 +1,6 @@
 /** Describes the simulated latency between zones for `fulcrum up` and `fulcrum chaos status`. */
 import type { Network } from '../../../chaos/network.js';
-import { CLIENTS } from '../../../chaos/parties.js';
+import { CLIENTS } from '../../../chaos/link-endpoints.js';
 
 export interface ZoneLatencyReport {
   /** The zone of the clients that use the cluster's usual addresses. */

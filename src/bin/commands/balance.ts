@@ -9,11 +9,11 @@ import type { L4Backend, L4NodeStats } from '../../edge/balancer/l4-node.js';
 import { L4Balancer, type L4Event, type L4Stats } from '../../edge/balancer/l4-balancer.js';
 import { L4_STRATEGIES, type L4Strategy } from '../../edge/balancer/l4-strategy.js';
 import { bytesText } from '../../edge/format-bytes.js';
-import { addCluster, parseAddresses, parseDuration, wholeNumber, type ClusterOptions } from '../arguments.js';
+import { addClusterOptions, parseAddresses, parseDuration, integerParser, type ClusterOptions } from '../arguments.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
-import { listening } from '../cluster/start-failure.js';
-import { example, perform } from '../program.js';
+import { wrapListenErrors } from '../cluster/start-failure.js';
+import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output, Style } from '../terminal/output.js';
@@ -34,9 +34,9 @@ interface BalanceOptions extends ClusterOptions {
 const CONNECTIONS_LIMIT = 1_000_000;
 
 export function setup(command: Command): void {
-  addCluster(command)
+  addClusterOptions(command)
     .option('--nodes <addresses>', 'gRPC addresses host:port,… to use instead of a cluster file', parseAddresses)
-    .option('--port <port>', 'port to listen on; 0 picks a free port', wholeNumber(0, 65_535), L4_PORT)
+    .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), L4_PORT)
     .option('--host <host>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'accept connections from other machines even if the nodes have no TLS')
     .addOption(
@@ -47,7 +47,7 @@ export function setup(command: Command): void {
     .option(
       '--max-connections <number>',
       'maximum number of open connections; excess connections are closed',
-      wholeNumber(1, CONNECTIONS_LIMIT),
+      integerParser(1, CONNECTIONS_LIMIT),
       L4_CONNECTIONS_MAX,
     )
     .option(
@@ -60,10 +60,10 @@ export function setup(command: Command): void {
       example('balance', 'balance --port 0 --strategy round-robin', 'balance --nodes a:7401,b:7401'),
     )
     .addHelpText('after', '\nWith --json, each event is printed as one line, and the last line has the traffic totals.')
-    .action(perform(balance));
+    .action(commandAction(balance));
 }
 
-const FOLLOW_PERIOD_MS = 1_000;
+const CLUSTER_FILE_POLL_MS = 1_000;
 
 async function balance(options: BalanceOptions, output: Output): Promise<void> {
   runAsServer();
@@ -81,13 +81,13 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
       else output.note(eventLine(event, output.noteStyle));
     },
   });
-  const balancer = await listening('balancer', formatAddress({ host, port }), starting);
+  const balancer = await wrapListenErrors('balancer', formatAddress({ host, port }), starting);
   const address = formatAddress({ host, port: balancer.port });
   const { nodes } = balancer.stats();
   const started = { address, strategy, nodes };
   output.event({ event: 'listening', ...started }, ...startedLines({ ...started, backends }, output.style));
   if (!isSecured) output.exposed('The balancer', host, 'read, change and administer everything');
-  const following = options.nodes === undefined ? follow(balancer, options) : undefined;
+  const following = options.nodes === undefined ? pollClusterFile(balancer, options) : undefined;
   const signal = await waitForStopSignal(() => balancer.cut());
   clearInterval(following);
   const draining = `Draining for up to ${drain / 1_000} s; press Ctrl-C again to close all connections.`;
@@ -109,14 +109,14 @@ function reportSlowLookups(output: Output): void {
 }
 
 /** Polls the cluster file and updates the backends when the membership changes. */
-function follow(balancer: L4Balancer, options: BalanceOptions): NodeJS.Timeout {
+function pollClusterFile(balancer: L4Balancer, options: BalanceOptions): NodeJS.Timeout {
   return setInterval(() => {
     backendsOf(options).then(
       (backends) => balancer.use(backends),
       // If the file is unreadable, keep the current backends until the next poll.
       () => undefined,
     );
-  }, FOLLOW_PERIOD_MS);
+  }, CLUSTER_FILE_POLL_MS);
 }
 
 /** Returns the nodes' direct addresses, because their advertised addresses may point at this balancer. */
@@ -134,7 +134,7 @@ async function backendsOf(options: BalanceOptions): Promise<L4Backend[]> {
   }));
 }
 
-interface Started {
+interface StartedBalancer {
   readonly address: string;
   readonly strategy: L4Strategy;
   readonly backends: readonly L4Backend[];
@@ -142,7 +142,7 @@ interface Started {
   readonly nodes: readonly L4NodeStats[];
 }
 
-function startedLines({ address, strategy, backends, nodes }: Started, style: Style): string[] {
+function startedLines({ address, strategy, backends, nodes }: StartedBalancer, style: Style): string[] {
   const rows = nodes.map(({ node, address: gRPC, state }, index) => {
     const http = backends[index]!.http;
     const check = http === undefined ? 'a TCP connection' : `http://${formatAddress(http)}/readyz`;
@@ -162,7 +162,7 @@ function startedLines({ address, strategy, backends, nodes }: Started, style: St
 function eventLine(event: L4Event, { good, bad, warning }: Style): string {
   switch (event.event) {
     case 'nodeDown':
-      return `${bad('out')}   ${event.node}: ${event.reason}; ${connections(event.cut)} cut`;
+      return `${bad('out')}   ${event.node}: ${event.reason}; ${formatConnectionCount(event.cut)} cut`;
     case 'nodeUp':
       return `${good('back')}  ${event.node}`;
     case 'nodeAdded':
@@ -183,11 +183,11 @@ function stoppedLines({ connections: all, bytes: passed, nodes }: L4Stats, style
     '',
     textTable(['node', 'connections', 'failed', 'cut (node down)', 'from clients', 'to clients'], rows, style),
     '',
-    `  ${connections(all.total)}, ${bytesText(passed.up)} from clients, ${bytesText(passed.down)} to clients; ` +
+    `  ${formatConnectionCount(all.total)}, ${bytesText(passed.up)} from clients, ${bytesText(passed.down)} to clients; ` +
       `retried on another node ${all.retried}, refused ${tooMany + noNode} (too many ${tooMany}, no node ready ${noNode})`,
   ];
 }
 
-function connections(count: number): string {
+function formatConnectionCount(count: number): string {
   return count === 1 ? '1 connection' : `${count} connections`;
 }

@@ -1,14 +1,14 @@
 /** `fulcrum cassandra`: creates and maintains the keyspace for the Apache Cassandra engine. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, type Command } from 'commander';
-import { describeCopies, initKeyspace, type InitOptions } from '../../adapters/cassandra/keyspace-init.js';
-import type { Swept } from '../../adapters/cassandra/index-sweep.js';
-import type { Step } from '../../adapters/cassandra/maintenance-session.js';
+import { describeReplication, initKeyspace, type InitOptions } from '../../adapters/cassandra/keyspace-init.js';
+import type { SweepResult } from '../../adapters/cassandra/index-sweep.js';
+import type { MaintenanceProgress } from '../../adapters/cassandra/maintenance-session.js';
 import { migrateKeyspace, sweepKeyspace } from '../../adapters/cassandra/maintenance.js';
 import { BUCKETS_MAX } from '../../adapters/cassandra/schema.js';
 import { FulcrumError } from '../../core/errors.js';
-import { addJson, wholeNumber } from '../arguments.js';
-import { example, perform } from '../program.js';
+import { addJsonOption, integerParser } from '../arguments.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress, type Progress } from '../terminal/progress.js';
 
@@ -22,39 +22,51 @@ interface MigrateOptions {
   readonly rebuild?: boolean;
 }
 
-const ADDRESS = 'cassandra://NAME:PASSWORD@HOST,HOST/KEYSPACE';
-const EVERY_S_MAX = 7 * 24 * 3_600;
+const EXAMPLE_URL = 'cassandra://NAME:PASSWORD@HOST,HOST/KEYSPACE';
+const MAX_SWEEP_INTERVAL_SECONDS = 7 * 24 * 3_600;
 /** The interval between progress lines if standard error is not a terminal. */
 const LOG_PERIOD_MS = 10_000;
 
 export function setup(command: Command): void {
   const examples = {
-    init: `cassandra init ${ADDRESS} --copies eu=3,us=3`,
-    sweep: `cassandra sweep ${ADDRESS} --every 600`,
-    migrate: `cassandra migrate ${ADDRESS} --clients-upgraded`,
+    init: `cassandra init ${EXAMPLE_URL} --copies eu=3,us=3`,
+    sweep: `cassandra sweep ${EXAMPLE_URL} --every 600`,
+    migrate: `cassandra migrate ${EXAMPLE_URL} --clients-upgraded`,
   };
-  const buckets = wholeNumber(1, BUCKETS_MAX);
-  addJson(command.command('init <address>').description('create the keyspace and its tables if they do not exist'))
-    .option('--copies <number>', 'replication factor, or one per datacenter: eu=3,us=3 (default: 3)', parseCopies)
+  const buckets = integerParser(1, BUCKETS_MAX);
+  addJsonOption(
+    command.command('init <address>').description('create the keyspace and its tables if they do not exist'),
+  )
+    .option(
+      '--copies <number>',
+      'replication factor, or one per datacenter: eu=3,us=3 (default: 3)',
+      parseReplicationFactor,
+    )
     .option('--buckets <number>', 'partitions per segment of the key index (default: 8)', buckets)
     .option('--no-index', 'create no key index: writes are cheaper, and scans fail')
-    .option('--schema <version>', 'schema version; older SDKs need 1 (default: 2)', wholeNumber(1, 2))
+    .option('--schema <version>', 'schema version; older SDKs need 1 (default: 2)', integerParser(1, 2))
     .option('--tables-only', 'create the tables in an existing keyspace')
     .addHelpText('after', example(examples.init))
-    .action(perform(init));
-  addJson(
+    .action(commandAction(init));
+  addJsonOption(
     command.command('sweep <address>').description('split, merge and clean the key index; every replica must be up'),
   )
-    .option('--every <seconds>', 'keep running, and pause this long between sweeps', wholeNumber(1, EVERY_S_MAX))
+    .option(
+      '--every <seconds>',
+      'keep running, and pause this long between sweeps',
+      integerParser(1, MAX_SWEEP_INTERVAL_SECONDS),
+    )
     .option('--buckets <number>', 'change the number of partitions per segment', buckets)
-    .addHelpText('after', example(`cassandra sweep ${ADDRESS}`, examples.sweep))
-    .action(perform(sweep));
-  addJson(command.command('migrate <address>').description('move a keyspace to schema 2 while it is in use; resumable'))
+    .addHelpText('after', example(`cassandra sweep ${EXAMPLE_URL}`, examples.sweep))
+    .action(commandAction(sweep));
+  addJsonOption(
+    command.command('migrate <address>').description('move a keyspace to schema 2 while it is in use; resumable'),
+  )
     .option('--clients-upgraded', 'confirm that every application uses an SDK that supports schema 2')
     .option('--rebuild', 'build the key index of a schema 2 keyspace again, or add one')
     .addHelpText('after', example(examples.migrate))
-    .action(perform(migrate));
-  command.addHelpText('after', example(`cassandra init ${ADDRESS}`, ...Object.values(examples)));
+    .action(commandAction(migrate));
+  command.addHelpText('after', example(`cassandra init ${EXAMPLE_URL}`, ...Object.values(examples)));
 }
 
 async function init(address: string, options: InitOptions, output: Output): Promise<void> {
@@ -66,7 +78,7 @@ async function init(address: string, options: InitOptions, output: Output): Prom
   output.result(
     made,
     ...statements.map((text) => `${text};`),
-    `The keyspace ${statements.length === 0 ? 'already has' : 'has'} schema ${schema}, replication ${describeCopies(copies)} and ${index}.`,
+    `The keyspace ${statements.length === 0 ? 'already has' : 'has'} schema ${schema}, replication ${describeReplication(copies)} and ${index}.`,
     'The keyspace is ready: pass the same address to connect() in your application.',
     ...(made.index && schema === 2
       ? ['Keep "fulcrum cassandra sweep URL --every 600" running, or the key index grows without bound.']
@@ -78,7 +90,7 @@ async function init(address: string, options: InitOptions, output: Output): Prom
 const SCHEMA_1_ADVICE = 'The key index of schema 1 grows without bound. "fulcrum cassandra migrate" replaces it.';
 
 async function sweep(address: string, { buckets, every }: SweepOptions, output: Output): Promise<void> {
-  const once = (): Promise<Swept> =>
+  const once = (): Promise<SweepResult> =>
     withProgress(output, (onProgress) => sweepKeyspace(address, { buckets, onProgress }));
   if (every === undefined) {
     const swept = await once();
@@ -97,7 +109,7 @@ async function sweep(address: string, { buckets, every }: SweepOptions, output: 
   }
 }
 
-function describeSwept({ removed, examined, rewritten, segments }: Swept): string[] {
+function describeSwept({ removed, examined, rewritten, segments }: SweepResult): string[] {
   if (segments === 0) return ['The keyspace has no key index, so it needs no sweep.'];
   return [
     `Removed ${removed} of ${examined} keys from the key index because they have no value`,
@@ -119,7 +131,10 @@ async function migrate(address: string, { clientsUpgraded, rebuild }: MigrateOpt
 }
 
 /** Shows one bar per phase on a terminal, and otherwise an occasional line on standard error. */
-async function withProgress<T>(output: Output, work: (onProgress: (step: Step) => void) => Promise<T>): Promise<T> {
+async function withProgress<T>(
+  output: Output,
+  work: (onProgress: (step: MaintenanceProgress) => void) => Promise<T>,
+): Promise<T> {
   let shown: { readonly phase: string; readonly bar: Progress } | undefined;
   let loggedMs = performance.now();
   try {
@@ -139,7 +154,7 @@ async function withProgress<T>(output: Output, work: (onProgress: (step: Step) =
 }
 
 /** Parses a replication factor: `3`, or per datacenter, `eu=3,us=2`. */
-function parseCopies(text: string): ReadonlyMap<string, number> | number {
+function parseReplicationFactor(text: string): ReadonlyMap<string, number> | number {
   if (/^[1-9]$/.test(text)) return Number(text);
   const pairs = text.split(',').map((pair) => /^([\w.-]+)=([1-9])$/.exec(pair));
   if (pairs.every((pair) => pair !== null)) return new Map(pairs.map(([, name, count]) => [name!, Number(count)]));

@@ -1,7 +1,7 @@
 /** The subcommands of `fulcrum chaos` that inject process, clock and disk faults into a node or zone. */
 import { InvalidArgumentError, type Command } from 'commander';
 import type { TargetNode } from '../../../chaos/faults/fault.js';
-import { awaitDiskLevel, healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
+import { awaitDiskLevel, describeNodeFaults, fetchNodeFaults } from '../../../chaos/faults/node-faults.js';
 import { pauseProcess, resumeProcess } from '../../../cluster/processes/signals.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { setClock, setDisk } from '../../adapters/grpc/admin/chaos-client.js';
@@ -9,12 +9,12 @@ import { permanentRefusal } from '../../core/errors.js';
 import type { ChaosState, DiskFault } from '../../ports/chaos.js';
 import type { Credentials } from '../../ports/tls.js';
 import { parseDuration, type ClusterOptions } from '../arguments.js';
-import { addNodeOrZone, findNodes, findRunningNodes, forEachNode, notRunning } from '../cluster/node-or-zone.js';
-import { example, perform } from '../program.js';
+import { addNodeOrZone, findNodes, findRunningNodes, forEachNode, notRunningResult } from '../cluster/node-or-zone.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { killNode } from './kill.js';
 
-const PPM_OF_PERCENT = 10_000;
+const PPM_PER_PERCENT = 10_000;
 
 interface SkewOptions extends ClusterOptions {
   /** Clock drift in parts per million; a positive value makes the clock run fast. */
@@ -26,7 +26,7 @@ export function addProcessFaults(chaos: Command): void {
     addNodeOrZone(chaos.command(name))
       .description(about)
       .addHelpText('after', example(`chaos ${name} n2`, `chaos ${name} eu`, `chaos ${name} n2 --json`))
-      .action(perform(action));
+      .action(commandAction(action));
   };
   add('kill', 'kill a node with SIGKILL to simulate a crash', killNode);
   add('pause', 'pause a node with SIGSTOP; its connections stay open but it does not respond', pauseNode);
@@ -40,7 +40,7 @@ export function addClockAndDiskFaults(chaos: Command): void {
     .option('--drift <percent>', 'make the clock run fast or slow, such as 5% or -1%', parseDrift)
     .addHelpText('after', example('chaos skew n2 +1h', 'chaos skew n2 0 --drift 5%', 'chaos skew n2 0 --json'))
     .action(
-      perform((name: string, offsetMs: number, options: SkewOptions, output: Output) =>
+      commandAction((name: string, offsetMs: number, options: SkewOptions, output: Output) =>
         changeClockOrDisk(name, options, output, ({ address }, credentials) =>
           setClock(address, { offsetMs, driftPpm: options.drift ?? 0 }, credentials),
         ),
@@ -54,7 +54,7 @@ export function addClockAndDiskFaults(chaos: Command): void {
       example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 full', 'chaos disk n2 healthy --json'),
     )
     .action(
-      perform((name: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
+      commandAction((name: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
         changeClockOrDisk(name, options, output, (node, credentials) => changeDisk(node, fault, credentials)),
       ),
     );
@@ -68,7 +68,7 @@ function parseOffset(text: string): number {
 
 function parseDrift(text: string): number {
   const percent = Number(/^([+-]?\d+(?:\.\d+)?)%?$/.exec(text)?.[1]);
-  if (Number.isFinite(percent) && Math.abs(percent) <= 100) return percent * PPM_OF_PERCENT;
+  if (Number.isFinite(percent) && Math.abs(percent) <= 100) return percent * PPM_PER_PERCENT;
   throw new InvalidArgumentError('The clock drift must be a percentage such as 5% or -1%.');
 }
 
@@ -81,7 +81,7 @@ function parseDisk(text: string): DiskFault {
 
 /** Sets the disk fault, and waits until the node has noticed that its disk has become full or has space again. */
 async function changeDisk(node: TargetNode, fault: DiskFault, credentials?: Credentials): Promise<ChaosState> {
-  const before = await nodeHealth(node.address, credentials);
+  const before = await fetchNodeFaults(node.address, credentials);
   const state = await setDisk(node.address, fault, credentials);
   if (fault.full !== true) {
     if (before?.full === true) await awaitDiskLevel(node, false);
@@ -95,7 +95,7 @@ async function changeDisk(node: TargetNode, fault: DiskFault, credentials?: Cred
 
 async function pauseNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
   await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
-    if (run === undefined) return notRunning(id);
+    if (run === undefined) return notRunningResult(id);
     await pauseProcess(run.pid);
     return { document: { node: id, pid: run.pid, state: 'paused' }, line: `${id} paused (pid ${run.pid})` };
   });
@@ -103,7 +103,7 @@ async function pauseNode(name: string, options: ClusterOptions, output: Output):
 
 async function resumeNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
   await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
-    if (run === undefined) return notRunning(id);
+    if (run === undefined) return notRunningResult(id);
     await resumeProcess(run.pid);
     return { document: { node: id, pid: run.pid, state: 'running' }, line: `${id} resumed (pid ${run.pid})` };
   });
@@ -119,6 +119,6 @@ async function changeClockOrDisk(
   const credentials = await clientCredentials(selection.cluster);
   await forEachNode(selection, output, async (node) => {
     const state = await change(node, credentials);
-    return { document: state, line: `${node.id}: ${healthText(state) ?? 'clock and disk are healthy'}` };
+    return { document: state, line: `${node.id}: ${describeNodeFaults(state) ?? 'clock and disk are healthy'}` };
   });
 }

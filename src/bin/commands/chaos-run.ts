@@ -5,16 +5,16 @@ import { renderVerdicts } from '../../../chaos/check.js';
 import type { ReportData } from '../../../chaos/report/report-data.js';
 import { outcomeText, summaryOf } from '../../../chaos/report/report-page.js';
 import { writeReport } from '../../../chaos/report/write-report.js';
-import { ENGINES, policiesOn, type Engine } from '../../../chaos/run/engines.js';
+import { ENGINES, supportedPolicies, type Engine } from '../../../chaos/run/engines.js';
 import { runScenario } from '../../../chaos/run/run-scenario.js';
 import { ACTION_USAGES } from '../../../chaos/scenario/actions.js';
-import { stretched, type Scenario } from '../../../chaos/scenario/scenario.js';
+import { scaleToDuration, type Scenario } from '../../../chaos/scenario/scenario.js';
 import { findScenario, shippedScenarios } from '../../../chaos/scenario/load.js';
-import { CALL_TIMEOUT_MS, compareClients, type Side } from '../../../chaos/sdk/compare.js';
+import { CALL_TIMEOUT_MS, compareClients, type ClientVariantResult } from '../../../chaos/sdk/compare.js';
 import { ATTEMPT_TIMEOUT_MS, SLOW_NODE } from '../../../chaos/sdk/node-failure-cases.js';
 import type { Policy } from '../../core/policy.js';
-import { addJson, parsePolicy, wholeNumber } from '../arguments.js';
-import { example, perform } from '../program.js';
+import { addJsonOption, parsePolicy, integerParser } from '../arguments.js';
+import { example, commandAction } from '../program.js';
 import { ChaosProgress } from '../terminal/chaos-progress.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';
@@ -34,14 +34,14 @@ const REPORT_FOLDER_DEFAULT = 'fulcrum-chaos';
 
 const SECONDS_MAX = 3_600;
 
-const EXIT_CODES_OF_RUN = `
+const RUN_EXIT_CODES_HELP = `
 This command overrides the general exit codes:
   0  all guarantees held
   1  a guarantee was violated
   2  usage error or unreadable scenario
   3  undecided: no fault took effect, nothing could be checked, or the search budget ran out`;
 
-const SCENARIO_FILES = `
+const SCENARIO_FILE_HELP = `
 A scenario file has one directive per line (explanations on the right):
   title My own
   policy PC/EC PA/EL                      one run per policy; "each" runs all four
@@ -59,8 +59,10 @@ A scenario file has one directive per line (explanations on the right):
 Actions (see \`chaos partition --help\` for the partition syntax):
   ${ACTION_USAGES.join('\n  ')}`;
 
-export function addRuns(chaos: Command): void {
-  addJson(chaos.command('run').argument('<scenario>', 'a name from `fulcrum chaos scenarios`, or a scenario file'))
+export function addScenarioCommands(chaos: Command): void {
+  addJsonOption(
+    chaos.command('run').argument('<scenario>', 'a name from `fulcrum chaos scenarios`, or a scenario file'),
+  )
     .description('run a workload under faults on a temporary cluster and check for consistency violations')
     .option(
       '--policy <policy>',
@@ -70,9 +72,9 @@ export function addRuns(chaos: Command): void {
     .option(
       '--seconds <n>',
       'duration of the run; fault times are scaled to fit (default: from the scenario)',
-      wholeNumber(5, SECONDS_MAX),
+      integerParser(5, SECONDS_MAX),
     )
-    .option('--seed <n>', 'random seed for the workload and for bit flips (default: 7)', wholeNumber(0, 2 ** 31 - 1))
+    .option('--seed <n>', 'random seed for the workload and for bit flips (default: 7)', integerParser(0, 2 ** 31 - 1))
     .option('--report <folder>', 'output folder for reports (default: fulcrum-chaos)')
     .addOption(
       new Option(
@@ -81,8 +83,8 @@ export function addRuns(chaos: Command): void {
       ).choices(['installed', 'embedded']),
     )
     .addOption(new Option('--engine <which>', 'database to test (default: fulcrum)').choices(ENGINES))
-    .addHelpText('after', SCENARIO_FILES)
-    .addHelpText('after', EXIT_CODES_OF_RUN)
+    .addHelpText('after', SCENARIO_FILE_HELP)
+    .addHelpText('after', RUN_EXIT_CODES_HELP)
     .addHelpText(
       'after',
       example(
@@ -92,21 +94,23 @@ export function addRuns(chaos: Command): void {
       ),
     )
     .action(
-      perform((scenario: string, options: ChaosRunOptions, output: Output) => chaosRun(scenario, options, output)),
+      commandAction((scenario: string, options: ChaosRunOptions, output: Output) =>
+        chaosRun(scenario, options, output),
+      ),
     );
-  addJson(chaos.command('scenarios'))
+  addJsonOption(chaos.command('scenarios'))
     .description('list the built-in fault scenarios')
     .addHelpText('after', example('chaos scenarios'))
-    .action(perform(listScenarios));
-  addJson(chaos.command('sdk'))
+    .action(commandAction(listScenarios));
+  addJsonOption(chaos.command('sdk'))
     .description('compare clients with and without circuit breakers and hedging while one node is faulty')
-    .option('--seed <n>', 'random seed for the workload (default: 7)', wholeNumber(0, 2 ** 31 - 1))
-    .addHelpText('after', EXIT_CODES_OF_RUN)
+    .option('--seed <n>', 'random seed for the workload (default: 7)', integerParser(0, 2 ** 31 - 1))
+    .addHelpText('after', RUN_EXIT_CODES_HELP)
     .addHelpText('after', example('chaos sdk', 'chaos sdk --json'))
-    .action(perform(compareSdk));
+    .action(commandAction(compareSdk));
 }
 
-interface Reported {
+interface SavedReport {
   readonly report: ReportData;
   readonly folder: string;
 }
@@ -119,12 +123,12 @@ export async function chaosRun(
   run: typeof runScenario = runScenario,
 ): Promise<ExitCode> {
   const written = await findScenario(name);
-  const scenario = stretched(written, options.seconds ?? written.seconds);
+  const scenario = scaleToDuration(written, options.seconds ?? written.seconds);
   const { engine } = options;
-  const policies = policiesOn(engine, options.policy === undefined ? scenario.policies : [options.policy]);
-  const reported: Reported[] = [];
+  const policies = supportedPolicies(engine, options.policy === undefined ? scenario.policies : [options.policy]);
+  const reported: SavedReport[] = [];
   for (const policy of policies) reported.push(await runOne(scenario, policy, options, output, run));
-  const all = reported.map(({ report, folder }) => documentOf(report, folder));
+  const all = reported.map(({ report, folder }) => reportToJson(report, folder));
   output.result(
     policies.length === 1 ? all[0] : { runs: all },
     ...(policies.length === 1 ? [] : overview(reported, output)),
@@ -138,7 +142,7 @@ async function runOne(
   options: ChaosRunOptions,
   output: Output,
   run: typeof runScenario,
-): Promise<Reported> {
+): Promise<SavedReport> {
   const { seed = SEED_DEFAULT, toxiproxy, engine } = options;
   output.note(output.noteStyle.bold(`${scenario.title}, ${policy}, ${scenario.seconds} s, seed ${seed}`));
   const progress = new ChaosProgress(output, scenario.seconds);
@@ -170,11 +174,11 @@ function linesOf(report: ReportData, verdicts: string, folder: string, { style }
 }
 
 /** Returns the `--json` document: the report without the chart data. */
-function documentOf({ moments, groups: _, ...report }: ReportData, folder: string): object {
+function reportToJson({ moments, groups: _, ...report }: ReportData, folder: string): object {
   return { ...report, moments: moments.length, folder };
 }
 
-function overview(reported: readonly Reported[], { style }: Output): string[] {
+function overview(reported: readonly SavedReport[], { style }: Output): string[] {
   const rows = reported.map(({ report: { policy, verdict, totals, convergedMs } }) => [
     policy,
     verdict,
@@ -228,7 +232,7 @@ async function compareSdk(options: { readonly seed?: number | undefined }, outpu
   return undecided.length > 0 ? EXIT.failed : EXIT.done;
 }
 
-const CLIENT_LABELS: Readonly<Record<Side['resilience'], string>> = {
+const CLIENT_LABELS: Readonly<Record<ClientVariantResult['resilience'], string>> = {
   off: 'retries',
   breakers: '+ breakers',
   on: '+ hedging',
@@ -236,7 +240,7 @@ const CLIENT_LABELS: Readonly<Record<Side['resilience'], string>> = {
 
 const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
 
-function rowOf(side: Side): string[] {
+function rowOf(side: ClientVariantResult): string[] {
   return [
     side.situation,
     CLIENT_LABELS[side.resilience],
@@ -247,8 +251,8 @@ function rowOf(side: Side): string[] {
   ];
 }
 
-function breakerSummary(sides: readonly Side[]): string {
-  const onTime = (resilience: Side['resilience']): string =>
+function breakerSummary(sides: readonly ClientVariantResult[]): string {
+  const onTime = (resilience: ClientVariantResult['resilience']): string =>
     percent(sides.find((side) => side.situation === SLOW_NODE.name && side.resilience === resilience)!.onTime);
   return `  With a slow node, ${onTime('off')} of calls were on time without circuit breakers, and ${onTime('breakers')} with them.`;
 }

@@ -2,23 +2,23 @@
 import type { Command } from 'commander';
 import { ChaosControls } from '../../../chaos/chaos-controls.js';
 import { attachNetwork, readChaosFile, type ChaosFile } from '../../../chaos/chaos-file.js';
-import { flippedBitsOf, scrubText } from '../../../chaos/faults/bit-flips.js';
-import { nodeHealth } from '../../../chaos/faults/node-faults.js';
+import { countFlippedBits, scrubText } from '../../../chaos/faults/bit-flips.js';
+import { fetchNodeFaults } from '../../../chaos/faults/node-faults.js';
 import { toxicText, type Network, type PlacedToxic } from '../../../chaos/network.js';
 import { healAllFaults } from '../../../chaos/heal-cluster.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { permanentRefusal } from '../../core/errors.js';
-import { addCluster, parseDurationOrZero, wholeNumber, type ClusterOptions } from '../arguments.js';
+import { addClusterOptions, parseDurationOrZero, integerParser, type ClusterOptions } from '../arguments.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
 import { zoneLatencyLines, zoneLatencyOf } from '../cluster/zone-latency-report.js';
-import { faultsText, processesOf, targetsOf } from '../console/node-faults.js';
-import { example, perform } from '../program.js';
+import { faultsText, createProcessControls, faultTargetsOf } from '../console/node-faults.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
-import { addBitFlips } from './chaos-flip-bits.js';
+import { addFlipBitsCommand } from './chaos-flip-bits.js';
 import { addClockAndDiskFaults, addProcessFaults } from './chaos-nodes.js';
-import { addRuns } from './chaos-run.js';
+import { addScenarioCommands } from './chaos-run.js';
 
 const KB_PER_SECOND_MAX = 10_000_000;
 
@@ -31,7 +31,7 @@ interface ClientOptions extends ClusterOptions {
   readonly zone?: string | undefined;
 }
 
-const EXPRESSIONS = `
+const PARTITION_SYNTAX_HELP = `
 Expressions (combine several with commas):
   n1 | n2 n3     block all traffic between the groups
   n1 > n2        block traffic from n1 to n2, in that direction only
@@ -50,72 +50,76 @@ export function setup(chaos: Command): void {
       example('up --chaos --detach', 'chaos partition "n1 | n2 n3"', 'chaos heal', 'chaos run split-brain'),
     );
   addNetworkFaults(chaos);
-  addCluster(chaos.command('client').argument('<name>', 'name of the application in faults, such as app1'))
+  addClusterOptions(chaos.command('client').argument('<name>', 'name of the application in faults, such as app1'))
     .description('give an application its own node addresses, so that network faults can name it')
     .option('--zone <zone>', "the application's zone (default: the first zone)")
     .addHelpText('after', example('chaos client app1', 'chaos client app2 --zone us --json'))
-    .action(perform(nameClient));
+    .action(commandAction(createNamedClient));
   addProcessFaults(chaos);
-  addCluster(chaos.command('heal'))
+  addClusterOptions(chaos.command('heal'))
     .description(
       'remove all faults: restore the network, resume and restart nodes, reset clocks and disks, repair flipped bits',
     )
     .addHelpText('after', example('chaos heal', 'chaos heal --json'))
-    .action(perform(heal));
-  addCluster(chaos.command('status'))
+    .action(commandAction(heal));
+  addClusterOptions(chaos.command('status'))
     .description('show the active faults and the Toxiproxy in use')
     .addHelpText('after', example('chaos status', 'chaos status --json'))
-    .action(perform(status));
+    .action(commandAction(status));
   addClockAndDiskFaults(chaos);
-  addBitFlips(chaos);
-  addRuns(chaos);
+  addFlipBitsCommand(chaos);
+  addScenarioCommands(chaos);
 }
 
 function addNetworkFaults(chaos: Command): void {
-  addCluster(chaos.command('partition').argument('<expression>', 'the network links to block, such as "n1 | n2 n3"'))
+  addClusterOptions(
+    chaos.command('partition').argument('<expression>', 'the network links to block, such as "n1 | n2 n3"'),
+  )
     .description('partition the network, replacing any previous partition')
-    .addHelpText('after', EXPRESSIONS)
+    .addHelpText('after', PARTITION_SYNTAX_HELP)
     .addHelpText(
       'after',
       example('chaos partition "n1 | n2 n3"', 'chaos partition "n1 > n2"', 'chaos partition "isolate n2" --json'),
     )
     .action(
-      perform((expression: string, options: ClusterOptions, output: Output) =>
+      commandAction((expression: string, options: ClusterOptions, output: Output) =>
         changeNetwork(options, output, (controls) => controls.partition(expression)),
       ),
     );
-  addDirection(chaos.command('latency'))
+  addFromToArguments(chaos.command('latency'))
     .argument('<time>', 'network delay to add, such as 100ms; 0ms removes the delay', parseDurationOrZero)
     .description('delay traffic in one direction')
     .option('--jitter <time>', 'maximum random variation of the delay, such as 20ms', parseDurationOrZero)
     .addHelpText('after', example('chaos latency n1 n2 100ms', 'chaos latency "*" "*" 20ms --jitter 5ms --json'))
     .action(
-      perform((from: string, to: string, ms: number, options: LatencyOptions, output: Output) =>
+      commandAction((from: string, to: string, ms: number, options: LatencyOptions, output: Output) =>
         changeNetwork(options, output, (controls) => controls.latency({ from, to, ms, jitterMs: options.jitter })),
       ),
     );
-  addDirection(chaos.command('bandwidth'))
-    .argument('<rate>', 'bandwidth limit in KB/s per connection', wholeNumber(1, KB_PER_SECOND_MAX))
+  addFromToArguments(chaos.command('bandwidth'))
+    .argument('<rate>', 'bandwidth limit in KB/s per connection', integerParser(1, KB_PER_SECOND_MAX))
     .description('limit bandwidth in one direction')
     .addHelpText('after', example('chaos bandwidth n1 n2 100', 'chaos bandwidth clients n1 50 --json'))
     .action(
-      perform((from: string, to: string, kbPerSecond: number, options: ClusterOptions, output: Output) =>
+      commandAction((from: string, to: string, kbPerSecond: number, options: ClusterOptions, output: Output) =>
         changeNetwork(options, output, (controls) => controls.bandwidth({ from, to, kbPerSecond })),
       ),
     );
-  addDirection(chaos.command('resets'))
+  addFromToArguments(chaos.command('resets'))
     .description('reset every connection that carries data from the sender to the receiver')
     .addHelpText('after', example('chaos resets n1 n2', 'chaos resets clients n1 --json'))
     .action(
-      perform((from: string, to: string, options: ClusterOptions, output: Output) =>
+      commandAction((from: string, to: string, options: ClusterOptions, output: Output) =>
         changeNetwork(options, output, (controls) => controls.resets({ from, to })),
       ),
     );
 }
 
-function addDirection(command: Command): Command {
+function addFromToArguments(command: Command): Command {
   const sender = 'sender: a node ID, a zone, a named client, `clients` for all clients, or `*` for all nodes';
-  return addCluster(command.argument('<from>', sender).argument('<to>', 'receiver, in the same form as the sender'));
+  return addClusterOptions(
+    command.argument('<from>', sender).argument('<to>', 'receiver, in the same form as the sender'),
+  );
 }
 
 /** Applies a network change and prints the active network faults. */
@@ -129,7 +133,7 @@ async function changeNetwork(
   await change(
     new ChaosControls({
       targets: cluster.topology.nodes,
-      processes: processesOf(cluster),
+      processes: createProcessControls(cluster),
       network,
       credentials: await clientCredentials(cluster),
     }),
@@ -146,7 +150,7 @@ async function requireNetwork(cluster: ClusterFile): Promise<Network> {
 }
 
 /** Creates a named client's proxies, unless they exist, and prints the options with which to connect to them. */
-async function nameClient(name: string, options: ClientOptions, output: Output): Promise<void> {
+async function createNamedClient(name: string, options: ClientOptions, output: Output): Promise<void> {
   const before = await requireNetwork(await locateCluster(options));
   const network = await before.withClient({ name, zone: options.zone });
   const nodes = network.nodes.map((id) => network.address(name, id));
@@ -163,14 +167,14 @@ async function nameClient(name: string, options: ClientOptions, output: Output):
 /** Removes all faults, resumes paused nodes and restarts stopped ones. */
 async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const cluster = await locateCluster(options);
-  const processes = processesOf(cluster);
+  const processes = createProcessControls(cluster);
   const { nodes, name } = cluster.topology;
   const network = await attachNetwork(cluster);
   const faults = (await network?.toxics()) ?? [];
   const resumed = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'paused');
   const started = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'down');
   const credentials = await clientCredentials(cluster);
-  const scrubbed = await healAllFaults({ targets: targetsOf(cluster), processes, network, credentials });
+  const scrubbed = await healAllFaults({ targets: faultTargetsOf(cluster), processes, network, credentials });
   const did = [
     faults.length === 0 ? '' : `${faults.length} network fault${faults.length === 1 ? '' : 's'} removed`,
     resumed.length === 0 ? '' : `${resumed.join(', ')} resumed`,
@@ -188,7 +192,7 @@ async function heal(options: ClusterOptions, output: Output): Promise<void> {
 
 async function status(options: ClusterOptions, output: Output): Promise<void> {
   const cluster = await locateCluster(options);
-  const processes = processesOf(cluster);
+  const processes = createProcessControls(cluster);
   const { name } = cluster.topology;
   const file = readChaosFile(cluster);
   const network = await attachNetwork(cluster);
@@ -197,10 +201,11 @@ async function status(options: ClusterOptions, output: Output): Promise<void> {
   const zoneLatency = zoneLatencyOf(network);
   const credentials = await clientCredentials(cluster);
   const states = await Promise.all(
-    targetsOf(cluster).map(async ({ id, zone, address, dataFolder }) => {
+    faultTargetsOf(cluster).map(async ({ id, zone, address, dataFolder }) => {
       const state = processes.state(id);
-      const health = state === 'running' ? await nodeHealth(address, credentials).catch(() => undefined) : undefined;
-      return { id, zone, state, inside: faultsText(health, await flippedBitsOf({ dataFolder })) ?? null };
+      const health =
+        state === 'running' ? await fetchNodeFaults(address, credentials).catch(() => undefined) : undefined;
+      return { id, zone, state, inside: faultsText(health, await countFlippedBits({ dataFolder })) ?? null };
     }),
   );
   const toxiproxy = file === undefined ? null : { kind: file.kind, url: file.url };

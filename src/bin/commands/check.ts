@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { check, renderVerdicts, type CheckResult, type Outcome } from '../../../chaos/check.js';
 import { timelineHtml, timelineText } from '../../../chaos/report/timeline.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
-import { addJson, wholeNumber } from '../arguments.js';
+import { addJsonOption, integerParser } from '../arguments.js';
 import { readHistoryFile } from '../history-file.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';
 
@@ -25,14 +25,14 @@ This command overrides the general exit codes:
   2  the history could not be read, or the HTML page could not be written
   3  undecided: nothing could be checked, or the search budget ran out`;
 
-const EXIT_OF: Readonly<Record<Outcome, ExitCode>> = {
+const EXIT_CODE_BY_VERDICT: Readonly<Record<Outcome, ExitCode>> = {
   valid: EXIT.done,
   invalid: EXIT.notFound,
   undecided: EXIT.failed,
 };
 
 export function setup(command: Command): void {
-  addJson(
+  addJsonOption(
     command.argument(
       '<file>',
       'file of recorded operations (NDJSON or a Jepsen register log), or "-" for standard input',
@@ -41,17 +41,17 @@ export function setup(command: Command): void {
     .option(
       '--replicas <n>',
       'replicas per key, used to verify the acknowledgement counts that responses report',
-      wholeNumber(1, REPLICAS_MAX),
+      integerParser(1, REPLICAS_MAX),
     )
     .option(
       '--budget <n>',
       'maximum states to search per key or group of keys before reporting "undecided"',
-      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+      integerParser(1, Number.MAX_SAFE_INTEGER),
     )
     .option('--html <file>', 'write the timeline of the first counterexample as an HTML page')
     .addHelpText('after', EXIT_CODES_OF_CHECK)
     .addHelpText('after', example('check history.ndjson --replicas 3', 'check etcd_000.log --html counterexample.html'))
-    .action(perform(checkFile));
+    .action(commandAction(checkFile));
 }
 
 /**
@@ -60,14 +60,14 @@ export function setup(command: Command): void {
  */
 async function checkFile(file: string, options: CheckOptions, output: Output): Promise<ExitCode> {
   try {
-    return await judge(file, options, output);
+    return await checkAndReport(file, options, output);
   } catch (cause) {
     if (cause instanceof FulcrumError) throw cause;
     throw invalidArgument(`${file} cannot be checked: ${messageOf(cause)}`, cause);
   }
 }
 
-async function judge(file: string, options: CheckOptions, output: Output): Promise<ExitCode> {
+async function checkAndReport(file: string, options: CheckOptions, output: Output): Promise<ExitCode> {
   const { replicas, budget, html } = options;
   const events = await readHistoryFile(file);
   const result = check(events, { replicas, budget });
@@ -81,7 +81,7 @@ async function judge(file: string, options: CheckOptions, output: Output): Promi
     if (counterexample === undefined) output.note(`There is no counterexample to draw, so ${html} was not written.`);
     else await writeFile(html, timelineHtml(counterexample));
   }
-  return EXIT_OF[result.verdict];
+  return EXIT_CODE_BY_VERDICT[result.verdict];
 }
 
 function firstCounterexample({ verdicts }: CheckResult) {

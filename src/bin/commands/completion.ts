@@ -5,19 +5,19 @@ import { fileURLToPath } from 'node:url';
 import { Argument, type Command } from 'commander';
 import { LEVELS } from '../../core/level.js';
 import { POLICIES } from '../../core/policy.js';
-import { addJson } from '../arguments.js';
-import { perform } from '../program.js';
+import { addJsonOption } from '../arguments.js';
+import { commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 /** The command that loads the tab completion script, for each supported shell. */
-const EVALUATED = {
+const SETUP_LINE_BY_SHELL = {
   bash: 'eval "$(npx fulcrum completion bash)"',
   zsh: 'eval "$(npx fulcrum completion zsh)"',
   fish: 'npx fulcrum completion fish | source',
 } as const;
 
-type Shell = keyof typeof EVALUATED;
-const SHELLS = Object.keys(EVALUATED) as readonly Shell[];
+type Shell = keyof typeof SETUP_LINE_BY_SHELL;
+const SHELLS = Object.keys(SETUP_LINE_BY_SHELL) as readonly Shell[];
 
 const HELP_DETAILS = `
 The script also lets you run "fulcrum" without npx. To load it in every shell,
@@ -25,13 +25,13 @@ add the line to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish, replacing
 "npx fulcrum" with the command's full path.`;
 
 export function setup(command: Command): void {
-  addJson(
+  addJsonOption(
     command.addArgument(new Argument('<shell>', 'the shell to generate the completion script for').choices(SHELLS)),
   )
-    .addHelpText('after', `\nExample:\n${SHELLS.map((shell) => `  $ ${EVALUATED[shell]}`).join('\n')}`)
+    .addHelpText('after', `\nExample:\n${SHELLS.map((shell) => `  $ ${SETUP_LINE_BY_SHELL[shell]}`).join('\n')}`)
     .addHelpText('after', HELP_DETAILS)
     .action(
-      perform(async (shell: Shell, _options: object, output: Output) => {
+      commandAction(async (shell: Shell, _options: object, output: Output) => {
         const script = completionScript(shell);
         output.result({ shell, script }, script.trimEnd());
       }),
@@ -41,38 +41,38 @@ export function setup(command: Command): void {
 /** Returns the command that loads completion in the user's shell, falling back to bash. */
 export function setupLine(): string {
   const own = basename(process.env['SHELL'] ?? '');
-  return EVALUATED[SHELLS.find((shell) => shell === own) ?? 'bash'];
+  return SETUP_LINE_BY_SHELL[SHELLS.find((shell) => shell === own) ?? 'bash'];
 }
 
 /** The commands and their options, written by scripts/bundle.mjs. */
-const WORDS = new URL('../completion.json', import.meta.url);
+const COMPLETIONS_FILE = new URL('../completion.json', import.meta.url);
 const LAUNCHER = fileURLToPath(new URL('../../../../src/bin/fulcrum.mjs', import.meta.url));
 
 /** Placeholders that the shell scripts replace with node IDs or file names when the user presses Tab. */
-const NODES = '@nodes';
-const FILES = '@files';
+const NODES_PLACEHOLDER = '@nodes';
+const FILES_PLACEHOLDER = '@files';
 
 /** Tab completion candidates for each argument placeholder, such as `node` in `--id <node>`. */
-const TAKES: Readonly<Record<string, readonly string[]>> = {
+const CHOICES_BY_ARGUMENT: Readonly<Record<string, readonly string[]>> = {
   level: LEVELS,
   policy: POLICIES,
-  node: [NODES],
-  from: [NODES, 'clients'],
-  to: [NODES, 'clients'],
-  file: [FILES],
-  folder: [FILES],
+  node: [NODES_PLACEHOLDER],
+  from: [NODES_PLACEHOLDER, 'clients'],
+  to: [NODES_PLACEHOLDER, 'clients'],
+  file: [FILES_PLACEHOLDER],
+  folder: [FILES_PLACEHOLDER],
 };
 
-interface CommandWords {
+interface CommandCompletions {
   /** The full command name, such as `get` or `chaos pause`. */
   readonly path: string;
   readonly about: string;
-  readonly options: readonly OptionWords[];
+  readonly options: readonly OptionCompletions[];
   /** Positional completions: subcommands or argument values. */
   readonly words: readonly string[];
 }
 
-interface OptionWords {
+interface OptionCompletions {
   readonly flag: string;
   readonly about: string;
   readonly takes: readonly string[];
@@ -80,27 +80,27 @@ interface OptionWords {
 }
 
 /** Collects each command's completions. Runs at build time, because loading all commands would slow shell startup. */
-export function completionWords(program: Command): CommandWords[] {
+export function completionWords(program: Command): CommandCompletions[] {
   return program.commands.flatMap((command) => [
-    wordsOf(command, ''),
-    ...command.commands.map((one) => wordsOf(one, `${command.name()} `)),
+    completionsOf(command, ''),
+    ...command.commands.map((one) => completionsOf(one, `${command.name()} `)),
   ]);
 }
 
 function completionScript(shell: Shell): string {
-  const commands = JSON.parse(readFileSync(WORDS, 'utf8')) as CommandWords[];
-  return shell === 'fish' ? fishScript(commands) : bashScript(commands, shell === 'zsh' ? ZSH_FIRST : '');
+  const commands = JSON.parse(readFileSync(COMPLETIONS_FILE, 'utf8')) as CommandCompletions[];
+  return shell === 'fish' ? fishScript(commands) : bashScript(commands, shell === 'zsh' ? ZSH_PREAMBLE : '');
 }
 
-function wordsOf(command: Command, before: string): CommandWords {
-  const choices = command.registeredArguments.flatMap((one) => one.argChoices ?? TAKES[one.name()] ?? []);
+function completionsOf(command: Command, before: string): CommandCompletions {
+  const choices = command.registeredArguments.flatMap((one) => one.argChoices ?? CHOICES_BY_ARGUMENT[one.name()] ?? []);
   return {
     path: `${before}${command.name()}`,
     about: command.description(),
     options: [
       ...command.options.map(({ flags, long, description, argChoices }) => {
         const place = /<(.+)>/.exec(flags)?.[1];
-        const takes = argChoices ?? TAKES[place ?? ''] ?? [];
+        const takes = argChoices ?? CHOICES_BY_ARGUMENT[place ?? ''] ?? [];
         return { flag: long!, about: description, takes, hasValue: place !== undefined };
       }),
       { flag: '--help', about: 'print help', takes: [], hasValue: false },
@@ -110,21 +110,21 @@ function wordsOf(command: Command, before: string): CommandWords {
 }
 
 /** Quotes a string for bash, zsh and fish. */
-function quoted(text: string): string {
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-const ZSH_FIRST = `(( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
+const ZSH_PREAMBLE = `(( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
 autoload -Uz bashcompinit && bashcompinit
 `;
 
 /** Generates a script compatible with bash 3.2, which macOS ships. zsh runs it through bashcompinit. */
-function bashScript(commands: readonly CommandWords[], first: string): string {
+function bashScript(commands: readonly CommandCompletions[], first: string): string {
   const top = commands.filter(({ path }) => !path.includes(' ')).map(({ path }) => path);
   const groups = commands.filter(({ path }) => commands.some((one) => one.path.startsWith(`${path} `)));
   const options = new Map(commands.flatMap((one) => one.options).map((option) => [option.flag, option]));
   const values = [...options.values()].filter(({ hasValue }) => hasValue);
-  return `${first}command -v fulcrum >/dev/null || fulcrum() { node ${quoted(LAUNCHER)} "$@"; }
+  return `${first}command -v fulcrum >/dev/null || fulcrum() { node ${shellQuote(LAUNCHER)} "$@"; }
 
 _fulcrum_nodes() {
   local file=\${FULCRUM_CLUSTER:-.fulcrum} index
@@ -152,37 +152,37 @@ ${values.map(({ flag, takes }) => `      ${flag}) options= words='${takes.join('
     [[ $current == -* ]] && words=$options
   fi
   COMPREPLY=()
-  if [[ $words == *${FILES}* ]]; then
+  if [[ $words == *${FILES_PLACEHOLDER}* ]]; then
     compopt -o filenames 2>/dev/null
     COMPREPLY=($(compgen -f -- "$current"))
     return
   fi
-  [[ $words == *${NODES}* ]] && words="\${words/${NODES}/} $(_fulcrum_nodes)"
+  [[ $words == *${NODES_PLACEHOLDER}* ]] && words="\${words/${NODES_PLACEHOLDER}/} $(_fulcrum_nodes)"
   COMPREPLY=($(compgen -W "$words" -- "$current"))
 }
 complete -F _fulcrum fulcrum
 `;
 }
 
-function fishScript(commands: readonly CommandWords[]): string {
+function fishScript(commands: readonly CommandCompletions[]): string {
   const taken = (words: readonly string[]): string => {
-    const text = words.map((word) => (word === NODES ? '(_fulcrum_nodes)' : word)).join(' ');
-    return words.includes(FILES) ? '-rF' : `-xa ${quoted(text)}`;
+    const text = words.map((word) => (word === NODES_PLACEHOLDER ? '(_fulcrum_nodes)' : word)).join(' ');
+    return words.includes(FILES_PLACEHOLDER) ? '-rF' : `-xa ${shellQuote(text)}`;
   };
   const lines = commands.flatMap(({ path, about, options, words }) => {
     const [name, group = ''] = path.split(' ').reverse();
     const within = `complete -c fulcrum -n '_fulcrum_within ${path}'`;
     const isGroup = commands.some((one) => one.path.startsWith(`${path} `));
     return [
-      `complete -c fulcrum -n '_fulcrum_after ${group}' -a ${name} -d ${quoted(about)}`,
+      `complete -c fulcrum -n '_fulcrum_after ${group}' -a ${name} -d ${shellQuote(about)}`,
       ...(words.length === 0 || isGroup ? [] : [`${within} ${taken(words)}`]),
       ...options.map(
         (option) =>
-          `${within} -l ${option.flag.slice(2)}${option.hasValue ? ` ${taken(option.takes)}` : ''} -d ${quoted(option.about)}`,
+          `${within} -l ${option.flag.slice(2)}${option.hasValue ? ` ${taken(option.takes)}` : ''} -d ${shellQuote(option.about)}`,
       ),
     ];
   });
-  return `type -q fulcrum; or function fulcrum; node ${quoted(LAUNCHER)} $argv; end
+  return `type -q fulcrum; or function fulcrum; node ${shellQuote(LAUNCHER)} $argv; end
 
 function _fulcrum_nodes
   set -l file (test -n "$FULCRUM_CLUSTER"; and echo $FULCRUM_CLUSTER; or echo .fulcrum)

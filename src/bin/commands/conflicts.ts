@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { toJson } from '../../core/values/json-value.js';
 import type { ConflictLedger, ReportedConflict, ReportedSide } from '../../index.js';
-import { addNodes, wholeNumber, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, integerParser, type NodesOptions } from '../arguments.js';
 import { withAdmin } from '../cluster/with-connection.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { shownKey, truncateLine } from '../terminal/terminal-text.js';
+import { displayKey, truncateLine } from '../terminal/terminal-text.js';
 import { textTable } from '../terminal/text-table.js';
 
 interface ConflictsOptions extends NodesOptions {
@@ -22,11 +22,11 @@ are listed for 7 days, with values of up to 4 KiB.
   possible   unknown, for example because the key was written many times since`;
 
 export function setup(command: Command): void {
-  addNodes(command)
-    .option('--limit <number>', 'maximum number of conflicts to list (default: 1000)', wholeNumber(1, 1_000_000))
+  addConnectionOptions(command)
+    .option('--limit <number>', 'maximum number of conflicts to list (default: 1000)', integerParser(1, 1_000_000))
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('conflicts', 'conflicts --json | jq .conflicts[].key'))
-    .action(perform(listConflicts));
+    .action(commandAction(listConflicts));
 }
 
 async function listConflicts(options: ConflictsOptions, output: Output): Promise<void> {
@@ -34,15 +34,15 @@ async function listConflicts(options: ConflictsOptions, output: Output): Promise
   const { conflicts, more, missing } = ledger;
   if (missing.length > 0 && !output.json)
     output.note(output.noteStyle.warning(`${missing.join(', ')} did not answer, so the list may be incomplete.`));
-  output.result({ conflicts: conflicts.map(documentOf), more, missing }, ...linesOf(ledger, output));
+  output.result({ conflicts: conflicts.map(conflictToJson), more, missing }, ...linesOf(ledger, output));
 }
 
 function linesOf({ conflicts, more }: ConflictLedger, { style }: Output): string[] {
   if (conflicts.length === 0) return ['No acknowledged write was discarded in the last 7 days.'];
   const rows = conflicts.map((conflict) => [
-    truncateLine(shownKey(conflict.key), SHOWN_CHARACTERS),
-    describeSide(conflict.discarded),
-    describeSide(conflict.winner),
+    truncateLine(displayKey(conflict.key), SHOWN_CHARACTERS),
+    describeWrittenValue(conflict.discarded),
+    describeWrittenValue(conflict.winner),
     conflict.certain ? style.bad('certain') : 'possible',
     conflict.heldBy.join(', '),
     new Date(conflict.seenAtMs).toISOString(),
@@ -52,17 +52,17 @@ function linesOf({ conflicts, more }: ConflictLedger, { style }: Output): string
 }
 
 /** Converts a conflict for `--json`. Values that were too large to retain are omitted. */
-function documentOf({ discarded, winner, seenAtMs, ...rest }: ReportedConflict): object {
+function conflictToJson({ discarded, winner, seenAtMs, ...rest }: ReportedConflict): object {
   const seenAt = new Date(seenAtMs).toISOString();
-  return { ...rest, seenAt, discarded: sideDocument(discarded), winner: sideDocument(winner) };
+  return { ...rest, seenAt, discarded: conflictingWriteToJson(discarded), winner: conflictingWriteToJson(winner) };
 }
 
-function sideDocument({ value, writtenAtMs, ...rest }: ReportedSide): object {
+function conflictingWriteToJson({ value, writtenAtMs, ...rest }: ReportedSide): object {
   const kept = value === undefined ? {} : { value: toJson(value) };
   return { ...rest, ...kept, writtenAt: new Date(writtenAtMs).toISOString() };
 }
 
-function describeSide({ value, deleted, valueBytes }: ReportedSide): string {
+function describeWrittenValue({ value, deleted, valueBytes }: ReportedSide): string {
   if (deleted) return '(deleted)';
   return value === undefined ? `(${valueBytes} bytes)` : truncateLine(JSON.stringify(toJson(value)), SHOWN_CHARACTERS);
 }

@@ -2,13 +2,13 @@ import type { Command } from 'commander';
 import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { messageOf, permanentRefusal } from '../../core/errors.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
-import { addNodes, wholeNumber, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, integerParser, type NodesOptions } from '../arguments.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
-import { servedTls, usesClusterFile } from '../cluster/locate-cluster.js';
+import { loadServerTls, usesClusterFile } from '../cluster/locate-cluster.js';
 import { locateObservedNodes } from '../cluster/observed-nodes.js';
-import { attachedTarget } from '../console/console-target.js';
+import { attachToCluster } from '../console/console-target.js';
 import { serveConsole, type RunningConsole } from '../console/start-console.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
@@ -20,13 +20,13 @@ interface ConsoleOptions extends NodesOptions {
 }
 
 export function setup(command: Command): void {
-  addNodes(command, 'of one or more nodes, instead of a cluster file')
-    .option('--port <port>', 'port of the console (default: the first free port from 7600)', wholeNumber(0, 65_535))
+  addConnectionOptions(command, 'of one or more nodes, instead of a cluster file')
+    .option('--port <port>', 'port of the console (default: the first free port from 7600)', integerParser(0, 65_535))
     .option('--host <host>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'let other machines use the console without TLS')
     .addHelpText('after', example('console', 'console --nodes db1:7401 --port 8080', 'console --cluster prod --json'))
     .addHelpText('after', '\nTo connect as a user, set FULCRUM_URL to fulcrum://NAME:SECRET@HOST:PORT/?tls=FOLDER.')
-    .action(perform(runConsole));
+    .action(commandAction(runConsole));
 }
 
 async function runConsole(options: ConsoleOptions, output: Output): Promise<void> {
@@ -34,12 +34,12 @@ async function runConsole(options: ConsoleOptions, output: Output): Promise<void
   const { host, port } = options;
   const observed = await locateObservedNodes(options);
   const { credentials } = observed;
-  const tls = !isLoopback(host) && usesClusterFile(options) ? await servedTls(options) : undefined;
+  const tls = !isLoopback(host) && usesClusterFile(options) ? await loadServerTls(options) : undefined;
   // Remote visitors always need the console's token, whether or not the cluster has users.
   checkSecureBind('The console', options, tls !== undefined, false);
   const pool = new AdminPool(credentials);
   try {
-    const source = await attachedTarget(pool, observed);
+    const source = await attachToCluster(pool, observed);
     const running = await serveConsole({ source, credentials, isStandalone: true, host, port, tls }).catch(
       explainListenError,
     );

@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
 import type { Client, CountOptions } from '../../index.js';
-import { addClient, type ClientFlags } from '../arguments.js';
+import { addClientOptions, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
-import { example, perform } from '../program.js';
-import { addRange, prefixOf, type RangeFlags } from '../range-arguments.js';
+import { example, commandAction } from '../program.js';
+import { addKeyRangeOptions, prefixOf, type RangeFlags } from '../range-arguments.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
 
 export function setup(command: Command): void {
-  addRange(addClient(command), 'count')
+  addKeyRangeOptions(addClientOptions(command), 'count')
     .addHelpText('after', example('count user/', 'count --from order/2024 --to order/2025 --json'))
     .addHelpText('after', '\nCounting lists the keys, so its time grows with their number.')
-    .action(perform(printCount));
+    .action(commandAction(printCount));
 }
 
 async function printCount(prefix: string | undefined, flags: ClientFlags & RangeFlags, output: Output): Promise<void> {

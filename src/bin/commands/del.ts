@@ -1,10 +1,10 @@
 import { Option, type Command } from 'commander';
-import { addClient } from '../arguments.js';
+import { addClientOptions } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { showWritten } from '../terminal/receipt-line.js';
-import { shownKey } from '../terminal/terminal-text.js';
+import { printWriteResult } from '../terminal/receipt-line.js';
+import { displayKey } from '../terminal/terminal-text.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { DelPrefixFlags } from './del-prefix.js';
 
@@ -16,7 +16,7 @@ interface DelOptions extends DelPrefixFlags {
 }
 
 export function setup(command: Command): void {
-  addClient(command.argument('[key]'))
+  addClientOptions(command.argument('[key]'))
     .option('--expect <version>', 'delete only if the key has this version')
     .option('--op-id <name>', 'idempotency key: repeating the deletion within 24 hours applies it only once')
     .addOption(
@@ -34,7 +34,7 @@ export function setup(command: Command): void {
         'del --prefix session/ --yes --json',
       ),
     )
-    .action(perform(del));
+    .action(commandAction(del));
 }
 
 async function del(key: string | undefined, options: DelOptions, output: Output): Promise<void> {
@@ -59,6 +59,6 @@ async function delKey(key: string, options: DelOptions, output: Output): Promise
   const deleted = await withClient(options, (client) =>
     client.delete(key, { level, opId, ...(expect !== undefined && { expect }) }),
   );
-  const shown = shownKey(key);
-  showWritten(key, deleted, deleted.existed === false ? `${shown} had no value` : `deleted ${shown}`, output);
+  const shown = displayKey(key);
+  printWriteResult(key, deleted, deleted.existed === false ? `${shown} had no value` : `deleted ${shown}`, output);
 }

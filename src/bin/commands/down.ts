@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
-import { endProxies } from '../../../chaos/chaos-file.js';
+import { cleanUpProxies } from '../../../chaos/chaos-file.js';
 import { runningNode, runningSupervisor } from '../../../cluster/processes/run-file.js';
 import { stopProcess } from '../../../cluster/processes/signals.js';
 import { folderOf } from '../../adapters/cluster-file/cluster-file.js';
-import { addCluster, type ClusterOptions } from '../arguments.js';
+import { addClusterOptions, type ClusterOptions } from '../arguments.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 export function setup(command: Command): void {
-  addCluster(command)
+  addClusterOptions(command)
     .addHelpText('after', example('down', 'down --cluster /srv/fulcrum/cluster.json --json'))
-    .action(perform(down));
+    .action(commandAction(down));
 }
 
 /** Stops the foreground supervisor, if any, and then the remaining nodes and proxies. */
@@ -28,7 +28,7 @@ async function down(options: ClusterOptions, output: Output): Promise<void> {
       if (run !== undefined && !(await stopProcess(run))) killed.push(node.id);
     }),
   );
-  await endProxies(cluster);
+  await cleanUpProxies(cluster);
   output.result({ name, stopped: running, killed }, describe(name, running, killed));
 }
 

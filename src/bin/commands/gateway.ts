@@ -1,7 +1,7 @@
 /** `fulcrum gateway`: connects to the cluster and runs the HTTP gateway until a stop signal. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
-import { hostsIn } from '../../adapters/cluster-file/certificate-files.js';
+import { certificateHostNames } from '../../adapters/cluster-file/certificate-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
@@ -18,12 +18,12 @@ import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
 import type { Client, ConnectOptions } from '../../index.js';
 import { connectForServer } from '../server-client.js';
-import { addClient, parseDuration, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
+import { addClientOptions, parseDuration, parseDurationOrZero, integerParser, type ClientFlags } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
-import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
+import { locateNodes, loadServerTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
-import { listening } from '../cluster/start-failure.js';
-import { example, perform } from '../program.js';
+import { wrapListenErrors } from '../cluster/start-failure.js';
+import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
@@ -46,17 +46,17 @@ interface GatewayOptions extends ClientFlags, ZoneFlag {
 }
 
 const PORT_MAX = 65_535;
-const MEBIBYTES_MAX = 1_024 * 1_024;
+const MAX_CACHE_MEBIBYTES = 1_024 * 1_024;
 const MEBIBYTE = 1024 * 1024;
 /** Limits the number of cache entries, which the byte limit alone would not do for small values. */
 const ENTRIES_PER_MEBIBYTE = 2_000;
 
 export function setup(command: Command): void {
-  addClientZone(addClient(command))
+  addClientZone(addClientOptions(command))
     .option(
       '--port <number>',
       `port to listen on; 0 picks a free port (default: the first free port from ${GATEWAY_PORT_FIRST})`,
-      wholeNumber(0, PORT_MAX),
+      integerParser(0, PORT_MAX),
     )
     .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
@@ -75,18 +75,21 @@ export function setup(command: Command): void {
         .argParser(parseTimeout)
         .default(TOTAL_TIMEOUT_MS, `${TOTAL_TIMEOUT_MS / 1_000}s`),
     )
-    .addOption(age('--max-age', 'how long a cached value is served as fresh').default(1_000, '1s'))
+    .addOption(durationOption('--max-age', 'how long a cached value is served as fresh').default(1_000, '1s'))
     .addOption(
-      age(
+      durationOption(
         '--stale-while-revalidate',
         'how long after --max-age a value is served while it is refreshed in the background',
       ).default(0),
     )
     .addOption(
-      age('--stale-if-error', 'how long after --max-age a value is served if the cluster is unavailable').default(0),
+      durationOption(
+        '--stale-if-error',
+        'how long after --max-age a value is served if the cluster is unavailable',
+      ).default(0),
     )
     .option('--watch', 'watch the cluster and invalidate cached values as soon as they change')
-    .option('--cache-size <mebibytes>', 'maximum cache size in MiB', wholeNumber(1, MEBIBYTES_MAX), 64)
+    .option('--cache-size <mebibytes>', 'maximum cache size in MiB', integerParser(1, MAX_CACHE_MEBIBYTES), 64)
     .addHelpText(
       'after',
       example(
@@ -101,10 +104,10 @@ export function setup(command: Command): void {
       '\nTo prevent forged page cursors, set the same FULCRUM_CURSOR_SECRET on all gateways.\n' +
         'The page at / shows cache statistics. Ctrl-C finishes in-flight requests and exits.',
     )
-    .action(perform(gateway));
+    .action(commandAction(gateway));
 }
 
-function age(name: string, what: string): Option {
+function durationOption(name: string, what: string): Option {
   return new Option(`${name} <duration>`, what).argParser(parseDurationOrZero);
 }
 
@@ -114,9 +117,13 @@ function parseTimeout(text: string): number {
   throw new InvalidArgumentError(`The value must be at most ${OPERATION_LIFETIME_MS / 1_000}s.`);
 }
 
-/** The number of attempts is limited, so a longer timeout needs longer attempts. */
+/**
+ * Returns the SDK timeouts for --timeout. The per-attempt timeout grows with the total, because the SDK would otherwise
+ * run out of attempts before the total has elapsed.
+ */
 function timeoutsFor(timeoutMs: number): Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs'> {
-  // Slow links and rate limits extend a listing only if the client has no timeout of its own.
+  // Leave the default timeout unset: an explicit one stops the SDK from giving key listings extra time on slow or
+  // rate-limited connections.
   if (timeoutMs === TOTAL_TIMEOUT_MS) return {};
   return { timeoutMs, attemptTimeoutMs: Math.ceil(ATTEMPT_TIMEOUT_MS * Math.max(1, timeoutMs / TOTAL_TIMEOUT_MS)) };
 }
@@ -155,14 +162,14 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
   const connectAs = (token: string | undefined): Promise<Client> =>
     connectForServer({ ...located, ...settings, token });
   const nobody = await connectAnonymously(connectAs);
-  const tls = await servedTls(options);
+  const tls = await loadServerTls(options);
   const client = nobody ?? (await connectAs(located.token));
   const users = new UserClients(connectAs);
   try {
     checkSecureBind('The gateway', options, tls !== undefined, nobody !== undefined);
     const port = options.port ?? (await nextFreePort(GATEWAY_PORT_FIRST, new Set(), options.host));
     const address = formatAddress({ host: options.host, port });
-    const running = await listening(
+    const running = await wrapListenErrors(
       'gateway',
       address,
       startGateway({
@@ -173,7 +180,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
         tls,
         host: options.host,
         port,
-        allowedHosts: [...(options.allowHost ?? []), ...(tls === undefined ? [] : hostsIn(tls.cert))],
+        allowedHosts: [...(options.allowHost ?? []), ...(tls === undefined ? [] : certificateHostNames(tls.cert))],
         allowedOrigins: options.allowOrigin,
         graceMs: options.timeout,
         clock: systemClock,

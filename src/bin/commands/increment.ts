@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from 'commander';
-import { addClient, parseDuration, type ClientFlags } from '../arguments.js';
+import { addClientOptions, parseDuration, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 interface IncrementFlags extends ClientFlags {
@@ -13,7 +13,7 @@ interface IncrementFlags extends ClientFlags {
 }
 
 export function setup(command: Command): void {
-  addClient(command.argument('<key>').argument('[by]', 'whole number to add; may be negative', parseInteger, 1))
+  addClientOptions(command.argument('<key>').argument('[by]', 'whole number to add; may be negative', parseInteger, 1))
     .option('--min <number>', 'fail if the result would be lower', parseInteger)
     .option('--max <number>', 'fail if the result would be higher', parseInteger)
     .option('--op-id <name>', 'idempotency key: repeating the increment within 24 hours applies it only once')
@@ -22,7 +22,7 @@ export function setup(command: Command): void {
       'after',
       example('increment visits', 'increment stock -2 --min 0 --op-id order-123', 'increment quota --max 100 --ttl 1m'),
     )
-    .action(perform(increment));
+    .action(commandAction(increment));
 }
 
 async function increment(key: string, by: number, options: IncrementFlags, output: Output): Promise<void> {

@@ -12,8 +12,8 @@ import { parseTopology, type NodeTopology, type Topology } from '../../core/clus
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { Policy } from '../../core/policy.js';
-import { addJson, parsePolicy, wholeNumber } from '../arguments.js';
-import { example, perform } from '../program.js';
+import { addJsonOption, parsePolicy, integerParser } from '../arguments.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { checkZones, zoneAt } from '../../../cluster/planned-zones.js';
 
@@ -26,10 +26,10 @@ interface InitOptions {
 }
 
 export function setup(command: Command): void {
-  addJson(command.argument('<hosts...>', 'a host or host:port for each node, optionally followed by =ZONE'))
+  addJsonOption(command.argument('<hosts...>', 'a host or host:port for each node, optionally followed by =ZONE'))
     .option('--file <file>', 'cluster file to write', 'cluster.json')
     .option('--name <name>', 'cluster name (default: "cluster-" and a random suffix)')
-    .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, NODES_MAX))
+    .option('--replicas <number>', 'replicas per key (default: 3)', integerParser(1, NODES_MAX))
     .option('--zones <names>', 'comma-separated zones, assigned to the hosts in turn')
     .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .addHelpText(
@@ -40,7 +40,7 @@ export function setup(command: Command): void {
         'init 10.0.0.1:7401 10.0.0.2:7401 10.0.0.3:7401 --name shop',
       ),
     )
-    .action(perform(init));
+    .action(commandAction(init));
 }
 
 /** Writes a cluster file with one node per host or host:port. Never overwrites an existing file. */
@@ -74,7 +74,7 @@ function topologyOf(hosts: readonly string[], options: InitOptions, $schema: str
       zone,
       address: formatAddress({ host, port }),
       http: formatAddress({ host, port: httpPortOf(port) }),
-      listen: listenAt(host),
+      listen: bindAddressFor(host),
     });
   }
   return parseTopology({ $schema, name, policy, replicas, nodes });
@@ -104,7 +104,7 @@ function httpPortOf(port: number): number {
  * Returns the bind address 0.0.0.0 if `host` is a name rather than an IP address, because many machines resolve their
  * own name to loopback.
  */
-function listenAt(host: string): string | undefined {
+function bindAddressFor(host: string): string | undefined {
   const isName = /[A-Za-z]/.test(host) && !host.includes(':') && host !== 'localhost';
   return isName ? '0.0.0.0' : undefined;
 }

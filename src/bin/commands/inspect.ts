@@ -3,9 +3,9 @@ import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { inspectKey } from '../../adapters/grpc/admin/inspect-key.js';
 import { toJson } from '../../core/values/json-value.js';
 import type { ReplicaComparison } from '../../core/live/replica-comparison.js';
-import { addNodes, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../arguments.js';
 import { locateObservedNodes } from '../cluster/observed-nodes.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
 import { truncateLine } from '../terminal/terminal-text.js';
@@ -13,13 +13,13 @@ import { textTable } from '../terminal/text-table.js';
 
 type Replica = ReplicaComparison['replicas'][number];
 
-const VALUE_COLUMNS = 48;
+const VALUE_COLUMN_WIDTH = 48;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('<key>'))
+  addConnectionOptions(command.argument('<key>'))
     .addHelpText('after', example('inspect greeting', 'inspect greeting --json'))
     .addHelpText('after', '\nInspecting a key does not repair its replicas. Only --json prints long values in full.')
-    .action(perform(inspect));
+    .action(commandAction(inspect));
 }
 
 async function inspect(key: string, options: NodesOptions, output: Output): Promise<ExitCode> {
@@ -28,7 +28,7 @@ async function inspect(key: string, options: NodesOptions, output: Output): Prom
   const { verdict, summary, replicas } = await inspectKey(pool, seeds, key).finally(() => pool.close());
   const rows = replicas.map((replica) => rowOf(replica, output.style));
   output.result(
-    { key, verdict, replicas: replicas.map(documentOf) },
+    { key, verdict, replicas: replicas.map(replicaToJson) },
     textTable(['replica', 'state', 'value', 'version', 'expires'], rows, output.style),
     '',
     summary,
@@ -39,7 +39,7 @@ async function inspect(key: string, options: NodesOptions, output: Output): Prom
   return isMissing ? EXIT.notFound : EXIT.done;
 }
 
-function documentOf({ copy, ...replica }: Replica): object {
+function replicaToJson({ copy, ...replica }: Replica): object {
   if (copy == null) return { ...replica, content: copy === null ? 'absent' : 'unknown' };
   const { content, version, value, valueBytes, expiresAtMs } = copy;
   return {
@@ -66,5 +66,5 @@ function rowOf({ node, isLearner, state, copy }: Replica, style: Style): string[
 function valueText(copy: Replica['copy']): string {
   if (copy === undefined) return '-';
   if (copy?.content !== 'value') return `(${copy?.content ?? 'absent'})`;
-  return truncateLine(JSON.stringify(toJson(copy.value)), VALUE_COLUMNS);
+  return truncateLine(JSON.stringify(toJson(copy.value)), VALUE_COLUMN_WIDTH);
 }

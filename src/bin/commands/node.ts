@@ -2,12 +2,12 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { parseAddress, type HostPort } from '../../core/cluster-file/address.js';
-import { additionOf, nodeNamed } from '../../core/cluster-file/topology.js';
-import { addJson } from '../arguments.js';
+import { toAddNodeChange, nodeNamed } from '../../core/cluster-file/topology.js';
+import { addJsonOption } from '../arguments.js';
 import { clusterFileForJoin } from '../cluster/join-cluster-file.js';
 import { changeMembers } from '../cluster/member-change.js';
 import { runNode } from '../node-process/run-node.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
 import type { Output } from '../terminal/output.js';
 import { memberTable } from './members/members.js';
@@ -15,7 +15,7 @@ import { invalidArgument } from '../../core/errors.js';
 
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
-const JOINING = `
+const HELP_DETAILS = `
 The node logs to standard error and to node.log in its data folder. Before using
 --join, copy cluster.secret from another node, or certs/, into the folder of
 --config. The cluster file is then written there. Use the same command to
@@ -32,7 +32,7 @@ interface NodeOptions {
 }
 
 export function setup(command: Command): void {
-  addJson(command)
+  addJsonOption(command)
     .requiredOption('--id <node>', "this node's id in the cluster file")
     .option('--config <file>', 'cluster file; use the same one on every machine', 'cluster.json')
     .option('--join <host:port>', 'join a running cluster through the node at this address', parseHostPort)
@@ -43,9 +43,9 @@ export function setup(command: Command): void {
       '--insecure',
       'accept connections from other machines without TLS; they have full access unless the cluster has users',
     )
-    .addHelpText('after', JOINING)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('node --config cluster.json --id n2', 'node --join 10.0.0.1:7401 --id n4'))
-    .action(perform(node));
+    .action(commandAction(node));
 }
 
 async function node(options: NodeOptions, output: Output): Promise<void> {
@@ -64,7 +64,7 @@ async function node(options: NodeOptions, output: Output): Promise<void> {
 /** Adds the node to the membership and waits for rebalancing. Safe to repeat, for example after a crash. */
 async function join(configFile: string, id: string, output: Output): Promise<void> {
   const { topology } = (await readClusterFile(configFile))!;
-  const change = additionOf(nodeNamed(topology, id));
+  const change = toAddNodeChange(nodeNamed(topology, id));
   const members = await changeMembers(`join as ${id}`, change, { cluster: configFile });
   output.event({ node: id, ...members }, `${id} joined the cluster`, ...memberTable(members, output));
 }

@@ -3,14 +3,14 @@ import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { Policy, PolicyState } from '../../core/policy.js';
 import { disagreementLines, policyAgreement, unreachedText } from '../../core/live/policy-agreement.js';
 import type { Admin, NodeReport, NodeStatus, PolicyStep } from '../../index.js';
-import { addNodes, parsePolicy, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, parsePolicy, type NodesOptions } from '../arguments.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
 import { withAdmin } from '../cluster/with-connection.js';
 import { usesClusterFile, locateCluster } from '../cluster/locate-cluster.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
-import { waitNotice } from '../terminal/wait-notice.js';
+import { createWaitReporter } from '../terminal/wait-notice.js';
 import { textTable } from '../terminal/text-table.js';
 
 const HELP_DETAILS = `
@@ -21,16 +21,18 @@ and receipts report its guarantee only after all divergent keys are reconciled
 its progress.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('[policy]', 'new consistency policy: PC/EC, PC/EL, PA/EC or PA/EL', parsePolicy))
+  addConnectionOptions(
+    command.argument('[policy]', 'new consistency policy: PC/EC, PC/EL, PA/EC or PA/EL', parsePolicy),
+  )
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('policy', 'policy PA/EC', 'policy PC/EC --json'))
-    .action(perform(policy));
+    .action(commandAction(policy));
 }
 
 async function policy(wanted: Policy | undefined, options: NodesOptions, output: Output): Promise<void> {
   return withAdmin(options, async (admin) => {
     const before = policyOf(await admin.status());
-    const last = wanted === undefined ? undefined : await change(admin, wanted);
+    const last = wanted === undefined ? undefined : await applyPolicy(admin, wanted);
     if (wanted !== undefined && usesClusterFile(options)) await savePolicy(options, wanted);
     const nodes = await admin.status();
     const agreement = policyAgreement(nodes.map(({ id, report }) => [id, report?.policy]));
@@ -40,14 +42,18 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
     const { keys: keysSettled, waitingFor: missing } = last;
     output.result(
       { ...document, before: before.policy, keysSettled, missing },
-      outcome(before.policy, last, nodes),
+      describePolicyChange(before.policy, last, nodes),
       ...(missing.length > 0 ? [output.style.warning(unreachedText(missing))] : []),
       ...details,
     );
   });
 }
 
-function outcome(before: Policy, { policy: now, keys, waitingFor }: PolicyStep, nodes: readonly NodeStatus[]): string {
+function describePolicyChange(
+  before: Policy,
+  { policy: now, keys, waitingFor }: PolicyStep,
+  nodes: readonly NodeStatus[],
+): string {
   const text = before === now ? `The policy is ${now}` : `The policy changed from ${before} to ${now}`;
   const reached = nodes.filter(({ id }) => !waitingFor.includes(id)).length;
   const where = waitingFor.length > 0 ? ` on ${reached} of ${nodes.length} nodes` : '';
@@ -59,9 +65,9 @@ function policyOf(nodes: readonly NodeStatus[]): PolicyState {
   return latestPolicyStatus(nodes.map(({ report }) => report && policyStatusFromReport(report)))!;
 }
 
-async function change(admin: Admin, wanted: Policy): Promise<PolicyStep> {
+async function applyPolicy(admin: Admin, wanted: Policy): Promise<PolicyStep> {
   const progress = startProgress(`policy ${wanted}`, 100, '%');
-  const onWaiting = waitNotice();
+  const onWaiting = createWaitReporter();
   const onStep = ({ settledShare, waitingFor }: PolicyStep): void => {
     progress.update(settledShare * 100);
     onWaiting(waitingFor.length === 0 ? '' : `Waiting for ${waitingFor.join(', ')} to apply the policy.`);

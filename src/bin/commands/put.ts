@@ -3,12 +3,12 @@ import type { Command } from 'commander';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import { parseJson, fromJson } from '../../core/values/json-value.js';
-import { addClient, parseDuration, type ClientFlags } from '../arguments.js';
+import { addClientOptions, parseDuration, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { showWritten } from '../terminal/receipt-line.js';
-import { shownKey } from '../terminal/terminal-text.js';
+import { printWriteResult } from '../terminal/receipt-line.js';
+import { displayKey } from '../terminal/terminal-text.js';
 
 interface PutOptions extends ClientFlags {
   readonly jsonValue?: boolean | undefined;
@@ -21,7 +21,7 @@ interface PutOptions extends ClientFlags {
 }
 
 export function setup(command: Command): void {
-  addClient(
+  addClientOptions(
     command
       .argument('<key>')
       .argument('[value]', 'text to store; omit it or pass "-" to read bytes from standard input'),
@@ -49,30 +49,30 @@ export function setup(command: Command): void {
       ),
     )
     .addHelpText('after', '\n"fulcrum set" is the same command.')
-    .action(perform(put));
+    .action(commandAction(put));
 }
 
 async function put(key: string, text: string | undefined, options: PutOptions, output: Output): Promise<void> {
-  const value = await givenValue(text, options);
+  const value = await readInputValue(text, options);
   const { level, ttl: ttlMs, opId, expect } = options;
   const stored = await withClient(options, (client) =>
     expect === undefined
       ? client.put(key, value, { level, ttlMs, opId })
       : client.compareAndSet(key, value, { level, ttlMs, opId, expect }),
   );
-  showWritten(key, stored, `stored ${shownKey(key)}`, output);
+  printWriteResult(key, stored, `stored ${displayKey(key)}`, output);
 }
 
 /** Returns the value to store: the argument as text, or a file or stdin as bytes. `jsonValue` parses it as JSON. */
-async function givenValue(text: string | undefined, { file, jsonValue }: PutOptions): Promise<unknown> {
+async function readInputValue(text: string | undefined, { file, jsonValue }: PutOptions): Promise<unknown> {
   if (text !== undefined && file !== undefined)
     throw invalidArgument('Give a value or --file, not both. Nothing was stored.');
-  if (text !== undefined && text !== '-') return jsonValue === true ? parsed(text) : text;
-  const bytes = await bytesOf(file ?? text);
-  return jsonValue === true ? parsed(textOf(bytes)) : bytes;
+  if (text !== undefined && text !== '-') return jsonValue === true ? parseJsonValue(text) : text;
+  const bytes = await readInputBytes(file ?? text);
+  return jsonValue === true ? parseJsonValue(decodeUtf8(bytes)) : bytes;
 }
 
-async function bytesOf(file: string | undefined): Promise<Buffer> {
+async function readInputBytes(file: string | undefined): Promise<Buffer> {
   if (file !== undefined && file !== '-') return readAll(createReadStream(file), file);
   if (process.stdin.isTTY && file === undefined) {
     throw invalidArgument('There is no value to store. Give it after the key, with --file, or on standard input.');
@@ -98,7 +98,7 @@ async function readAll(source: AsyncIterable<Buffer>, name: string): Promise<Buf
   throw invalidArgument(`${problem} Split it over several keys.`);
 }
 
-function textOf(bytes: Buffer): string {
+function decodeUtf8(bytes: Buffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch (cause) {
@@ -106,7 +106,7 @@ function textOf(bytes: Buffer): string {
   }
 }
 
-function parsed(text: string): unknown {
+function parseJsonValue(text: string): unknown {
   try {
     return fromJson(parseJson(text));
   } catch (cause) {

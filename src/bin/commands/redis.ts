@@ -6,12 +6,12 @@ import { formatAddress } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
 import type { Client } from '../../index.js';
 import { connectForServer } from '../server-client.js';
-import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
+import { addClientOptions, parseDurationOrZero, integerParser, type ClientFlags } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
-import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
+import { locateNodes, loadServerTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
-import { listening } from '../cluster/start-failure.js';
-import { example, perform } from '../program.js';
+import { wrapListenErrors } from '../cluster/start-failure.js';
+import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
 import { openRedisEndpoint } from '../redis-endpoint.js';
 import { waitForStopSignal } from '../stop-signals.js';
@@ -31,8 +31,8 @@ const CACHE_ENTRIES = 100_000;
 const PORT_MAX = 65_535;
 
 export function setup(command: Command): void {
-  addClientZone(addClient(command))
-    .option('--port <number>', 'port to listen on; 0 picks a free port', wholeNumber(0, PORT_MAX), REDIS_PORT)
+  addClientZone(addClientOptions(command))
+    .option('--port <number>', 'port to listen on; 0 picks a free port', integerParser(0, PORT_MAX), REDIS_PORT)
     .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
     .option('--strict-transactions', 'refuse MULTI/EXEC on several keys, which is not atomic')
@@ -55,13 +55,13 @@ export function setup(command: Command): void {
         'If the cluster has users, send AUTH NAME SECRET or use redis://NAME:SECRET@127.0.0.1.\n' +
         'Ctrl-C finishes in-flight requests and exits.',
     )
-    .action(perform(redis));
+    .action(commandAction(redis));
 }
 
 async function redis(options: RedisOptions, output: Output): Promise<void> {
   runAsServer();
   const { level, zone, maxAge: maxAgeMs, host, port, strictTransactions } = options;
-  const [located, tls] = [await locateNodes(options), await servedTls(options)];
+  const [located, tls] = [await locateNodes(options), await loadServerTls(options)];
   const address = formatAddress({ host, port });
   const log = createLogger({ fields: { redis: address } });
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
@@ -70,7 +70,7 @@ async function redis(options: RedisOptions, output: Output): Promise<void> {
   const opening = openRedisEndpoint({ connectAs, host, port, tls, log, strictTransactions }, (nobody) =>
     checkSecureBind('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );
-  const endpoint = await listening('redis', address, opening);
+  const endpoint = await wrapListenErrors('redis', address, opening);
   if (endpoint.nobody !== undefined) warnOfUnknownZone(endpoint.nobody, options, output);
   printBanner({ ...options, port: endpoint.port }, tls !== undefined && !isLoopback(host), endpoint.nobody, output);
   if (options.insecure === true) output.exposed('The Redis endpoint', host, 'read and change every key');

@@ -6,14 +6,14 @@ import type { ClusterOptions } from '../arguments.js';
 import { startLocalNode } from '../cluster/node-control.js';
 import { addNodeOrZone, findNodes, forEachNode } from '../cluster/node-or-zone.js';
 import { localNodeVersion } from '../node-process/node-version.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 export function setup(command: Command): void {
   addNodeOrZone(command)
     .addHelpText('after', example('restart n2', 'restart eu', 'restart n2 --json'))
     .addHelpText('after', '\nThe node gets the FULCRUM_WIRE_VERSION of this command, or none if it is unset.')
-    .action(perform(restartNode));
+    .action(commandAction(restartNode));
 }
 
 async function restartNode(name: string, options: ClusterOptions, output: Output): Promise<void> {

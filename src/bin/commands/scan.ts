@@ -3,19 +3,19 @@ import type { Command } from 'commander';
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
 import { toJson } from '../../core/values/json-value.js';
 import type { Client, PageOptions, Pagination, ScanItem } from '../../index.js';
-import { addClient, wholeNumber, type ClientFlags } from '../arguments.js';
+import { addClientOptions, integerParser, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
 import { formatLine } from '../ndjson.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { printable } from '../terminal/printable.js';
-import { shownKey, truncateLine } from '../terminal/terminal-text.js';
-import { addRange, prefixOf, type RangeFlags } from '../range-arguments.js';
+import { displayKey, truncateLine } from '../terminal/terminal-text.js';
+import { addKeyRangeOptions, prefixOf, type RangeFlags } from '../range-arguments.js';
 
 /** Upper bound for `--limit`, because all items are buffered in memory before printing. */
 const ITEMS_MAX = 100_000;
 /** Fallback width if the terminal does not report one. */
-const COLUMNS = 80;
+const DEFAULT_TERMINAL_WIDTH = 80;
 
 interface ScanOptions extends ClientFlags, RangeFlags {
   readonly reverse?: boolean | undefined;
@@ -33,15 +33,15 @@ interface Listing {
 }
 
 export function setup(command: Command): void {
-  addRange(addClient(command), 'list')
+  addKeyRangeOptions(addClientOptions(command), 'list')
     .option('--keys-only', 'print one key per line, without values')
     .option('--reverse', 'list keys in descending order')
-    .option('--limit <number>', 'maximum number of keys to list', wholeNumber(1, ITEMS_MAX), PAGE_ITEMS)
+    .option('--limit <number>', 'maximum number of keys to list', integerParser(1, ITEMS_MAX), PAGE_ITEMS)
     .option('--cursor <cursor>', 'resume an earlier scan that had the same options')
     .option(
       '--offset <number>',
       'skip this many keys first; skipping a key takes as long as listing it',
-      wholeNumber(0, PAGE_OFFSET_MAX),
+      integerParser(0, PAGE_OFFSET_MAX),
     )
     .addHelpText(
       'after',
@@ -56,14 +56,14 @@ export function setup(command: Command): void {
       'after',
       '\nThe output is NDJSON that "fulcrum import" reads. Long lines are truncated only on a terminal.',
     )
-    .action(perform(scan));
+    .action(commandAction(scan));
 }
 
 async function scan(prefix: string | undefined, flags: ScanOptions, output: Output): Promise<void> {
   const options = { ...flags, prefix: prefixOf(prefix, flags) };
   const { keys, items, pagination } = await withClient(options, (client) => readItems(client, options));
   if (output.json) {
-    const shown = options.keysOnly === true ? { keys } : { items: items.map(documentOf) };
+    const shown = options.keysOnly === true ? { keys } : { items: items.map(itemToJson) };
     output.result({ ...shown, pagination: { ...pagination, nextCursor: pagination.nextCursor ?? null } });
     return;
   }
@@ -74,20 +74,20 @@ async function scan(prefix: string | undefined, flags: ScanOptions, output: Outp
   output.note(nextCursor === undefined ? `${count}; end of scan` : `${count}; continue with --cursor ${nextCursor}`);
 }
 
-function documentOf(item: ScanItem): object {
+function itemToJson(item: ScanItem): object {
   return { ...item, value: toJson(item.value) };
 }
 
-/** A script gets the exact key, unless the key would span several lines. */
+/** Formats a key as one output line. The key is escaped only on a terminal, or if it contains a line break. */
 function keyLine(key: string): string {
-  return `${process.stdout.isTTY || /[\n\r]/.test(key) ? shownKey(key) : key}\n`;
+  return `${process.stdout.isTTY || /[\n\r]/.test(key) ? displayKey(key) : key}\n`;
 }
 
 /** Formats one line per item. On a terminal, lines are truncated to its width. */
 function linesOf(items: readonly ScanItem[]): string[] {
   const lines = items.map((item) => printable(formatLine(item)));
   const { isTTY, columns } = process.stdout;
-  return isTTY ? lines.map((line) => `${truncateLine(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
+  return isTTY ? lines.map((line) => `${truncateLine(line.trimEnd(), columns || DEFAULT_TERMINAL_WIDTH)}\n`) : lines;
 }
 
 /** Reads pages until the limit is reached or no cursor is returned. A short page does not end the scan. */

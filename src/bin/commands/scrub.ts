@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import type { NodeScrub } from '../../index.js';
-import { addNodes, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../arguments.js';
 import { withAdmin } from '../cluster/with-connection.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
 import { percentScrubbed, scrubDocument, scrubLines } from '../terminal/scrub-report.js';
 
 /** How often progress is printed if standard error is not a terminal. */
-const NOTE_PERIOD_MS = 10_000;
+const PROGRESS_PERIOD_MS = 10_000;
 
 const HELP_DETAILS = `
 Each node checks its files, reads all its records at full speed, and replaces
@@ -22,10 +22,10 @@ This command overrides the general exit codes:
   3  no damage is known, but a node could not be scrubbed`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('[nodes...]', 'node IDs, such as n2 (default: all nodes)'))
+  addConnectionOptions(command.argument('[nodes...]', 'node IDs, such as n2 (default: all nodes)'))
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('scrub', 'scrub n2', 'scrub --json | jq .nodes[].unrepairedKeys'))
-    .action(perform(scrub));
+    .action(commandAction(scrub));
 }
 
 async function scrub(ids: readonly string[], options: NodesOptions, output: Output): Promise<ExitCode> {
@@ -33,7 +33,7 @@ async function scrub(ids: readonly string[], options: NodesOptions, output: Outp
   let notedMs = performance.now();
   const onProgress = (nodes: readonly NodeScrub[]): void => {
     progress.update(percentScrubbed(nodes));
-    if (process.stderr.isTTY || performance.now() < notedMs + NOTE_PERIOD_MS) return;
+    if (process.stderr.isTTY || performance.now() < notedMs + PROGRESS_PERIOD_MS) return;
     notedMs = performance.now();
     output.note(`Scrubbed ${percentScrubbed(nodes)} %`);
   };

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { expiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
+import { readCertificateExpiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { disagreementLines, policyAgreement } from '../../core/live/policy-agreement.js';
-import { addNodes, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../arguments.js';
 import { latestPolicyStatus } from '../cluster/cluster-report.js';
 import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
 import { nodeStatus, type ClusterStatus, type ProcessStatus } from '../cluster/node-status.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { damageLines } from '../terminal/damage-lines.js';
 import { diskLines } from '../terminal/disk-lines.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
@@ -23,10 +23,10 @@ This command overrides the general exit codes:
   3  no node is ready`;
 
 export function setup(command: Command): void {
-  addNodes(command)
+  addConnectionOptions(command)
     .addHelpText('after', EXIT_CODES_OF_STATUS)
     .addHelpText('after', example('status', 'status --nodes db1:7401 --json', 'status && echo all is well'))
-    .action(perform(status));
+    .action(commandAction(status));
 }
 
 async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
@@ -101,7 +101,7 @@ async function warnAboutFile(cluster: ClusterFile, { zones, state }: ProcessStat
   if (state === 'up' && cluster.topology.nodes.some(isPending))
     output.warning('The zones in the cluster file are not in effect. Apply them with: npx fulcrum zones --apply');
 
-  for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
+  for (const warning of expiryWarnings(await readCertificateExpiries(cluster), Date.now())) output.warning(warning);
 }
 
 function zoneOf(zones: ProcessStatus['zones'], id: string): string | undefined {
@@ -120,47 +120,47 @@ function table(nodes: readonly (ProcessStatus & Pick<NodeTopology, 'zone'>)[], s
   const rows = nodes.map((node) => [
     node.id,
     ...(hasZones ? [node.zone ?? '-'] : []),
-    colour(node, style),
+    formatNodeState(node, style),
     node.address,
     node.http,
     node.pid === null ? '-' : String(node.pid),
-    peersOf(node),
-    policyOf(node, style),
-    repairOf(node, style),
-    hintsOf(node),
+    formatReachablePeers(node),
+    formatNodePolicy(node, style),
+    formatRepairStatus(node, style),
+    formatHintCounts(node),
     String(node.repair?.conflicts ?? '-'),
   ]);
   const head = ['state', 'gRPC', 'HTTP', 'pid', 'reaches', 'policy', 'repair', 'hints', 'conflicts'];
   return textTable(['node', ...(hasZones ? ['zone'] : []), ...head], rows, style);
 }
 
-function colour(node: ProcessStatus, style: Style): string {
+function formatNodeState(node: ProcessStatus, style: Style): string {
   if (node.ready) return style.good('ready');
   if (node.state === 'starting') return style.warning(node.state);
   if (node.state !== 'up') return style.bad(node.state);
   return style.warning(node.phase === undefined || node.phase === 'voting' ? 'not ready' : node.phase);
 }
 
-function peersOf(node: ProcessStatus): string {
+function formatReachablePeers(node: ProcessStatus): string {
   const reached = node.peers.filter((peer) => peer.reachable).map((peer) => peer.id);
   return reached.length === 0 ? '-' : reached.join(', ');
 }
 
-function policyOf({ policy: policyState }: ProcessStatus, style: Style): string {
+function formatNodePolicy({ policy: policyState }: ProcessStatus, style: Style): string {
   if (policyState === undefined) return '-';
   const text = `${policyState.policy} epoch ${policyState.epoch}`;
   return policyState.settled ? text : `${text} ${style.warning(`settled ${percent(policyState.settlingProgress)}`)}`;
 }
 
 /** Formats the node's anti-entropy status: indexing keys, comparing with a peer, or idle. */
-function repairOf({ repair }: ProcessStatus, style: Style): string {
+function formatRepairStatus({ repair }: ProcessStatus, style: Style): string {
   if (repair === undefined) return '-';
   if (!repair.treesComplete) return style.warning(`indexing keys (${repair.keysScanned})`);
   const repaired = (repair.mended ?? 0) === 0 ? '' : `, ${repair.mended} keys repaired`;
   return repair.comparing === null ? `idle${repaired}` : `${repair.comparing} ${percent(repair.progress)}${repaired}`;
 }
 
-function hintsOf({ repair }: ProcessStatus): string {
+function formatHintCounts({ repair }: ProcessStatus): string {
   if (repair === undefined) return '-';
   const kept = Object.entries(repair.hints).map(([node, hints]) => `${hints} for ${node}`);
   return kept.length === 0 ? '0' : kept.join(', ');

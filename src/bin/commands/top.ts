@@ -8,9 +8,9 @@ import { TrafficStats } from '../../console/traffic-stats.js';
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import { retryableRefusal } from '../../core/errors.js';
 import { livePolicyAgreement } from '../../core/live/cluster-stats.js';
-import { addNodes, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../arguments.js';
 import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 import { printable } from '../terminal/printable.js';
@@ -21,29 +21,29 @@ interface TopOptions extends NodesOptions {
   readonly once?: boolean | undefined;
 }
 
-interface Frame {
+interface ScreenFrame {
   readonly snapshot: TopSnapshot;
   readonly lines: readonly string[];
 }
 
 /** How long to wait for the first statistics from every node. Nodes send statistics once per second. */
-const FIRST_SAMPLES_MS = 4 * LIVE_PERIOD_MS;
+const FIRST_SAMPLES_TIMEOUT_MS = 4 * LIVE_PERIOD_MS;
 
-/** xterm control sequences. ENTER switches to the alternate screen and hides the cursor; LEAVE reverses that. */
-const ENTER = '\u001b[?1049h\u001b[?25l';
-const LEAVE = '\u001b[?25h\u001b[?1049l';
-const HOME = '\u001b[H';
-const END_OF_LINE = '\u001b[K';
-const REST_OF_SCREEN = '\u001b[J';
+/** xterm control sequences. ENTER_ALT_SCREEN switches to the alternate screen and hides the cursor; LEAVE_ALT_SCREEN reverses that. */
+const ENTER_ALT_SCREEN = '\u001b[?1049h\u001b[?25l';
+const LEAVE_ALT_SCREEN = '\u001b[?25h\u001b[?1049l';
+const CURSOR_HOME = '\u001b[H';
+const CLEAR_TO_LINE_END = '\u001b[K';
+const CLEAR_TO_SCREEN_END = '\u001b[J';
 const CTRL_C = '\u0003';
 
 export function setup(command: Command): void {
-  addNodes(command, 'of the nodes to watch instead of a cluster file')
+  addConnectionOptions(command, 'of the nodes to watch instead of a cluster file')
     .option('--once', 'print the current statistics once and exit')
     .option('--details', 'also show errors by code, and all estimates and predictions')
     .addHelpText('after', example('top', 'top --once --details', 'top --json | head -5'))
     .addHelpText('after', '\nWith --json, prints one line per second. On a terminal, press q to quit.')
-    .action(perform(top));
+    .action(commandAction(top));
 }
 
 async function top(options: TopOptions, output: Output): Promise<void> {
@@ -53,14 +53,14 @@ async function top(options: TopOptions, output: Output): Promise<void> {
     clock: systemClock,
     onSample: (sample) => traffic.add(sample),
   });
-  const nextFrame = (): Frame => {
+  const nextFrame = (): ScreenFrame => {
     const live = watch.now();
     traffic.closeSecond(live.atMs, sidesOf(live));
     const snapshot = { ...live, ...livePolicyAgreement(live), figures: trafficTable({ live, traffic }) };
     return { snapshot, lines: topView(snapshot, output.style, options.details === true) };
   };
   try {
-    await waitUntil(() => watch.isComplete, FIRST_SAMPLES_MS);
+    await waitUntil(() => watch.isComplete, FIRST_SAMPLES_TIMEOUT_MS);
     if (watch.accessError !== undefined) throw watch.accessError;
     if (options.once === true) return showOnce(nextFrame(), output);
     await showUntilStopped(nextFrame, output);
@@ -78,7 +78,7 @@ async function nodesOf(options: NodesOptions): Promise<Omit<ClusterWatchOptions,
   return { nodes, credentials };
 }
 
-function showOnce({ snapshot: live, lines }: Frame, output: Output): void {
+function showOnce({ snapshot: live, lines }: ScreenFrame, output: Output): void {
   if (live.policy === undefined) {
     const addresses = live.nodes.map(({ address }) => address).join(', ');
     throw retryableRefusal('UNAVAILABLE', `No node answers at ${addresses}. Start the cluster with: npx fulcrum up`);
@@ -86,7 +86,7 @@ function showOnce({ snapshot: live, lines }: Frame, output: Output): void {
   output.result(live, ...lines);
 }
 
-async function showUntilStopped(nextFrame: () => Frame, output: Output): Promise<void> {
+async function showUntilStopped(nextFrame: () => ScreenFrame, output: Output): Promise<void> {
   const screen = new LiveScreen();
   const show = (): void => {
     const { snapshot, lines } = nextFrame();
@@ -118,7 +118,7 @@ class LiveScreen {
     }
     this.#open();
     const rows = frame.split('\n').slice(0, this.#out.rows);
-    this.#out.write(`${HOME}${rows.map((row) => row + END_OF_LINE).join('\n')}${REST_OF_SCREEN}`);
+    this.#out.write(`${CURSOR_HOME}${rows.map((row) => row + CLEAR_TO_LINE_END).join('\n')}${CLEAR_TO_SCREEN_END}`);
   }
 
   /** Registers the callback for the q and Ctrl-C keys. */
@@ -129,7 +129,7 @@ class LiveScreen {
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#out.write(LEAVE);
+    this.#out.write(LEAVE_ALT_SCREEN);
     if (!this.#in.isTTY) return;
     this.#in.off('data', this.#onKey);
     this.#in.setRawMode(false);
@@ -139,7 +139,7 @@ class LiveScreen {
   #open(): void {
     if (this.#isOpen) return;
     this.#isOpen = true;
-    this.#out.write(ENTER);
+    this.#out.write(ENTER_ALT_SCREEN);
     if (!this.#in.isTTY) return;
     this.#in.setRawMode(true);
     this.#in.on('data', this.#onKey);

@@ -6,28 +6,28 @@ import type { TourFact, TourState, TourCluster } from '../../console/tour/step-t
 import { TOUR_STEPS } from '../../console/tour/steps.js';
 import { retryableRefusal } from '../../core/errors.js';
 import { unreachedText } from '../../core/live/policy-agreement.js';
-import { addJson } from '../arguments.js';
-import { operatorOf } from '../console/admin-operations.js';
-import { pinnedCaller } from '../console/single-node-client.js';
-import { example, perform } from '../program.js';
+import { addJsonOption } from '../arguments.js';
+import { createAdminOperations } from '../console/admin-operations.js';
+import { createPinnedClient } from '../console/single-node-client.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
 const WIDTH = 88;
 
 export function setup(command: Command): void {
-  addJson(command).addHelpText('after', example('tour', 'tour --json')).action(perform(tour));
+  addJsonOption(command).addHelpText('after', example('tour', 'tour --json')).action(commandAction(tour));
 }
 
 /** Runs the tour and always stops the cluster afterwards. Throws if a step fails. */
 async function tour(_options: object, output: Output): Promise<void> {
   output.note('Starting a cluster of three nodes, connected through fault injection proxies …');
   await using cluster = await startChaosCluster({ nodes: 3 });
-  const stage = await stageOn(cluster);
+  const stage = await createTourCluster(cluster);
   const state: TourState = {};
   const performed = [];
   try {
     for (const [index, step] of TOUR_STEPS.entries()) {
-      output.lines('', output.style.bold(`${index + 1}  ${step.title}`), ...wrapped(step.lead), '');
+      output.lines('', output.style.bold(`${index + 1}  ${step.title}`), ...wrapText(step.lead), '');
       const facts = await step.perform(stage, state);
       output.lines(...facts.map((one) => bullet(one, output)));
       performed.push({ step: index + 1, title: step.title, facts });
@@ -38,9 +38,9 @@ async function tour(_options: object, output: Output): Promise<void> {
   output.result({ steps: performed }, '', `  See it live, on your own cluster:  ${output.style.bold('npm start')}`);
 }
 
-async function stageOn(cluster: ChaosCluster): Promise<TourCluster & { close(): Promise<void> }> {
-  const operator = operatorOf((await readClusterFile(cluster.file))!.topology.nodes);
-  const callers = new Map(cluster.nodes.map(({ id, address }) => [id, pinnedCaller(id, address)]));
+async function createTourCluster(cluster: ChaosCluster): Promise<TourCluster & { close(): Promise<void> }> {
+  const operator = createAdminOperations((await readClusterFile(cluster.file))!.topology.nodes);
+  const callers = new Map(cluster.nodes.map(({ id, address }) => [id, createPinnedClient(id, address)]));
   const ids = [...callers.keys()];
   return {
     nodes: ids,
@@ -61,11 +61,11 @@ async function stageOn(cluster: ChaosCluster): Promise<TourCluster & { close(): 
 
 function bullet({ text, isWarning }: TourFact, { style }: Output): string {
   const mark = isWarning ? style.warning('!') : style.good('✓');
-  return `  ${mark} ${wrapped(text, '    ').join('\n').trimStart()}`;
+  return `  ${mark} ${wrapText(text, '    ').join('\n').trimStart()}`;
 }
 
 /** Word-wraps and indents text without splitting long words. */
-function wrapped(text: string, indent = '   '): string[] {
+function wrapText(text: string, indent = '   '): string[] {
   const room = WIDTH - indent.length;
   const lines = text.match(new RegExp(`\\S{${room},}|\\S.{0,${room - 1}}(?= |$)`, 'gs')) ?? [];
   return lines.map((line) => `${indent}${line}`);

@@ -2,18 +2,18 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { endProxies, readChaosFile, writeChaosFile } from '../../../chaos/chaos-file.js';
+import { cleanUpProxies, readChaosFile, writeChaosFile } from '../../../chaos/chaos-file.js';
 import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { ProxiedLinks } from '../../../chaos/proxied-links.js';
-import { TYPICAL } from '../../../chaos/zone-latency.js';
+import { TYPICAL_LATENCY_SETTING } from '../../../chaos/zone-latency.js';
 import { plannedZoneSettings, readZoneSettings } from '../../../chaos/zone-settings.js';
 import { plannedTopology } from '../../../cluster/planned-topology.js';
 import { OrphanCleanup } from '../../../cluster/processes/orphan-cleanup.js';
 import type { NodeChild } from '../../../cluster/processes/node-child.js';
 import type { MovedPort } from '../../../cluster/processes/ports.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
-import { startAll, startFailure, startMissing, type StartedCluster } from '../../../cluster/processes/start-nodes.js';
-import { refuseOwnProxies, withNodesBehindProxies } from '../../../cluster/proxy-ports.js';
+import { startAll, startupError, startMissing, type StartedCluster } from '../../../cluster/processes/start-nodes.js';
+import { assertNoUserProxies, withNodesBehindProxies } from '../../../cluster/proxy-ports.js';
 import {
   folderOf,
   readClusterFile,
@@ -27,22 +27,22 @@ import { exposureProblem, isLoopback } from '../../core/access/insecure-bind.js'
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import type { Policy } from '../../core/policy.js';
 import {
-  addCluster,
+  addClusterOptions,
   parseClientLimit,
   parsePolicy,
-  parseShare,
-  wholeNumber,
+  parseFraction,
+  integerParser,
   type ClusterOptions,
 } from '../arguments.js';
 import { nodeTable, buildClusterReport, type ClusterReport } from '../cluster/cluster-report.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
-import { FOLDER_DEFAULT, servedTls } from '../cluster/locate-cluster.js';
+import { FOLDER_DEFAULT, loadServerTls } from '../cluster/locate-cluster.js';
 import { planCluster } from '../cluster/plan-cluster.js';
 import { supervise } from '../cluster/supervisor.js';
 import { zoneLatencyLines, zoneLatencyOf, type ZoneLatencyReport } from '../cluster/zone-latency-report.js';
 import { restorePolicyAfterTour } from '../console/tour-policy-restore.js';
 import { startConsole, type RunningConsole } from '../console/start-console.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { shortPath } from '../terminal/text-table.js';
 import { setupLine } from './completion.js';
@@ -69,7 +69,7 @@ interface UpOptions extends ClusterOptions {
   readonly direct?: boolean;
 }
 
-const port = wholeNumber(1, 65_535);
+const parsePort = integerParser(1, 65_535);
 
 const ZONES_HELP = `
 Zones:
@@ -78,11 +78,11 @@ Zones:
   The typical round trips are eu:us=80ms, us:ap=120ms, eu:ap=180ms and otherwise 60ms.`;
 
 export function setup(command: Command): void {
-  addCluster(command)
+  addClusterOptions(command)
     .option(
       '--nodes <number>',
       'number of nodes (default: 3, rounded up to a multiple of the zones)',
-      wholeNumber(1, NODES_MAX),
+      integerParser(1, NODES_MAX),
     )
     .option(
       '--zones <names>',
@@ -90,12 +90,12 @@ export function setup(command: Command): void {
       (text) => text.split(',').map((zone) => zone.trim()),
     )
     .option('--zone-latency <times>', 'round trips between zones, such as 60ms,eu:us=80ms or 0 (default: typical)')
-    .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
+    .option('--replicas <number>', 'replicas per key (default: 3)', integerParser(1, REPLICAS_MAX))
     .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option(
       '--counterfactuals <share>',
       'fraction of requests (0 to 1) sampled to compare consistency levels (default: 0.01; npm start: 0.2)',
-      parseShare,
+      parseFraction,
     )
     .option(
       '--client-limit <rate[:burst]>',
@@ -103,10 +103,10 @@ export function setup(command: Command): void {
       parseClientLimit,
     )
     .option('--folder <folder>', 'folder for cluster.json and the data (default: .fulcrum)')
-    .option('--grpc-port <port>', 'first gRPC port of a new cluster (default: 7401)', port)
-    .option('--http-port <port>', 'first HTTP port of a new cluster (default: 7501)', port)
+    .option('--grpc-port <port>', 'first gRPC port of a new cluster (default: 7401)', parsePort)
+    .option('--http-port <port>', 'first HTTP port of a new cluster (default: 7501)', parsePort)
     .option('--no-console', 'do not serve the web console (implied by --detach)')
-    .option('--console-port <port>', 'port of the console (default: the first free port from 7600)', port)
+    .option('--console-port <port>', 'port of the console (default: the first free port from 7600)', parsePort)
     .option('--console-host <host>', 'host name or address on which the console listens (default: 127.0.0.1)')
     .option('--insecure', 'let other machines use the console without TLS')
     .option('--chaos', 'route all connections through proxies for fault injection (set by npm start)')
@@ -117,7 +117,7 @@ export function setup(command: Command): void {
       'after',
       example('up', 'up --nodes 5 --policy PA/EL', 'up --detach --json', 'up --chaos', 'up --zones eu,us,ap'),
     )
-    .action(perform(up));
+    .action(commandAction(up));
 }
 
 async function up(asked: UpOptions, output: Output): Promise<void> {
@@ -130,9 +130,9 @@ async function up(asked: UpOptions, output: Output): Promise<void> {
   const options = asked.direct === true ? { ...asked, chaos: false } : asked;
   const file = clusterPath(options.folder ?? options.cluster ?? FOLDER_DEFAULT);
   const existing = await readClusterFile(file);
-  if (existing !== undefined && runningPids(existing).size > 0) return joinRunning(existing, options, output);
+  if (existing !== undefined && runningPids(existing).size > 0) return handleAlreadyRunning(existing, options, output);
   // Stop any proxies left over from an earlier run, because they still occupy the gRPC ports.
-  if (existing !== undefined) await endProxies(existing);
+  if (existing !== undefined) await cleanUpProxies(existing);
   const zoned = withZoneLatency(file, options);
   if (options.detach === true) return upDetached(file, zoned, output);
   // Exit explicitly afterwards: the console may still have requests pending to the stopped nodes.
@@ -145,7 +145,7 @@ function withZoneLatency(file: string, options: UpOptions): UpOptions {
   if (options.direct === true) return options;
   if ((options.zoneLatency ?? readZoneSettings(dirname(file)).latency) !== undefined)
     return { ...options, chaos: true };
-  return options.zones === undefined ? options : { ...options, chaos: true, zoneLatency: TYPICAL };
+  return options.zones === undefined ? options : { ...options, chaos: true, zoneLatency: TYPICAL_LATENCY_SETTING };
 }
 
 async function upDetached(file: string, options: UpOptions, output: Output): Promise<void> {
@@ -155,7 +155,7 @@ async function upDetached(file: string, options: UpOptions, output: Output): Pro
     ...(await buildClusterReport(cluster, pidsOf(children), options.policy, output)),
     zoneLatency: zoneLatencyOf(links?.network),
   };
-  output.result(report, ...describe(report, output), `  Stop it with   npx fulcrum down${flagFor(cluster)}`);
+  output.result(report, ...describe(report, output), `  Stop it with   npx fulcrum down${clusterFlagFor(cluster)}`);
 }
 
 async function upInForeground(file: string, options: UpOptions, output: Output): Promise<void> {
@@ -183,7 +183,7 @@ async function upInForeground(file: string, options: UpOptions, output: Output):
   } finally {
     // Stop the proxies last, because the nodes use them while shutting down.
     const cluster = cleanup === undefined ? undefined : await readClusterFile(file);
-    if (cluster !== undefined) await endProxies(cluster);
+    if (cluster !== undefined) await cleanUpProxies(cluster);
     await cleanup?.finish();
   }
 }
@@ -198,9 +198,9 @@ async function openConsole(
   if (console === false) return undefined;
   try {
     const isExposed = consoleHost !== undefined && !isLoopback(consoleHost);
-    const tls = isExposed ? await servedTls({ cluster: cluster.file }) : undefined;
+    const tls = isExposed ? await loadServerTls({ cluster: cluster.file }) : undefined;
     if (isExposed && tls === undefined && insecure !== true) {
-      const remedy = `Create certificates first: npx fulcrum certs create${flagFor(cluster)}`;
+      const remedy = `Create certificates first: npx fulcrum certs create${clusterFlagFor(cluster)}`;
       throw invalidArgument(exposureProblem('The console', consoleHost, remedy)!);
     }
     const running = await startConsole({ cluster, network: links?.network, host: consoleHost, port: consolePort, tls });
@@ -214,23 +214,23 @@ async function openConsole(
 }
 
 /** Handles `up` on a running cluster: starts any stopped nodes with --detach, and fails otherwise. */
-async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Output): Promise<void> {
+async function handleAlreadyRunning(cluster: ClusterFile, options: UpOptions, output: Output): Promise<void> {
   // Throws if the requested settings differ from the running cluster's.
   plannedTopology(cluster.topology.name, cluster.topology, options, { grpc: [], http: [] });
-  const flag = flagFor(cluster);
+  const flag = clusterFlagFor(cluster);
   if (options.zoneLatency !== undefined && options.zoneLatency !== readZoneSettings(dirname(cluster.file)).latency) {
-    throw startFailure(
+    throw startupError(
       `Cluster ${cluster.topology.name} is already running with another zone latency. Stop it first: npx fulcrum down${flag}`,
     );
   }
   if ((options.chaos === true || options.zoneLatency !== undefined) && readChaosFile(cluster) === undefined) {
-    throw startFailure(
+    throw startupError(
       `Cluster ${cluster.topology.name} is already running without proxies. Stop it first: npx fulcrum down${flag}`,
     );
   }
   if (options.detach !== true) {
     const ids = [...runningPids(cluster)].map(([id, pid]) => `${id} (pid ${pid})`).join(', ');
-    throw startFailure(
+    throw startupError(
       `Cluster ${cluster.topology.name} is already running: ${ids}. Stop it with: npx fulcrum down${flag}`,
     );
   }
@@ -246,26 +246,31 @@ async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Out
   );
 }
 
-interface Started extends StartedCluster {
+interface ClusterWithProxies extends StartedCluster {
   /** The fault injection proxies, or undefined if the cluster was started without --chaos. */
   readonly links: ProxiedLinks | undefined;
 }
 
 /** Hooks that tie child processes to this process's lifetime. Omitted with --detach. */
-interface Parent {
+interface ParentProcessHooks {
   readonly spawned: (child: NodeChild) => void;
   readonly cleanup: OrphanCleanup | undefined;
 }
 
-async function start(file: string, options: UpOptions, output: Output, parent?: Parent): Promise<Started> {
+async function start(
+  file: string,
+  options: UpOptions,
+  output: Output,
+  parent?: ParentProcessHooks,
+): Promise<ClusterWithProxies> {
   let links: ProxiedLinks | undefined;
   try {
     const write = async (): Promise<ClusterFile> => {
       await links?.releasePorts();
       const { topology, moved } = await planCluster(file, options);
-      for (const one of moved) output.note(describeMove(topology, one));
-      if (options.chaos === true) refuseOwnProxies(topology);
-      links ??= await linksFor(file, topology, options, parent);
+      for (const one of moved) output.note(describePortChange(topology, one));
+      if (options.chaos === true) assertNoUserProxies(topology);
+      links ??= await startProxiesIfChaos(file, topology, options, parent);
       const proxied = await links?.rewire(await withNodesBehindProxies(topology));
       const cluster = await writeClusterFile(file, proxied ?? topology);
       if (links !== undefined) await writeChaosFile(cluster, links.toxiproxy);
@@ -280,11 +285,11 @@ async function start(file: string, options: UpOptions, output: Output, parent?: 
 }
 
 /** Starts the proxies if --chaos is set; otherwise returns undefined. */
-async function linksFor(
+async function startProxiesIfChaos(
   file: string,
   topology: Topology,
   options: UpOptions,
-  parent?: Parent,
+  parent?: ParentProcessHooks,
 ): Promise<ProxiedLinks | undefined> {
   if (options.chaos !== true) return undefined;
   const folder = resolve(dirname(file));
@@ -295,7 +300,7 @@ async function linksFor(
 
 function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | undefined }, output: Output): string[] {
   const { bold, dim } = output.style;
-  const flag = flagFor(report);
+  const flag = clusterFlagFor(report);
   return [
     `${bold('fulcrum')}  cluster ${report.name} is ready: policy ${bold(report.policy)}, ${report.replicas} replicas of each key`,
     '',
@@ -317,12 +322,12 @@ function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | und
   ];
 }
 
-function describeMove(topology: Topology, { index, server, taken, used }: MovedPort): string {
+function describePortChange(topology: Topology, { index, server, taken, used }: MovedPort): string {
   return `Port ${taken} is taken: ${topology.nodes[index]!.id} uses ${used} for ${server}.`;
 }
 
 /** Returns the `--cluster` flag that other commands need, or an empty string for the default folder. */
-function flagFor(cluster: { readonly file: string }): string {
+function clusterFlagFor(cluster: { readonly file: string }): string {
   return shortPath(dirname(cluster.file)) === FOLDER_DEFAULT ? '' : ` --cluster ${shortPath(cluster.file)}`;
 }
 

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import type { Command } from 'commander';
 import { toJson } from '../../core/values/json-value.js';
 import type { WatchedChange } from '../../index.js';
-import { addClient, type ClientFlags } from '../arguments.js';
+import { addClientOptions, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
 import { formatLine } from '../ndjson.js';
-import { example, perform } from '../program.js';
+import { example, commandAction } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 import { print } from '../terminal/printable.js';
@@ -17,7 +17,7 @@ interface WatchCommandOptions extends ClientFlags {
 }
 
 export function setup(command: Command): void {
-  addClient(command)
+  addClientOptions(command)
     .argument('[prefix]', 'key prefix to watch (default: all keys)')
     .option('--key <key>', 'watch one key instead of a prefix')
     .option('--snapshot', 'print the current values before the changes')
@@ -30,7 +30,7 @@ export function setup(command: Command): void {
       'after',
       '\nThe latest value of each key is always delivered; intermediate values may be\nskipped. With --json, each line includes its cursor.',
     )
-    .action(perform(watch));
+    .action(commandAction(watch));
 }
 
 async function watch(prefix: string | undefined, options: WatchCommandOptions, output: Output): Promise<void> {

@@ -12,17 +12,17 @@ import type { Credentials } from '../../ports/tls.js';
 import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
 
-const ASK_TIMEOUT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_000;
 /**
  * Timeout of a policy change. It is long because a stronger policy must first reconcile every key whose replicas
  * differ.
  */
 const CHANGE_TIMEOUT_MS = 60_000;
 /** Number of conflicts requested from each node. */
-const PAGE = 1_000;
+const CONFLICTS_PAGE_SIZE = 1_000;
 const VALUE_SHOWN_MAX = 60;
 
-export function operatorOf(
+export function createAdminOperations(
   nodes: readonly ConsoleNode[],
   credentials?: Credentials,
 ): Operator & { close(): Promise<void> } {
@@ -32,12 +32,12 @@ export function operatorOf(
   const admin = new Admin(nodes, open, systemClock);
   return {
     policy: async () => {
-      const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
+      const reports = await collectSuccesses(clients.map((client) => client.status(REQUEST_TIMEOUT_MS)));
       const { policy, settled: isSettled } = latestPolicyStatus(reports.map(policyStatusFromReport))!;
       return { policy, isSettled, ...policyAgreement(reports.map((report) => [report.node, report.policy])) };
     },
     usage: async () => {
-      const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
+      const reports = await collectSuccesses(clients.map((client) => client.status(REQUEST_TIMEOUT_MS)));
       return new Map(
         reports.map(({ node, release, keys, diskBytes, memoryBytes }) => [
           node,
@@ -47,31 +47,39 @@ export function operatorOf(
     },
     changePolicy: async (policy) => (await admin.changePolicy(policy, { timeoutMs: CHANGE_TIMEOUT_MS })).waitingFor,
     conflicts: async (limit) => {
-      const pages = await answered(clients.map((client) => client.conflicts('', PAGE, ASK_TIMEOUT_MS)));
+      const pages = await collectSuccesses(
+        clients.map((client) => client.conflicts('', CONFLICTS_PAGE_SIZE, REQUEST_TIMEOUT_MS)),
+      );
       const all = new Map<string, ReportedConflict>();
       for (const one of pages.flatMap(({ conflicts }) => conflicts))
         all.set(`${one.key}\n${one.discarded.version}`, one);
       const newest = [...all.values()].sort((a, b) => b.seenAtMs - a.seenAtMs).slice(0, limit);
-      return { conflicts: newest.map(viewOf), count: all.size };
+      return { conflicts: newest.map(toConflictView), count: all.size };
     },
     close: async () => [admin, ...clients].forEach((client) => client.close()),
   };
 }
 
 /** Returns the successful responses. Rejects with the first error if every request failed. */
-async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
+async function collectSuccesses<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
   const ended = await Promise.allSettled(asked);
   const [first, ...rest] = ended.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   if (first !== undefined) return [first, ...rest];
   throw (ended[0] as PromiseRejectedResult | undefined)?.reason ?? retryableRefusal('UNAVAILABLE', 'No node is known.');
 }
 
-function viewOf({ key, discarded, winner, certain, heldBy, seenAtMs }: ReportedConflict): ConflictView {
+function toConflictView({ key, discarded, winner, certain, heldBy, seenAtMs }: ReportedConflict): ConflictView {
   const certainty = certain ? 'certain' : 'possible';
-  return { key, atMs: seenAtMs, certainty, lost: `${shown(discarded)} at ${heldBy.join(', ')}`, kept: shown(winner) };
+  return {
+    key,
+    atMs: seenAtMs,
+    certainty,
+    lost: `${formatWrittenValue(discarded)} at ${heldBy.join(', ')}`,
+    kept: formatWrittenValue(winner),
+  };
 }
 
-function shown({ value, deleted, valueBytes }: ReportedSide): string {
+function formatWrittenValue({ value, deleted, valueBytes }: ReportedSide): string {
   const text = deleted ? 'a deletion' : value === undefined ? `${valueBytes} bytes` : JSON.stringify(toJson(value));
   return text.length > VALUE_SHOWN_MAX ? `${text.slice(0, VALUE_SHOWN_MAX)}…` : text;
 }

@@ -11,17 +11,17 @@ import type { ServedConsole } from '../../console/console-server.js';
 import { Console } from '../../console/console.js';
 import type { ConsoleClock, ConsoleCluster, HistoryChecker } from '../../console/ports.js';
 import type { Credentials } from '../../ports/tls.js';
-import { operatorOf } from './admin-operations.js';
+import { createAdminOperations } from './admin-operations.js';
 import type { ConsoleTarget } from './console-target.js';
 import { keyStoreOf } from './key-store.js';
 import { linkFaultsOf } from './network-faults.js';
-import { observerOf, processesOf, targetsOf } from './node-faults.js';
+import { createLocalObserver, createProcessControls, faultTargetsOf } from './node-faults.js';
 import { remoteObserver } from './remote-observer.js';
-import { pinnedCaller } from './single-node-client.js';
-import { savedPolicyOf } from './tour-policy-restore.js';
+import { createPinnedClient } from './single-node-client.js';
+import { createSavedPolicyStore } from './tour-policy-restore.js';
 
 /** Search budget of the live linearizability check (about 100 ms). If it runs out, the verdict is `undecided`. */
-const JUDGE_BUDGET = 4_000;
+const CHECKER_SEARCH_BUDGET = 4_000;
 
 const SYSTEM_CLOCK: ConsoleClock = {
   wallMs: () => Date.now(),
@@ -48,9 +48,9 @@ export async function connectConsole(
     local === undefined
       ? { observer: remoteObserver(pool, nodes), processes: undefined, links: undefined }
       : await localAccess(local, credentials);
-  const operator = operatorOf(nodes, credentials);
+  const operator = createAdminOperations(nodes, credentials);
   const keys = keyStoreOf(pool, addresses, credentials);
-  const callers = nodes.map(({ id, address }) => pinnedCaller(id, address, credentials));
+  const callers = nodes.map(({ id, address }) => createPinnedClient(id, address, credentials));
   const watch = new ClusterWatch({ nodes, clock: systemClock, credentials, onSample: (one) => console.addSample(one) });
   const console: Console = new Console({
     cluster: {
@@ -62,10 +62,10 @@ export async function connectConsole(
       live: () => watch.now(),
       caller: (id) => callers.find(({ node }) => node === id)!,
     },
-    judge,
+    judge: checkConsoleHistory,
     clock: SYSTEM_CLOCK,
     random: () => Math.random(),
-    savedPolicy: local && savedPolicyOf(local.cluster),
+    savedPolicy: local && createSavedPolicyStore(local.cluster),
     isStandalone,
   });
   const disconnect = async (): Promise<void> => {
@@ -81,19 +81,19 @@ async function localAccess(
   credentials: Credentials,
 ): Promise<Pick<ConsoleCluster, 'observer' | 'processes' | 'links'>> {
   const network = proxyUrl === undefined ? undefined : await Network.attach(proxyUrl, cluster.topology);
-  const processes = processesOf(cluster);
-  const target = { targets: targetsOf(cluster), processes, credentials };
+  const processes = createProcessControls(cluster);
+  const target = { targets: faultTargetsOf(cluster), processes, credentials };
   return {
-    observer: observerOf(cluster, credentials),
+    observer: createLocalObserver(cluster, credentials),
     processes: { ...processes, heal: () => healAllFaults({ ...target, network }).then(() => undefined) },
     links: network && linkFaultsOf({ ...target, network }),
   };
 }
 
 /** Checks whether the test reads and writes that the web console has recorded are linearizable. */
-export const judge: HistoryChecker = (events) => {
+export const checkConsoleHistory: HistoryChecker = (events) => {
   const { verdict, checkedOperations, violations } = checkLinearizability(pairOperations(events), {
-    budget: JUDGE_BUDGET,
+    budget: CHECKER_SEARCH_BUDGET,
   });
   const [first] = violations;
   return { verdict, checked: checkedOperations, ...(first === undefined ? {} : { explanation: first.explanation }) };

@@ -37,17 +37,17 @@ export function localTarget(initial: ClusterFile, knownProxyUrl?: string): Targe
 }
 
 /** Contacts a running cluster. Rejects if no node answers or the credentials match no user. */
-export async function attachedTarget(pool: AdminPool, { seeds, cluster }: ObservedNodes): Promise<TargetSource> {
+export async function attachToCluster(pool: AdminPool, { seeds, cluster }: ObservedNodes): Promise<TargetSource> {
   try {
     await firstReply(seeds.map((address) => pool.at(address).status(TIMEOUT_MS)));
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'PERMISSION_DENIED') throw error;
     return async () => ({ name: cluster?.topology.name ?? seeds.join(', '), replicas: 0, nodes: [], addresses: seeds });
   }
-  return cluster !== undefined && runsHere(cluster) ? localTarget(cluster) : remoteTarget(pool, seeds);
+  return cluster !== undefined && isRunningLocally(cluster) ? localTarget(cluster) : remoteTarget(pool, seeds);
 }
 
-function runsHere(cluster: ClusterFile): boolean {
+function isRunningLocally(cluster: ClusterFile): boolean {
   const { nodes } = cluster.topology;
   return (
     nodes.every(({ address }) => isLoopback(hostOf(address))) &&

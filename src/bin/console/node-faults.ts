@@ -1,7 +1,7 @@
 /** Observes, kills, pauses and restarts local node processes for the console and `fulcrum chaos`. */
-import { bitsText, flippedBitsOf } from '../../../chaos/faults/bit-flips.js';
+import { bitsText, countFlippedBits } from '../../../chaos/faults/bit-flips.js';
 import type { Processes, TargetNode } from '../../../chaos/faults/fault.js';
-import { healthText, nodeAmong, nodeHealth } from '../../../chaos/faults/node-faults.js';
+import { describeNodeFaults, nodeAmong, fetchNodeFaults } from '../../../chaos/faults/node-faults.js';
 import { awaitLinks } from '../../../cluster/processes/readiness.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { pauseProcess, resumeProcess, killAndWait, stopProcess } from '../../../cluster/processes/signals.js';
@@ -16,7 +16,7 @@ import type { Credentials } from '../../ports/tls.js';
 import { startLocalNode } from '../cluster/node-control.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
 
-export function observerOf(cluster: ClusterFile, credentials?: Credentials): Observer {
+export function createLocalObserver(cluster: ClusterFile, credentials?: Credentials): Observer {
   const { nodes, chaos } = cluster.topology;
   return {
     observe: () =>
@@ -24,32 +24,38 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
         nodes.map(async (node): Promise<NodeObservation> => {
           const status = await nodeStatus(cluster, node);
           const { id, pid, state, reason, peers } = status;
-          return state === 'up' ? { id, pid, state: shownOf(status), reason, peers } : { id, pid, state, peers };
+          return state === 'up' ? { id, pid, state: displayStateOf(status), reason, peers } : { id, pid, state, peers };
         }),
       ),
     inside: async (id) => {
       // Only nodes started in chaos mode support clock and disk faults.
       const health =
-        chaos === true ? await nodeHealth(nodeNamed(cluster.topology, id).address, credentials) : undefined;
-      return faultsText(health, await flippedBitsOf(nodeAmong(targetsOf(cluster), id)));
+        chaos === true ? await fetchNodeFaults(nodeNamed(cluster.topology, id).address, credentials) : undefined;
+      return faultsText(health, await countFlippedBits(nodeAmong(faultTargetsOf(cluster), id)));
     },
   };
 }
 
 /** Describes a node's clock and disk faults and its flipped bits, or returns undefined if it has none. */
 export function faultsText(health: ChaosState | undefined, flippedBits: number): string | undefined {
-  const parts = [health && healthText(health), flippedBits === 0 ? undefined : `${bitsText(flippedBits)} flipped`];
+  const parts = [
+    health && describeNodeFaults(health),
+    flippedBits === 0 ? undefined : `${bitsText(flippedBits)} flipped`,
+  ];
   return parts.filter((part) => part !== undefined).join(', ') || undefined;
 }
 
-/** Returns the nodes for faults, which may change a data folder only if the cluster has chaos enabled. */
-export function targetsOf(cluster: ClusterFile): TargetNode[] {
+/**
+ * Returns the nodes as fault injection targets. Their data folders are included only in chaos mode, so that faults
+ * cannot modify the files of an ordinary cluster.
+ */
+export function faultTargetsOf(cluster: ClusterFile): TargetNode[] {
   const { nodes, chaos } = cluster.topology;
   return nodes.map((node) => ({ ...node, dataFolder: chaos === true ? folderOf(cluster, node) : undefined }));
 }
 
 /** Maps a responding node's status to the state that the console displays. */
-export function shownOf({
+export function displayStateOf({
   ready,
   phase,
   joining,
@@ -64,7 +70,7 @@ export function shownOf({
   return phase === 'voting' && reached >= majority(peers.length + 1) ? 'starting' : 'not-ready';
 }
 
-export function processesOf(cluster: ClusterFile): Processes & Omit<ProcessFaults, 'heal'> {
+export function createProcessControls(cluster: ClusterFile): Processes & Omit<ProcessFaults, 'heal'> {
   const found = (id: string): RunFile | undefined => runningNode(folderOf(cluster, nodeNamed(cluster.topology, id)));
   const running = (id: string): RunFile => {
     const run = found(id);
@@ -74,7 +80,7 @@ export function processesOf(cluster: ClusterFile): Processes & Omit<ProcessFault
   const starting = new Map<string, Promise<unknown>>();
   /** Starts a node. Concurrent calls for the same node, such as a heal during a restart, share one start. */
   const start = async (id: string): Promise<void> => {
-    // The empty request keeps the wire version at which the node was held.
+    // Pass an empty restart request, so that the node keeps its previous FULCRUM_WIRE_VERSION.
     const begun = starting.get(id) ?? startLocalNode(cluster, nodeNamed(cluster.topology, id), 'ready', {});
     starting.set(id, begun);
     await begun.finally(() => starting.delete(id));

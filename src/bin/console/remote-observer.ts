@@ -2,7 +2,7 @@
 import type { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import type { ConsoleNode, NodeObservation, Observer } from '../../console/ports.js';
 import { FulcrumError } from '../../core/errors.js';
-import { shownOf } from './node-faults.js';
+import { displayStateOf } from './node-faults.js';
 
 const TIMEOUT_MS = 2_000;
 
@@ -19,7 +19,7 @@ async function observe(pool: AdminPool, { id, address }: ConsoleNode): Promise<N
   try {
     const { node, ready, members, peers } = await pool.at(address).status(TIMEOUT_MS);
     if (node !== id) return silent(`${node} answers at this address`);
-    const state = shownOf({ ready, phase: members.phase, joining: !members.nodes.includes(id), peers });
+    const state = displayStateOf({ ready, phase: members.phase, joining: !members.nodes.includes(id), peers });
     const reason = ready ? undefined : members.reason || 'the node cannot reach a majority';
     return { id, pid: null, state, reason, peers };
   } catch (error) {

@@ -10,11 +10,11 @@ const TIMEOUT_MS = 2_000;
 /** Minimum delay before reconnecting to an unreachable node. */
 const RECONNECT_MS = 500;
 
-interface PinnedCaller extends PinnedClient {
+interface ClosablePinnedClient extends PinnedClient {
   close(): Promise<void>;
 }
 
-export function pinnedCaller(node: string, address: string, credentials?: Credentials): PinnedCaller {
+export function createPinnedClient(node: string, address: string, credentials?: Credentials): ClosablePinnedClient {
   let client: Promise<Client> | undefined;
   const connected = (): Promise<Client> => {
     client ??= connectForServer({
@@ -39,13 +39,13 @@ export function pinnedCaller(node: string, address: string, credentials?: Creden
     put: async (key, value, options) => (await connected()).put(key, value, options),
     close: async () => {
       const open = client;
-      client = Promise.reject(closed());
+      client = Promise.reject(consoleClosedError());
       client.catch(() => undefined);
       await open?.then((one) => one.close()).catch(() => undefined);
     },
   };
 }
 
-function closed(): FulcrumError {
+function consoleClosedError(): FulcrumError {
   return permanentRefusal('UNAVAILABLE', 'The console has been closed. Nothing was sent.');
 }

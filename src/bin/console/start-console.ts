@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Network } from '../../../chaos/network.js';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
-import { hostsIn } from '../../adapters/cluster-file/certificate-files.js';
+import { certificateHostNames } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { startConsoleServer } from '../../console/console-server.js';
@@ -56,7 +56,7 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
   let shown = await connectConsole(target, credentials, isStandalone);
   const token = randomBytes(TOKEN_BYTES).toString('base64url');
   const port = options.port ?? (await nextFreePort(CONSOLE_PORT_FIRST, new Set()));
-  const listen = { host, port, tls, allowedHosts: tls && hostsIn(tls.cert) };
+  const listen = { host, port, tls, allowedHosts: tls && certificateHostNames(tls.cert) };
   const server = await startConsoleServer({ ...shown, ...listen, token }).catch(async (error: unknown) => {
     await shown.console.close();
     await shown.disconnect();
@@ -64,7 +64,7 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
   });
   const follow = async (): Promise<void> => {
     const next = await source();
-    if (isDeepStrictEqual(shapeOf(next), shapeOf(target))) return;
+    if (isDeepStrictEqual(topologySignature(next), topologySignature(target))) return;
     const before = shown;
     shown = await connectConsole(next, credentials, isStandalone);
     target = next;
@@ -93,6 +93,6 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
 }
 
 /** The parts of a target whose change requires a new console. */
-function shapeOf({ replicas, nodes, local }: ConsoleTarget): unknown {
+function topologySignature({ replicas, nodes, local }: ConsoleTarget): unknown {
   return [replicas, nodes.map(({ id, address, zone }) => [id, address, zone]), local?.proxyUrl];
 }

@@ -12,10 +12,10 @@ import { messageOf } from '../../core/errors.js';
 import type { SavedPolicy } from '../../console/ports.js';
 import { isPolicy, type Policy } from '../../core/policy.js';
 import type { Output } from '../terminal/output.js';
-import { operatorOf } from './admin-operations.js';
+import { createAdminOperations } from './admin-operations.js';
 
-export function savedPolicyOf(cluster: ClusterFile): SavedPolicy {
-  const file = fileOf(cluster);
+export function createSavedPolicyStore(cluster: ClusterFile): SavedPolicy {
+  const file = savedPolicyPath(cluster);
   return {
     write: (policy) => writeFileAtomic(file, `${JSON.stringify({ policy })}\n`),
     clear: () => rm(file, { force: true }),
@@ -26,11 +26,11 @@ export function savedPolicyOf(cluster: ClusterFile): SavedPolicy {
 export async function restorePolicyAfterTour(cluster: ClusterFile, output: Output): Promise<void> {
   const before = readSavedPolicy(cluster);
   if (before === undefined) return;
-  const operator = operatorOf(cluster.topology.nodes, await clientCredentials(cluster));
+  const operator = createAdminOperations(cluster.topology.nodes, await clientCredentials(cluster));
   try {
     const { policy } = await operator.policy();
     if (policy !== before) await operator.changePolicy(before);
-    await savedPolicyOf(cluster).clear();
+    await createSavedPolicyStore(cluster).clear();
     if (policy !== before) output.note(`An interrupted guided tour left the policy at ${policy}. Restored ${before}.`);
   } catch (error) {
     const why = messageOf(error);
@@ -42,13 +42,13 @@ export async function restorePolicyAfterTour(cluster: ClusterFile, output: Outpu
 
 function readSavedPolicy(cluster: ClusterFile): Policy | undefined {
   try {
-    const { policy } = JSON.parse(readFileSync(fileOf(cluster), 'utf8')) as { readonly policy?: unknown };
+    const { policy } = JSON.parse(readFileSync(savedPolicyPath(cluster), 'utf8')) as { readonly policy?: unknown };
     return isPolicy(policy) ? policy : undefined;
   } catch {
     return undefined;
   }
 }
 
-function fileOf(cluster: ClusterFile): string {
+function savedPolicyPath(cluster: ClusterFile): string {
   return join(dirname(cluster.file), 'tour.json');
 }

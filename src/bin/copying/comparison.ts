@@ -15,8 +15,11 @@ interface Comparison {
   readonly different: readonly string[];
 }
 
-/** `absent` is a listed key without a value in either store, such as one that a failing commit has locked. */
-type Finding = 'same' | 'absent' | 'missing' | 'extra' | 'different';
+/**
+ * The result of comparing one key. `absent` means that the key was listed but has no value in either store, for example
+ * because a failing transaction had only locked it.
+ */
+type KeyComparison = 'same' | 'absent' | 'missing' | 'extra' | 'different';
 
 /** Compares all keys, then rechecks the mismatches, because a change may have been in flight. */
 export async function compareStores(
@@ -26,26 +29,26 @@ export async function compareStores(
 ): Promise<Comparison> {
   const doubtful: string[] = [];
   let compared = 0;
-  for await (const keys of inGroups(keysOfBoth(from, to))) {
-    const findings = await findingsOf(from, to, keys);
+  for await (const keys of inBatches(keysOfBoth(from, to))) {
+    const findings = await compareBatch(from, to, keys);
     doubtful.push(...keys.filter((_, index) => findings[index] !== 'same' && findings[index] !== 'absent'));
     onProgress((compared += findings.filter((finding) => finding !== 'absent').length));
   }
-  const found: Record<Finding, string[]> = { same: [], absent: [], missing: [], extra: [], different: [] };
-  for await (const keys of inGroups(doubtful)) {
-    const findings = await findingsOf(from, to, keys);
+  const found: Record<KeyComparison, string[]> = { same: [], absent: [], missing: [], extra: [], different: [] };
+  for await (const keys of inBatches(doubtful)) {
+    const findings = await compareBatch(from, to, keys);
     for (const [index, key] of keys.entries()) found[findings[index]!].push(key);
   }
   const { missing, extra, different } = found;
   return { compared, missing, extra, different };
 }
 
-async function findingsOf(from: Client, to: Client, keys: readonly string[]): Promise<Finding[]> {
+async function compareBatch(from: Client, to: Client, keys: readonly string[]): Promise<KeyComparison[]> {
   const [here, there] = await Promise.all([from, to].map((store) => store.getMany(keys, { level: 'QUORUM' })));
-  return keys.map((_, index) => findingOf(resultOf(here![index]!), resultOf(there![index]!)));
+  return keys.map((_, index) => compareReads(resultOf(here![index]!), resultOf(there![index]!)));
 }
 
-function findingOf(here: GetResult, there: GetResult): Finding {
+function compareReads(here: GetResult, there: GetResult): KeyComparison {
   if (here.found !== there.found) return here.found ? 'missing' : 'extra';
   if (!here.found) return 'absent';
   const [expiry, copied] = [here.expiresAtMs ?? Infinity, there.expiresAtMs ?? Infinity];
@@ -74,7 +77,7 @@ async function* keysOf(store: Client): AsyncGenerator<string, void> {
   for await (const keys of store.listKeys()) yield* keys;
 }
 
-async function* inGroups(keys: AsyncIterable<string> | Iterable<string>): AsyncGenerator<readonly string[]> {
+async function* inBatches(keys: AsyncIterable<string> | Iterable<string>): AsyncGenerator<readonly string[]> {
   let group: string[] = [];
   for await (const key of keys) {
     group.push(key);

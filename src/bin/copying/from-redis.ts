@@ -1,13 +1,15 @@
 /** Runs and reports `fulcrum copy --from redis://…`. */
 import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../core/errors.js';
-import { DATABASES, inDatabase } from '../../edge/redis/rules/databases.js';
+import { DATABASE_COUNT, withDatabasePrefix } from '../../edge/redis/rules/databases.js';
 import type { Client } from '../../index.js';
 import type { Output } from '../terminal/output.js';
 import { describeRate, rateOf, startProgress, type Progress } from '../terminal/progress.js';
 import { RedisCopy } from './redis-copy.js';
 import { RedisSource } from './redis-source.js';
 
-/** `withDestination` connects to the destination for the duration of a call. */
+/**
+ * Copies a Redis database and prints a summary. `withDestination` runs its callback with a client of the destination.
+ */
 export async function copyFromRedis(
   address: string,
   toDatabase: number | undefined,
@@ -16,9 +18,9 @@ export async function copyFromRedis(
 ): Promise<void> {
   const redis = new RedisSource(address);
   const database = toDatabase ?? redis.database;
-  if (database >= DATABASES)
+  if (database >= DATABASE_COUNT)
     throw invalidArgument(
-      `Fulcrum has the databases 0 to ${DATABASES - 1}, not ${database}. Nothing was done. Choose one with --to-database`,
+      `Fulcrum has the databases 0 to ${DATABASE_COUNT - 1}, not ${database}. Nothing was done. Choose one with --to-database`,
     );
   const work = new RedisCopy(redis, database);
   await withDestination(async (to) => {
@@ -32,7 +34,7 @@ export async function copyFromRedis(
       progress = startProgress('copy', source.total, 'keys');
       await work.run(to, (keys) => progress?.update(keys));
     } catch (error) {
-      throw stopped(error, work.stored.count);
+      throw withCopyProgress(error, work.stored.count);
     } finally {
       progress?.stop();
       redis.close();
@@ -58,11 +60,11 @@ function report(work: RedisCopy, warnings: readonly string[], since: number, out
     ...reasons.map((reason) => `  skipped ${reason}`),
     ...(database === 0
       ? []
-      : [`  The keys are in database ${database}. For the SDK, they start with ${inDatabase(database, '')}`]),
+      : [`  The keys are in database ${database}. For the SDK, they start with ${withDatabasePrefix(database, '')}`]),
   );
 }
 
-function stopped(error: unknown, copied: number): unknown {
+function withCopyProgress(error: unknown, copied: number): unknown {
   if (!(error instanceof FulcrumError)) return error;
   const message = `${withoutFinalPeriod(error.message)}. ${copied} keys were copied; copying again is safe`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });

@@ -2,17 +2,17 @@
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
 import { CommandArgs } from '../../edge/redis/resp/command-args.js';
-import { inDatabase } from '../../edge/redis/rules/databases.js';
-import { keyIn } from '../../edge/redis/rules/key-names.js';
+import { withDatabasePrefix } from '../../edge/redis/rules/databases.js';
+import { keyFromArgument } from '../../edge/redis/rules/key-names.js';
 import type { Client } from '../../index.js';
-import { keyRefusal, type RedisSource } from './redis-source.js';
-import { StoredKeys } from './stored-keys.js';
+import { keyRefusalReason, type RedisSource } from './redis-source.js';
+import { StoredKeyCounter } from './stored-key-counter.js';
 
-/** The keys per SCAN. Their values are in memory together. */
-const PAGE_KEYS = 256;
+/** Number of keys requested per SCAN call. The values of all these keys are held in memory at the same time. */
+const KEYS_PER_SCAN = 256;
 const EXAMPLES_MAX = 3;
 
-interface Skipped {
+interface SkippedKeys {
   count: number;
   readonly examples: string[];
 }
@@ -20,11 +20,11 @@ interface Skipped {
 export class RedisCopy {
   /** Keys that SCAN listed. Each one ends as stored, vanished or skipped. */
   read = 0;
-  readonly stored = new StoredKeys();
+  readonly stored = new StoredKeyCounter();
   /** Keys that expired or were deleted between listing and reading. */
   vanished = 0;
   /** Keys that cannot be copied, by Redis type or other reason. */
-  readonly skipped = new Map<string, Skipped>();
+  readonly skipped = new Map<string, SkippedKeys>();
 
   /** `database` is the destination's database. */
   constructor(
@@ -36,7 +36,7 @@ export class RedisCopy {
   async run(to: Pick<Client, 'put'>, onProgress: (keys: number) => void): Promise<void> {
     let cursor = '0';
     do {
-      const [next, keys] = await this.source.send<[Buffer, Buffer[]]>(['SCAN', cursor, 'COUNT', String(PAGE_KEYS)]);
+      const [next, keys] = await this.source.send<[Buffer, Buffer[]]>(['SCAN', cursor, 'COUNT', String(KEYS_PER_SCAN)]);
       const outcomes = await Promise.allSettled(keys.map((key) => this.#copy(key, to)));
       for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
       onProgress((this.read += keys.length));
@@ -45,19 +45,19 @@ export class RedisCopy {
   }
 
   async #copy(name: Buffer, to: Pick<Client, 'put'>): Promise<void> {
-    const key = keyIn(CommandArgs.of([name]), 0);
+    const key = keyFromArgument(CommandArgs.of([name]), 0);
     try {
       await this.#copyString(name, key, to);
     } catch (error) {
       // SCAN also lists the keys outside the user's key patterns.
-      const reason = keyRefusal(error);
+      const reason = keyRefusalReason(error);
       if (reason === undefined) throw error;
       this.#skip(reason, key);
     }
   }
 
   async #copyString(name: Buffer, key: string, to: Pick<Client, 'put'>): Promise<void> {
-    const storedKey = inDatabase(this.database, key);
+    const storedKey = withDatabasePrefix(this.database, key);
     const type = await this.source.send<string>(['TYPE', name]);
     if (type !== 'string' && type !== 'none') return this.#skip(type, key);
     if (keyProblem(storedKey) !== undefined) return this.#skip('key empty or too long', key);

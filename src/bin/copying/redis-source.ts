@@ -10,8 +10,11 @@ import {
 } from '../../core/errors.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
-/** Longer than the timeout of a bulk write, during which the connection is idle. */
-const SILENCE_MS_MAX = 60_000;
+/**
+ * Idle timeout of the Redis connection. It exceeds the timeout of a write to the destination, during which this
+ * connection is idle.
+ */
+const IDLE_TIMEOUT_MS = 60_000;
 const AS_BYTES = { typeMapping: { [RESP_TYPES.BLOB_STRING]: Buffer } };
 
 const REMEDIES: readonly (readonly [reply: RegExp, remedy: string])[] = [
@@ -45,7 +48,7 @@ export class RedisSource {
       socket: {
         reconnectStrategy: false,
         connectTimeout: CONNECT_TIMEOUT_MS,
-        socketTimeout: SILENCE_MS_MAX,
+        socketTimeout: IDLE_TIMEOUT_MS,
         ...serverNameOf(url),
       },
     });
@@ -55,7 +58,7 @@ export class RedisSource {
 
   /** Connects. Returns the number of keys, if the server tells it, and warnings about keys that the copy cannot see. */
   async open(): Promise<{ total: number | undefined; warnings: string[] }> {
-    await this.#redis.connect().catch((error: unknown) => Promise.reject(this.#failure(error)));
+    await this.#redis.connect().catch((error: unknown) => Promise.reject(this.#toFulcrumError(error)));
     // Managed services and ACLs may forbid DBSIZE and INFO. HELLO needs no permission, but Redis 5 lacks it.
     const optional = (...command: string[]): Promise<unknown> => this.send(command).catch(() => undefined);
     const [size, info, hello] = await Promise.all([optional('DBSIZE'), optional('INFO'), optional('HELLO', '2')]);
@@ -73,11 +76,11 @@ export class RedisSource {
     try {
       return await this.#redis.sendCommand<Reply>(command, AS_BYTES);
     } catch (error) {
-      throw this.#failure(error);
+      throw this.#toFulcrumError(error);
     }
   }
 
-  #failure(error: unknown): FulcrumError {
+  #toFulcrumError(error: unknown): FulcrumError {
     const cause = withoutFinalPeriod(messageOf(error) || String((error as NodeJS.ErrnoException).code));
     if (!(error instanceof ErrorReply))
       return permanentRefusal('UNAVAILABLE', `Redis at ${this.#host} cannot be reached (${cause})`, error);
@@ -89,7 +92,10 @@ export class RedisSource {
   }
 }
 
-/** Returns the TLS options that send the server name (SNI), which Node.js omits by default. An IP address is no name. */
+/**
+ * Returns the TLS options that send the server name (SNI), which Node.js omits by default. Returns undefined without
+ * TLS, or if the host is an IP address.
+ */
 function serverNameOf({ protocol, hostname }: URL): { tls: true; servername: string } | undefined {
   if (protocol !== 'rediss:' || hostname.startsWith('[') || isIP(hostname) !== 0) return undefined;
   return { tls: true, servername: hostname.replace(/\.$/, '') };
@@ -117,7 +123,7 @@ function coverageWarnings(selected: number, infoReply: unknown, helloReply: unkn
 }
 
 /** Returns why Redis refused to read one key, or undefined if the error of `send` concerns more than that key. */
-export function keyRefusal(error: unknown): string | undefined {
+export function keyRefusalReason(error: unknown): string | undefined {
   const reply = error instanceof Error && error.cause instanceof ErrorReply ? error.cause.message : '';
   // NOPERM also reports a forbidden command, with "permissions to run".
   if (/^NOPERM .*permissions to access/.test(reply)) return 'not readable by the Redis user';

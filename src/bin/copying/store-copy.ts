@@ -2,7 +2,7 @@
 import { permanentRefusal } from '../../core/errors.js';
 import type { Client, WatchedChange } from '../../index.js';
 import type { CopyCheckpoint } from './copy-checkpoint.js';
-import { StoredKeys } from './stored-keys.js';
+import { StoredKeyCounter } from './stored-key-counter.js';
 
 /** Maximum number of keys buffered while a batch is being written. A full buffer applies backpressure to the watch. */
 const BATCH_KEYS = 256;
@@ -10,7 +10,7 @@ const BATCH_KEYS = 256;
 const EXPIRY_DRIFT_MAX_MS = 3_000;
 
 /** Counts of completed writes. A key that changes during the copy may be counted more than once. */
-interface Written {
+interface WriteCounts {
   put: number;
   deleted: number;
 }
@@ -19,25 +19,25 @@ interface StoreCopyDeps {
   readonly from: Client;
   readonly to: Client;
   readonly checkpoint: Pick<CopyCheckpoint, 'read' | 'write'>;
-  readonly onProgress: (written: Written) => void;
+  readonly onProgress: (written: WriteCounts) => void;
 }
 
 export class StoreCopy {
   /** Changes read from the source. Each one ends as stored, deleted or superseded. */
   read = 0;
-  readonly stored = new StoredKeys();
+  readonly stored = new StoredKeyCounter();
   /** Changes that were not written, because a newer change of the key arrived first. */
   superseded = 0;
   #deleted = 0;
-  readonly #end = new AbortController();
+  readonly #abortController = new AbortController();
   /** Changes waiting to be written to the destination. Only the latest change of each key is kept. */
-  #next = new Map<string, WatchedChange>();
+  #pendingChanges = new Map<string, WatchedChange>();
   #writing: Promise<void> | undefined;
   #failure: Error | undefined;
 
   constructor(private readonly deps: StoreCopyDeps) {}
 
-  get written(): Written {
+  get written(): WriteCounts {
     return { put: this.stored.count, deleted: this.#deleted };
   }
 
@@ -45,8 +45,8 @@ export class StoreCopy {
   async run(until?: AbortSignal): Promise<void> {
     const cursor = await this.deps.checkpoint.read();
     const begin = cursor === undefined ? { snapshot: true } : { cursor };
-    const watch = this.deps.from.watch({ ...begin, signal: this.#end.signal });
-    const stop = (): void => this.#end.abort();
+    const watch = this.deps.from.watch({ ...begin, signal: this.#abortController.signal });
+    const stop = (): void => this.#abortController.abort();
     if (until === undefined) watch.caughtUp.then(stop, () => undefined);
     else if (until.aborted) stop();
     else until.addEventListener('abort', stop, { once: true });
@@ -56,20 +56,20 @@ export class StoreCopy {
       await this.#writing;
     }
     if (this.#failure !== undefined) throw this.#failure;
-    if (!this.#end.signal.aborted)
+    if (!this.#abortController.signal.aborted)
       throw permanentRefusal('UNAVAILABLE', 'the connection to the source was closed before the copy finished');
   }
 
   async #consume(changes: AsyncIterable<WatchedChange>): Promise<void> {
     for await (const change of changes) {
-      if (this.#next.size >= BATCH_KEYS) await this.#writing;
+      if (this.#pendingChanges.size >= BATCH_KEYS) await this.#writing;
       // Stop after a failed batch. A later batch would advance the checkpoint, and a resumed copy would skip the failed
       // keys.
       if (this.#failure !== undefined) return;
       this.read += 1;
       // Move the key to the end of the map, so that the last entry has the batch's newest cursor.
-      if (this.#next.delete(change.key)) this.superseded += 1;
-      this.#next.set(change.key, change);
+      if (this.#pendingChanges.delete(change.key)) this.superseded += 1;
+      this.#pendingChanges.set(change.key, change);
       this.#writing ??= this.#write();
     }
   }
@@ -77,16 +77,16 @@ export class StoreCopy {
   /** Writes batches until the buffer is empty. Stores an error in `#failure` instead of rejecting. */
   async #write(): Promise<void> {
     try {
-      while (this.#next.size > 0) {
-        const changes = [...this.#next.values()];
-        this.#next = new Map();
+      while (this.#pendingChanges.size > 0) {
+        const changes = [...this.#pendingChanges.values()];
+        this.#pendingChanges = new Map();
         await this.#writeBatch(changes);
         await this.deps.checkpoint.write(changes.at(-1)!.cursor);
         this.deps.onProgress(this.written);
       }
     } catch (error) {
       this.#failure = error as Error;
-      this.#end.abort();
+      this.#abortController.abort();
     }
     this.#writing = undefined;
   }

@@ -1,28 +1,31 @@
 /** Converts the cells of a CSV or TSV file to text, or to the type of their column. */
 import { isUtf8 } from 'node:buffer';
-import { parseDate } from '../../core/values/date-text.js';
+import { parseDate } from '../../core/values/date-parser.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-value.js';
-import { parseRecord } from './json-text.js';
+import { parseRecord } from './json-record-parser.js';
 import { NOT_UTF8, quoted, type CellType, type Quoting, type RecordContext } from './records.js';
 
 /** NULL and the escapes in the text format of PostgreSQL's COPY. */
-const NULL = '\\N';
+const POSTGRES_NULL = '\\N';
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
 /** Decodes a cell that was read as Latin-1. */
-export function textOf(cell: string, quoting: Quoting | undefined, context: RecordContext): string | null {
-  if (cell === NULL && quoting === 'postgres') return null;
-  if (cell === NULL && quoting === undefined)
-    context.warn('null', `has ${NULL}, which is kept as text. For the text format of COPY, use --quoting postgres.`);
-  const text = quoting === 'postgres' ? cell.replace(/\\([0-7]{1,3}|x[\da-fA-F]{1,2}|.)/g, unescaped) : cell;
+export function decodeCell(cell: string, quoting: Quoting | undefined, context: RecordContext): string | null {
+  if (cell === POSTGRES_NULL && quoting === 'postgres') return null;
+  if (cell === POSTGRES_NULL && quoting === undefined)
+    context.warn(
+      'null',
+      `has ${POSTGRES_NULL}, which is kept as text. For the text format of COPY, use --quoting postgres.`,
+    );
+  const text = quoting === 'postgres' ? cell.replace(/\\([0-7]{1,3}|x[\da-fA-F]{1,2}|.)/g, decodeEscape) : cell;
   if (!/[\x80-\xff]/.test(text)) return text;
   const bytes = Buffer.from(text, 'latin1');
   if (!isUtf8(bytes)) throw invalidArgument(NOT_UTF8);
   return bytes.toString();
 }
 
-function unescaped(_: string, code: string): string {
+function decodeEscape(_: string, code: string): string {
   const byte = code.startsWith('x') ? parseInt(code.slice(1), 16) : parseInt(code, 8);
   return Number.isNaN(byte) ? (ESCAPES[code] ?? code) : String.fromCharCode(byte % 256);
 }
@@ -52,7 +55,7 @@ function dateOf(text: string, assumesUtc: boolean): Json {
   return { $date: parsed.date.toISOString() };
 }
 
-export function typed(text: string, type: CellType, column: string, context: RecordContext): Json {
+export function convertCell(text: string, type: CellType, column: string, context: RecordContext): Json {
   try {
     return text === '' ? null : CONVERSIONS[type](text, context);
   } catch (error) {

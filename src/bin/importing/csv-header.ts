@@ -3,7 +3,7 @@ import { parse, type Options } from 'csv-parse/sync';
 import { invalidArgument } from '../../core/errors.js';
 import { quoted, quotedList, type Quoting, type ReadOptions, type Warnings } from './records.js';
 
-interface Candidate {
+interface HeaderCandidate {
   /** The parser options that fit the file. Cells are read as Latin-1, which preserves invalid UTF-8 for checking. */
   readonly dialect: Omit<Options, 'delimiter'> & { readonly delimiter: string[] };
   /** The number of rows above the header. */
@@ -12,7 +12,7 @@ interface Candidate {
   readonly names: readonly string[];
 }
 
-export interface Header extends Candidate {
+export interface Header extends HeaderCandidate {
   /** The index of the key column. */
   readonly keyAt: number;
 }
@@ -28,24 +28,28 @@ export function findHeader(head: Buffer, options: ReadOptions, warnings: Warning
     .sort((a, b) => a.index - b.index || b.names.length - a.names.length);
   const wanted = key === undefined ? ['key', 'value'] : [key];
   const candidates = rows.filter(({ names }) => wanted.every((name) => columnOf(withDefaultNames(names), name) >= 0));
-  // A title can consist of the key column's name alone, so a row with more names takes precedence.
-  const header = candidates.find((row) => widthOf(row) > 1) ?? candidates[0];
+  // Prefer a row with several column names, because a row with only the key column's name may be a title above the
+  // header.
+  const header = candidates.find((row) => namedColumnCount(row) > 1) ?? candidates[0];
   if (header !== undefined) {
-    const other = candidates.find((row) => isAlternative(row, header, wanted));
+    const other = candidates.find((row) => isAlternativeHeader(row, header, wanted));
     if (other !== undefined) {
       const problem = `Row ${header.index + 1} is used as the header, but row ${other.index + 1} also looks like one`;
       warnings.add('second header', `${problem}. To use that row, add --header-row ${other.index + 1}.`);
     }
     return { ...header, keyAt: columnOf(withDefaultNames(header.names), key ?? 'key') };
   }
-  const widest = rows.reduce<Candidate | undefined>((a, b) => (widthOf(b) > widthOf(a) ? b : a), undefined);
+  const widest = rows.reduce<HeaderCandidate | undefined>(
+    (a, b) => (namedColumnCount(b) > namedColumnCount(a) ? b : a),
+    undefined,
+  );
   const seen = widest === undefined ? '' : ` Its columns seem to be ${quotedList(widest.names)}.`;
   const problem = `The input was read as CSV, but has no header row with ${wanted.map(quoted).join(' and ')}.`;
   throw invalidArgument(`${problem}${seen} Add a header row, or name the key column with --key.`);
 }
 
-function isAlternative(row: Candidate, header: Candidate, wanted: readonly string[]): boolean {
-  if (row.index <= header.index || widthOf(row) < 2 || row.names.join() === header.names.join()) return false;
+function isAlternativeHeader(row: HeaderCandidate, header: HeaderCandidate, wanted: readonly string[]): boolean {
+  if (row.index <= header.index || namedColumnCount(row) < 2 || row.names.join() === header.names.join()) return false;
   return wanted.every((name) => columnOf(row.names, name) >= 0);
 }
 
@@ -68,7 +72,7 @@ export function columnOf(names: readonly string[], name: string): number {
   return exact >= 0 ? exact : names.findIndex((each) => folded(each) === folded(name));
 }
 
-function widthOf(row: Candidate | undefined): number {
+function namedColumnCount(row: HeaderCandidate | undefined): number {
   return row?.names.filter((name) => name !== '').length ?? 0;
 }
 
@@ -77,8 +81,8 @@ function hasSpaceAfterDelimiters(cells: readonly string[]): boolean {
   return cells.length > 1 && cells.slice(1).every((cell) => cell.startsWith(' '));
 }
 
-function firstRows(head: Buffer, delimiter: string, quoting: Quoting = 'csv'): Candidate[] {
-  const plain: Candidate['dialect'] = {
+function firstRows(head: Buffer, delimiter: string, quoting: Quoting = 'csv'): HeaderCandidate[] {
+  const plain: HeaderCandidate['dialect'] = {
     delimiter: [delimiter],
     encoding: 'latin1',
     quote: quoting === 'csv' ? '"' : false,

@@ -2,12 +2,12 @@
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-value.js';
-import { textOf, typed } from './csv-cells.js';
+import { decodeCell, convertCell } from './csv-cells.js';
 import { columnOf, findHeader, withDefaultNames } from './csv-header.js';
 import { rowsOf } from './csv-rows.js';
 import type { Input } from './input.js';
 import {
-  checkBlankRun,
+  checkBlankLineLimit,
   NOT_UTF8,
   quoted,
   quotedList,
@@ -40,7 +40,7 @@ export async function* csvRecords(
   for await (const { line, cells } of rowsOf(chunks, header, options.quoting, warnings)) {
     index += 1;
     if (cells.every((cell) => /^[ \t]*$/.test(cell))) {
-      checkBlankRun(line, last);
+      checkBlankLineLimit(line, last);
       continue;
     }
     last = line;
@@ -108,14 +108,14 @@ function recordOf(
   }
   return Object.fromEntries(
     columns.flatMap(({ name, isUnnamed, type }, at): [string, Json][] => {
-      const text = textOf(cells[at] ?? '', quoting, context);
+      const text = decodeCell(cells[at] ?? '', quoting, context);
       if (isUnnamed) {
         if (text === '' || text === null) return [];
         if (name === '')
           throw invalidArgument(`column ${at + 1} holds ${quoted(text)}, but has no name. Name it in the header row`);
         context.warn('unnamed', `has data in a column without a name, which is read as ${quoted(name)}.`);
       }
-      return [[name, type === undefined || text === null ? text : typed(text.trim(), type, name, context)]];
+      return [[name, type === undefined || text === null ? text : convertCell(text.trim(), type, name, context)]];
     }),
   );
 }

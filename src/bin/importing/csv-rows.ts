@@ -5,10 +5,10 @@ import type { Header } from './csv-header.js';
 import type { Chunks } from './input.js';
 import type { Quoting, Warnings } from './records.js';
 
-/** Enough for the largest value, even if quoting or base64 expands it. */
+/** Maximum size of a row. It fits the largest value, even if quoting or base64 expands that value. */
 const ROW_BYTES_MAX = 4 * 1024 * 1024;
 const LINE_END = /\r\n?|\n/g;
-const NO_QUOTING = 'If quotes are ordinary text in this file, use --quoting none';
+const NO_QUOTING_ADVICE = 'If quotes are ordinary text in this file, use --quoting none';
 
 interface Row {
   readonly line: number;
@@ -40,7 +40,10 @@ export async function* rowsOf(
     }
 }
 
-/** Spreadsheets and Python quote TSV cells as in CSV, but most other programs write quotes as ordinary text. */
+/**
+ * Decides whether the quotes in a row enclose cells or are literal text. Spreadsheets and Python quote TSV cells as in
+ * CSV, but most other programs do not.
+ */
 class QuoteCheck {
   /** Whether an earlier cell was quoted because it had to be. */
   #hasSeenQuoting = false;
@@ -58,42 +61,42 @@ class QuoteCheck {
   }
 
   #csvRow(row: ParsedRow, isValid: boolean): Row {
-    const { line, cells } = closed(row);
+    const { line, cells } = requireClosedQuotes(row);
     if (!isValid) {
       const remedy = 'Put quotes around the whole cell, and double each quote inside it';
-      throw invalidArgument(`Line ${line} cannot be read: a quote is misplaced. ${remedy}. ${NO_QUOTING}.`);
+      throw invalidArgument(`Line ${line} cannot be read: a quote is misplaced. ${remedy}. ${NO_QUOTING_ADVICE}.`);
     }
     if (this.detectsQuoting && spansLines(row) && this.#unquotedRows(line, row.text) !== undefined)
-      this.#warnOfRows(line);
+      this.#warnOfRowsInCell(line);
     return { line, cells };
   }
 
   #tsvRows(row: ParsedRow, isValid: boolean): readonly Row[] {
     const { line, text } = row;
     const unquoted = this.#unquotedRows(line, text);
-    if (unquoted !== undefined && (!isValid || this.#hasStrayPair(row))) {
+    if (unquoted !== undefined && (!isValid || this.#hasStrayQuotes(row))) {
       const message = `The quotes on line ${line} are read as text. If they enclose a cell, use --quoting csv.`;
       if (isValid || spansLines(row)) this.warnings.add('stray quote', message);
       return unquoted;
     }
-    const { cells } = closed(row);
-    if (spansLines(row) && (!isValid || cells.some((cell) => cell.includes('\t')))) this.#warnOfRows(line);
+    const { cells } = requireClosedQuotes(row);
+    if (spansLines(row) && (!isValid || cells.some((cell) => cell.includes('\t')))) this.#warnOfRowsInCell(line);
     if (isValid && !this.#hasSeenQuoting && /(^|\t)"/.test(text)) {
       this.#hasSeenQuoting = unquoted === undefined || /[^\t]""/.test(text) || line <= this.header.index + 1;
       if (!this.#hasSeenQuoting)
-        this.warnings.add('quotes', `The quotes around a cell on line ${line} are removed. ${NO_QUOTING}.`);
+        this.warnings.add('quotes', `The quotes around a cell on line ${line} are removed. ${NO_QUOTING_ADVICE}.`);
     }
     return [{ line, cells }];
   }
 
   /** Whether quotes that are valid CSV probably belong to different cells. */
-  #hasStrayPair(row: ParsedRow): boolean {
-    if (closed(row).cells.length < this.header.names.length) return true;
+  #hasStrayQuotes(row: ParsedRow): boolean {
+    if (requireClosedQuotes(row).cells.length < this.header.names.length) return true;
     return spansLines(row) && !this.#hasSeenQuoting && row.text.split('"').length === 3;
   }
 
-  #warnOfRows(line: number): void {
-    this.warnings.add('rows in cell', `A quoted cell on line ${line} seems to hold whole rows. ${NO_QUOTING}.`);
+  #warnOfRowsInCell(line: number): void {
+    this.warnings.add('rows in cell', `A quoted cell on line ${line} seems to hold whole rows. ${NO_QUOTING_ADVICE}.`);
   }
 
   /** Reads the text without quoting. Returns undefined unless each line is then blank or a complete row with a key. */
@@ -111,9 +114,9 @@ class QuoteCheck {
   }
 }
 
-function closed({ line, cells }: ParsedRow): Row {
+function requireClosedQuotes({ line, cells }: ParsedRow): Row {
   if (cells !== undefined) return { line, cells };
-  throw invalidArgument(`Line ${line} cannot be read: a quote is never closed. ${NO_QUOTING}.`);
+  throw invalidArgument(`Line ${line} cannot be read: a quote is never closed. ${NO_QUOTING_ADVICE}.`);
 }
 
 function spansLines({ cells }: ParsedRow): boolean {
@@ -158,7 +161,7 @@ async function* parsedRows(chunks: Chunks, { dialect }: Header): AsyncGenerator<
     // The parser's own size limit does not count delimiters.
     if (rest.length <= ROW_BYTES_MAX) return;
     const problem = `The row on line ${line} is longer than ${ROW_BYTES_MAX / 1024 / 1024} MiB`;
-    throw invalidArgument(`${problem}. Check it for an unclosed quote. ${NO_QUOTING}.`);
+    throw invalidArgument(`${problem}. Check it for an unclosed quote. ${NO_QUOTING_ADVICE}.`);
   }
   for await (const chunk of chunks) yield* feed(chunk);
   yield* feed();

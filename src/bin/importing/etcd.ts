@@ -1,7 +1,7 @@
 /** Reads the key-value objects that `etcdctl get -w json` prints. Their keys and values are base64. */
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../core/errors.js';
-import type { Pair } from '../ndjson.js';
+import type { KeyValuePair } from '../ndjson.js';
 import type { Fields, Warnings } from './records.js';
 
 const FIELDS = new Set(['key', 'value', 'create_revision', 'mod_revision', 'version', 'lease']);
@@ -11,10 +11,10 @@ export function isEtcdRecord(fields: Fields): boolean {
 }
 
 /** Decodes a record. The value becomes text if it is valid UTF-8, and bytes otherwise. */
-export function etcdPair(fields: Fields, warnings: Warnings): Pair {
-  const key = decoded(fields, 'key');
+export function etcdPair(fields: Fields, warnings: Warnings): KeyValuePair {
+  const key = decodeBase64Field(fields, 'key');
   if (!isUtf8(key)) throw invalidArgument('the etcd key is not UTF-8, which a Fulcrum key must be');
-  const value = decoded(fields, 'value');
+  const value = decodeBase64Field(fields, 'value');
   for (const name of Object.keys(fields)) if (!FIELDS.has(name)) warnings.ignoredField(name);
   if (fields.value === undefined)
     warnings.add('etcd value', 'etcd keys without a value are stored as empty text. Do not export with --keys-only.');
@@ -23,7 +23,7 @@ export function etcdPair(fields: Fields, warnings: Warnings): Pair {
   return { key: key.toString(), value: isUtf8(value) ? value.toString() : new Uint8Array(value) };
 }
 
-function decoded(fields: Fields, name: string): Buffer {
+function decodeBase64Field(fields: Fields, name: string): Buffer {
   // etcd omits an empty value.
   const text = fields[name] ?? '';
   const bytes = Buffer.from(typeof text === 'string' ? text : '', 'base64');

@@ -1,13 +1,20 @@
 /** Detects the format of an import file and starts its reader. Parser libraries are loaded on demand. */
 import { invalidArgument } from '../../core/errors.js';
 import { linesOf } from '../ndjson.js';
-import { parseRecord } from './json-text.js';
+import { parseRecord } from './json-record-parser.js';
 import { asWindows1252, HEAD_BYTES, openText, type Chunks } from './input.js';
-import { checkBlankRun, NOT_UTF8, type Format, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
+import {
+  checkBlankLineLimit,
+  NOT_UTF8,
+  type Format,
+  type ReadOptions,
+  type SourceRecord,
+  type Warnings,
+} from './records.js';
 
 export interface Source {
   readonly format: Format;
-  /** What the number of a record counts. */
+  /** Whether positions in the input are reported as line numbers or as record numbers. */
   readonly unit: 'Line' | 'Record';
   /** Whether the input holds nothing but white space. */
   readonly isEmpty: boolean;
@@ -55,7 +62,10 @@ function checkOptions(format: Format, { types, quoting, headerRow, records, key 
       throw invalidArgument(`${flag} applies to ${scope}, but the input is ${format}. Remove the option.`);
 }
 
-/** Whether the second line continues the object on the first. After a truncated line of NDJSON, whole objects follow. */
+/**
+ * Whether the text starts with a JSON object that spans several lines. NDJSON with a truncated first line does not
+ * count: its following lines are complete objects.
+ */
 function hasMultiLineObject(text: string): boolean {
   const [first = '', second = '', third = ''] = text.split(/[\r\n]\s*/, 3).map((line) => line.trimEnd());
   if (!first.startsWith('{') || second === '' || isJson(first)) return false;
@@ -94,7 +104,7 @@ async function* ndjsonRecords(chunks: Chunks): AsyncGenerator<SourceRecord> {
   let last = 0;
   for await (const { number, text } of linesOf(chunks)) {
     if (text?.trim() === '') {
-      checkBlankRun(number, last);
+      checkBlankLineLimit(number, last);
       continue;
     }
     last = number;

@@ -1,7 +1,7 @@
 /** Stores the records of an import file with concurrent writes, and accounts for every record. */
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
-import type { Pair } from '../ndjson.js';
+import type { KeyValuePair } from '../ndjson.js';
 import type { Source } from './formats.js';
 import { pairOf } from './pairs.js';
 import { quoted, type ReadOptions, type RecordContext, type SourceRecord, type Warnings } from './records.js';
@@ -12,9 +12,9 @@ export interface ImporterOptions extends ReadOptions {
   readonly skipInvalid?: boolean | undefined;
 }
 
-export type Store = (pair: Pair, ttlMs: number | undefined) => Promise<unknown>;
+export type PairWriter = (pair: KeyValuePair, ttlMs: number | undefined) => Promise<unknown>;
 
-export interface Imported {
+export interface ImportCounts {
   /** All records: the sum of `stored`, `replaced`, `expired` and `skipped`. */
   readonly read: number;
   /** Records that were written: the sum of `stored` and `replaced`. */
@@ -42,7 +42,7 @@ const KEY_OVERHEAD_BYTES = 48;
 
 export class Importer {
   readonly #inFlight = new Map<string, Promise<void>>();
-  readonly #keys = new Set<string>();
+  readonly #seenKeys = new Set<string>();
   readonly #counts = {
     read: 0,
     imported: 0,
@@ -59,7 +59,7 @@ export class Importer {
 
   constructor(
     private readonly source: Source,
-    private readonly store: Store,
+    private readonly store: PairWriter,
     private readonly options: ImporterOptions,
     private readonly warnings: Warnings,
   ) {
@@ -71,13 +71,13 @@ export class Importer {
   }
 
   /** Stops at the first failed record, unless `skipInvalid` applies to it. Throws if a non-empty input yields nothing. */
-  async run(): Promise<Imported> {
+  async run(): Promise<ImportCounts> {
     const options = { ...this.options, format: this.source.format };
     try {
       for await (const record of this.source.records) {
         this.#counts.read += 1;
-        const pair = this.#usable(record, options);
-        if (pair !== undefined) await this.#start(record.number, pair);
+        const pair = this.#tryParseRecord(record, options);
+        if (pair !== undefined) await this.#startWrite(record.number, pair);
         if (this.#failure !== undefined) break;
       }
     } finally {
@@ -91,7 +91,7 @@ export class Importer {
     throw invalidArgument(`The input, read as ${this.source.format}, has nothing to import: ${cause}.`);
   }
 
-  #usable(record: SourceRecord, options: ReadOptions): Pair | undefined {
+  #tryParseRecord(record: SourceRecord, options: ReadOptions): KeyValuePair | undefined {
     const context: RecordContext = {
       isForeign: options.key !== undefined || options.format === 'map',
       warn: (kind, problem) => this.warnings.add(kind, `${this.source.unit} ${record.number} ${problem}`),
@@ -106,7 +106,7 @@ export class Importer {
   }
 
   /** Waits for capacity and starts the write. Writes to one key run in order, so that its last record wins. */
-  async #start(number: number, pair: Pair): Promise<void> {
+  async #startWrite(number: number, pair: KeyValuePair): Promise<void> {
     const { key } = pair;
     await this.#inFlight.get(key);
     while (this.#inFlight.size >= this.#concurrency) await new Promise<void>((wake) => (this.#wake = wake));
@@ -124,7 +124,7 @@ export class Importer {
     this.#inFlight.set(key, write);
   }
 
-  async #write(number: number, pair: Pair, ttlMs: number | undefined): Promise<void> {
+  async #write(number: number, pair: KeyValuePair, ttlMs: number | undefined): Promise<void> {
     try {
       const [limit, startedMs] = [this.#concurrency, performance.now()];
       await this.store(pair, ttlMs);
@@ -141,12 +141,12 @@ export class Importer {
 
   #countWrite(number: number, key: string): void {
     this.#counts.imported += 1;
-    if (this.#keys.has(key)) {
+    if (this.#seenKeys.has(key)) {
       this.#counts.replaced += 1;
       const message = `${this.source.unit} ${number} repeats the key ${quoted(key)}. The last record of a key wins.`;
       this.warnings.add('duplicate', message);
     } else if (this.#keyBytes < KEY_MEMORY_BYTES) {
-      this.#keys.add(key);
+      this.#seenKeys.add(key);
       this.#keyBytes += key.length + KEY_OVERHEAD_BYTES;
     } else this.#counts.exact = false;
   }

@@ -16,8 +16,8 @@ export interface Input {
 export const HEAD_BYTES = 64 * 1024;
 const SIGNATURE_BYTES = 20;
 
-const UNPACK = 'Decompress it first; only one layer of gzip is read directly';
-const CONVERT = 'Save the data as CSV or JSON first';
+const DECOMPRESS_ADVICE = 'Decompress it first; only one layer of gzip is read directly';
+const CONVERT_ADVICE = 'Save the data as CSV or JSON first';
 /** Patterns for the first bytes in Latin-1, with the name of the format and a remedy. */
 /* oxlint-disable no-control-regex -- File signatures are binary. */
 const BINARY_FORMATS: readonly (readonly [RegExp, string, string])[] = [
@@ -28,13 +28,13 @@ const BINARY_FORMATS: readonly (readonly [RegExp, string, string])[] = [
   ],
   [/^.{16}\xed\xda\x0c\xed/s, 'an etcd snapshot', 'Import the output of: etcdctl get "" --prefix -w json'],
   [/^PK\x03\x04/, 'a ZIP archive or an Excel workbook', 'Unpack it, or save the sheet as CSV'],
-  [/^\xd0\xcf\x11\xe0/, 'an Excel workbook', CONVERT],
-  [/^SQLite format 3\0/, 'an SQLite database', CONVERT],
-  [/^PAR1\x15/, 'a Parquet file', CONVERT],
-  [/^\x1f\x8b/, 'compressed with gzip twice', UNPACK],
-  [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', UNPACK],
-  [/^\xfd7zXZ/, 'compressed with xz', UNPACK],
-  [/^BZh\d1AY&SY/, 'compressed with bzip2', UNPACK],
+  [/^\xd0\xcf\x11\xe0/, 'an Excel workbook', CONVERT_ADVICE],
+  [/^SQLite format 3\0/, 'an SQLite database', CONVERT_ADVICE],
+  [/^PAR1\x15/, 'a Parquet file', CONVERT_ADVICE],
+  [/^\x1f\x8b/, 'compressed with gzip twice', DECOMPRESS_ADVICE],
+  [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', DECOMPRESS_ADVICE],
+  [/^\xfd7zXZ/, 'compressed with xz', DECOMPRESS_ADVICE],
+  [/^BZh\d1AY&SY/, 'compressed with bzip2', DECOMPRESS_ADVICE],
   [/^(\xff\xfe\0\0|\0\0\xfe\xff)/, 'UTF-32 text', 'Save it as UTF-8'],
   [/^.{257}ustar[\0 ]/s, 'a tar archive', 'Unpack it or, if it is a backup, use fulcrum restore'],
 ];
@@ -47,9 +47,9 @@ export async function openText(source: Chunks, encoding: string | undefined): Pr
   const start = input.head.toString('latin1', 0, 512);
   const binary = BINARY_FORMATS.find(([signature]) => signature.test(start));
   if (binary !== undefined) throw invalidArgument(`The input is ${binary[1]}, which import cannot read. ${binary[2]}.`);
-  if (start.startsWith('\xef\xbb\xbf')) return peek(without(3, input.chunks), showsFormat);
-  const from = utf16Of(start) ?? encoding ?? 'utf-8';
-  return peek(from === 'utf-8' ? input.chunks : transcode(input.chunks, from), showsFormat);
+  if (start.startsWith('\xef\xbb\xbf')) return peek(skipBytes(3, input.chunks), canDetectFormat);
+  const from = detectUtf16(start) ?? encoding ?? 'utf-8';
+  return peek(from === 'utf-8' ? input.chunks : transcode(input.chunks, from), canDetectFormat);
 }
 
 /**
@@ -61,16 +61,19 @@ export async function asWindows1252({ head, chunks }: Input): Promise<Input | un
   const text = head.toString('latin1');
   const isOther = /[\xc2-\xdf][\x80-\xbf]|[\x80-\xff]{3}|[\x81\x83\x8d\x8f\x90\x9d]/.test(text);
   if (isOther || !/[\x80-\xff]/.test(text.slice(0, HEAD_BYTES - 3))) return undefined;
-  return peek(transcode(chunks, 'windows-1252'), showsFormat);
+  return peek(transcode(chunks, 'windows-1252'), canDetectFormat);
 }
 
-function utf16Of(start: string): string | undefined {
+function detectUtf16(start: string): string | undefined {
   if (/^(\xff\xfe|[^\0]\0[^\0]\0)/.test(start)) return 'utf-16le';
   return /^(\xfe\xff|\0[^\0]\0[^\0])/.test(start) ? 'utf-16be' : undefined;
 }
 
-/** One line of NDJSON is enough, so that records from a slow pipe are stored as they arrive. */
-function showsFormat(head: Buffer): boolean {
+/**
+ * Whether enough input has arrived to detect its format. One complete NDJSON line suffices, so that records from a slow
+ * pipe are stored as they arrive.
+ */
+function canDetectFormat(head: Buffer): boolean {
   return head.length >= HEAD_BYTES || /^\{"[^\n]*\}\r?\n/.test(head.toString('latin1'));
 }
 
@@ -89,7 +92,7 @@ async function peek(source: Chunks, isEnough: (head: Buffer) => boolean): Promis
   return { head: head.subarray(0, HEAD_BYTES), chunks: all() };
 }
 
-async function* without(count: number, chunks: Chunks): AsyncGenerator<Buffer> {
+async function* skipBytes(count: number, chunks: Chunks): AsyncGenerator<Buffer> {
   let left = count;
   for await (const chunk of chunks) {
     yield chunk.subarray(left);

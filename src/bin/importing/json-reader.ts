@@ -8,7 +8,7 @@ import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@stream
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
 import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/values/json-value.js';
 import { LINE_BYTES_MAX } from '../ndjson.js';
-import { parseRecord } from './json-text.js';
+import { parseRecord } from './json-record-parser.js';
 import type { Chunks } from './input.js';
 import { NOT_UTF8, quoted, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
 
@@ -26,26 +26,26 @@ const ESCAPE = /\\[^]/g;
 /** Python writes these numbers, which the tokenizer does not know. */
 const NON_FINITE = /NaN|Infinity/g;
 /** The end of a chunk that may be the start of an escape or of a non-finite number. */
-const INCOMPLETE = /(\\|Na?|I[a-z]{0,6})$/;
+const INCOMPLETE_TOKEN = /(\\|Na?|I[a-z]{0,6})$/;
 
 class RecordSplitter {
   readonly #tokenizer = new Tokenizer();
   /** Checks the syntax between records. It sees each record as a null. */
-  readonly #frame = new TokenParser({ paths: [], keepStack: false, separator: '' });
-  #found: SourceRecord[] = [];
+  readonly #outerSyntaxParser = new TokenParser({ paths: [], keepStack: false, separator: '' });
+  #completedRecords: SourceRecord[] = [];
   #count = 0;
   /** The input since the end of the last record, and the offset of its first byte. */
-  #kept: Buffer[] = [];
-  #keptFrom = 0;
-  #length = 0;
-  #incomplete = '';
+  #bufferedChunks: Buffer[] = [];
+  #bufferStartOffset = 0;
+  #bytesRead = 0;
+  #incompleteToken = '';
   #depth = 0;
   /** Arrays, objects and commas since the end of the last record. */
-  #parts = 0;
+  #elementCount = 0;
   /** The depth at which the next value is a record, or undefined outside the field that holds the records. */
   #recordDepth: number | undefined;
   /** The offset of the record that is being read. */
-  #start: number | undefined;
+  #recordStartOffset: number | undefined;
   /** The last top-level field name, if the records are inside a field. */
   #field = '';
   #fieldStart = 0;
@@ -55,8 +55,8 @@ class RecordSplitter {
     private readonly options: ReadOptions,
     private readonly warnings: Warnings,
   ) {
-    this.#tokenizer.onToken = (token) => this.#take(token);
-    this.#frame.onValue = () => undefined;
+    this.#tokenizer.onToken = (token) => this.#handleToken(token);
+    this.#outerSyntaxParser.onValue = () => undefined;
   }
 
   /** Yields the records that a chunk completes, including those before a syntax error. Undefined ends the input. */
@@ -72,17 +72,17 @@ class RecordSplitter {
       const message = `The input cannot be read at record ${this.#count + 1}: ${withoutFinalPeriod(problem)}.`;
       failure = invalidArgument(message, error);
     }
-    yield* this.#found;
-    this.#found = [];
+    yield* this.#completedRecords;
+    this.#completedRecords = [];
     if (failure !== undefined) throw failure;
   }
 
   #write(chunk: Buffer): void {
     if (chunk.length === 0) return;
-    this.#kept.push(chunk);
-    this.#length += chunk.length;
-    this.#tokenizer.write(this.#masked(chunk));
-    if (this.#length - this.#keptFrom > LINE_BYTES_MAX)
+    this.#bufferedChunks.push(chunk);
+    this.#bytesRead += chunk.length;
+    this.#tokenizer.write(this.#maskForTokenizer(chunk));
+    if (this.#bytesRead - this.#bufferStartOffset > LINE_BYTES_MAX)
       throw invalidArgument(`it is longer than ${LINE_BYTES_MAX / 1024 / 1024} MiB`);
   }
 
@@ -90,51 +90,55 @@ class RecordSplitter {
    * Replaces escapes and non-ASCII bytes with underscores. The tokenizer derives its offsets from decoded strings, so
    * they are exact only for plain ASCII. Bad text then also fails one record instead of the whole file.
    */
-  #masked(chunk: Buffer): Buffer {
-    const text = (this.#incomplete + chunk.toString('latin1'))
+  #maskForTokenizer(chunk: Buffer): Buffer {
+    const text = (this.#incompleteToken + chunk.toString('latin1'))
       .replace(ESCAPE, '__')
       .replace(NON_FINITE, (word) => '1'.repeat(word.length));
-    this.#incomplete = INCOMPLETE.exec(text.slice(-8))?.[0] ?? '';
-    return Buffer.from(text.slice(0, text.length - this.#incomplete.length).replace(/[\x80-\xff]/g, '_'), 'latin1');
+    this.#incompleteToken = INCOMPLETE_TOKEN.exec(text.slice(-8))?.[0] ?? '';
+    return Buffer.from(
+      text.slice(0, text.length - this.#incompleteToken.length).replace(/[\x80-\xff]/g, '_'),
+      'latin1',
+    );
   }
 
   #end(): void {
     if (this.#depth > 0) throw invalidArgument('the JSON ends early, so the file is probably incomplete');
-    this.#tokenizer.write(this.#incomplete);
+    this.#tokenizer.write(this.#incompleteToken);
     this.#tokenizer.end();
     const { records } = this.options;
     if (records !== undefined && !this.#hasFoundArray)
       throw invalidArgument(`no top-level field ${quoted(records)} holds an array. Check --records`);
   }
 
-  #take(info: ParsedTokenInfo): void {
+  #handleToken(info: ParsedTokenInfo): void {
     const { token, offset } = info;
     const opens = token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET;
     const closes = token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET;
-    if (this.options.format === 'map') this.#followMap(info, closes);
-    else if (this.#start === undefined) this.#between(info, opens, closes);
+    if (this.options.format === 'map') this.#handleMapToken(info, closes);
+    else if (this.#recordStartOffset === undefined) this.#handleOuterToken(info, opens, closes);
     if (opens) this.#depth += 1;
     if (closes) this.#depth -= 1;
-    if (opens || token === TokenType.COMMA) this.#parts += 1;
-    if (this.#parts > JSON_PARTS_MAX) throw invalidArgument('it has too many elements for one value');
+    if (opens || token === TokenType.COMMA) this.#elementCount += 1;
+    if (this.#elementCount > JSON_PARTS_MAX) throw invalidArgument('it has too many elements for one value');
     if (this.#depth > JSON_NESTING_MAX) throw invalidArgument(`it is nested more than ${JSON_NESTING_MAX} deep`);
-    if (this.#start !== undefined && this.#depth === this.#recordDepth) this.#cut(this.#start, offset + 1);
+    if (this.#recordStartOffset !== undefined && this.#depth === this.#recordDepth)
+      this.#emitRecord(this.#recordStartOffset, offset + 1);
   }
 
   /** Handles a token outside any record, which may start one. */
-  #between(info: ParsedTokenInfo, opens: boolean, closes: boolean): void {
+  #handleOuterToken(info: ParsedTokenInfo, opens: boolean, closes: boolean): void {
     const { token, offset } = info;
-    if (this.options.format === 'etcd' || this.options.records !== undefined) this.#followWrapper(info);
+    if (this.options.format === 'etcd' || this.options.records !== undefined) this.#handleWrapperToken(info);
     else if (this.#depth === 0) this.#recordDepth = token === TokenType.LEFT_BRACKET ? 1 : 0;
     const isRecord = this.#depth === this.#recordDepth && !closes && token !== TokenType.COMMA;
-    this.#frame.write(isRecord && opens ? { token: TokenType.NULL, value: null } : info);
+    this.#outerSyntaxParser.write(isRecord && opens ? { token: TokenType.NULL, value: null } : info);
     if (!isRecord) return;
-    if (opens) this.#start = offset;
-    else this.#found.push({ number: (this.#count += 1), parse: () => null });
+    if (opens) this.#recordStartOffset = offset;
+    else this.#completedRecords.push({ number: (this.#count += 1), parse: () => null });
   }
 
   /** Finds the array of records among the top-level fields. */
-  #followWrapper({ token, offset }: ParsedTokenInfo): void {
+  #handleWrapperToken({ token, offset }: ParsedTokenInfo): void {
     if (this.#depth === 0) this.#field = '';
     if (this.#depth !== 1) return;
     const { format, records = 'kvs' } = this.options;
@@ -148,34 +152,34 @@ class RecordSplitter {
   }
 
   /** A record of a map reaches from a top-level field name to the next top-level comma or the closing brace. */
-  #followMap(info: ParsedTokenInfo, closes: boolean): void {
+  #handleMapToken(info: ParsedTokenInfo, closes: boolean): void {
     const { token, offset } = info;
     if (this.#depth === 0 && token !== TokenType.LEFT_BRACE)
       throw invalidArgument('--format map needs an object such as {"theme": "dark"}');
-    if (this.#start !== undefined) {
+    if (this.#recordStartOffset !== undefined) {
       if (this.#depth > 1 || !(closes || token === TokenType.COMMA)) return;
-      this.#cut(this.#start, offset);
-      this.#frame.write({ token: TokenType.COLON, value: ':' });
-      this.#frame.write({ token: TokenType.NULL, value: null });
+      this.#emitRecord(this.#recordStartOffset, offset);
+      this.#outerSyntaxParser.write({ token: TokenType.COLON, value: ':' });
+      this.#outerSyntaxParser.write({ token: TokenType.NULL, value: null });
     }
-    this.#frame.write(info);
-    if (token === TokenType.STRING) this.#start = offset;
+    this.#outerSyntaxParser.write(info);
+    if (token === TokenType.STRING) this.#recordStartOffset = offset;
   }
 
   /** Returns a range of the input, and releases everything before its end. */
   #consume(start: number, end: number): Buffer {
-    const kept = this.#kept.length === 1 ? this.#kept[0]! : Buffer.concat(this.#kept);
-    const bytes = kept.subarray(start - this.#keptFrom, end - this.#keptFrom);
-    this.#kept = [kept.subarray(end - this.#keptFrom)];
-    this.#keptFrom = end;
+    const kept = this.#bufferedChunks.length === 1 ? this.#bufferedChunks[0]! : Buffer.concat(this.#bufferedChunks);
+    const bytes = kept.subarray(start - this.#bufferStartOffset, end - this.#bufferStartOffset);
+    this.#bufferedChunks = [kept.subarray(end - this.#bufferStartOffset)];
+    this.#bufferStartOffset = end;
     return bytes;
   }
 
-  #cut(start: number, end: number): void {
+  #emitRecord(start: number, end: number): void {
     const bytes = this.#consume(start, end);
-    this.#parts = 0;
-    this.#start = undefined;
-    this.#found.push({
+    this.#elementCount = 0;
+    this.#recordStartOffset = undefined;
+    this.#completedRecords.push({
       number: (this.#count += 1),
       parse: (context) => {
         if (!isUtf8(bytes)) throw invalidArgument(NOT_UTF8);

@@ -2,28 +2,33 @@
 import { invalidArgument } from '../../core/errors.js';
 import { fromJson, type Json } from '../../core/values/json-value.js';
 import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
-import type { Pair } from '../ndjson.js';
+import type { KeyValuePair } from '../ndjson.js';
 import { etcdPair, isEtcdRecord } from './etcd.js';
-import { foreignValue, wrappedText } from './foreign-value.js';
+import { fromThirdPartyJson, unwrapTaggedString } from './third-party-json.js';
 import { quoted, quotedList, type Fields, type ReadOptions, type RecordContext, type Warnings } from './records.js';
 
 const FIELDS = new Set(['key', 'value', 'ttlMs', 'expiresAtMs']);
 
 /** Throws INVALID_ARGUMENT if the record cannot be used. The message is a fragment for the caller to embed. */
-export function pairOf(record: Json, options: ReadOptions, warnings: Warnings, context: RecordContext): Pair {
+export function pairOf(record: Json, options: ReadOptions, warnings: Warnings, context: RecordContext): KeyValuePair {
   if (typeof record !== 'object' || record === null || Array.isArray(record))
     throw invalidArgument('it is not an object such as {"key": …, "value": …}');
-  const pair = unprefixed(record as Fields, options, warnings, context);
+  const pair = pairWithoutPrefix(record as Fields, options, warnings, context);
   const key = `${options.prefix ?? ''}${pair.key}`;
   const problem = keyProblem(pair.key) ?? keyProblem(key);
   if (problem !== undefined) throw invalidArgument(problem);
   return { ...pair, key };
 }
 
-function unprefixed(fields: Fields, options: ReadOptions, warnings: Warnings, context: RecordContext): Pair {
+function pairWithoutPrefix(
+  fields: Fields,
+  options: ReadOptions,
+  warnings: Warnings,
+  context: RecordContext,
+): KeyValuePair {
   if (options.key !== undefined)
-    return { key: keyOf(fields, options.key), value: foreignValue(fields as Json, context) };
-  if (options.format === 'map') return { key: keyOf(fields, 'key'), value: foreignValue(fields.value!, context) };
+    return { key: keyOf(fields, options.key), value: fromThirdPartyJson(fields as Json, context) };
+  if (options.format === 'map') return { key: keyOf(fields, 'key'), value: fromThirdPartyJson(fields.value!, context) };
   if (options.format === 'etcd' || isEtcdRecord(fields)) return etcdPair(fields, warnings);
   const key = keyOf(fields, 'key');
   if (fields.value === undefined) throw invalidArgument('it has no "value". To store whole records, use --key key');
@@ -42,7 +47,7 @@ function keyOf(fields: Fields, name: string): string {
   if (typeof key === 'string') return key;
   if (typeof key === 'number' && Number.isSafeInteger(key)) return String(key);
   // "$oid" and "$numberLong" are MongoDB's.
-  const identifier = wrappedText(key, '$bigint', '$oid', '$numberLong');
+  const identifier = unwrapTaggedString(key, '$bigint', '$oid', '$numberLong');
   if (identifier !== undefined) return identifier;
   throw invalidArgument(`a key must be a string or a whole number, not ${quoted(JSON.stringify(key))}`);
 }
@@ -59,7 +64,7 @@ function remedyForMissingKey(fields: Fields, key: string): string {
   return array.hasKey ? useArray : `${useKey}. ${useArray}`;
 }
 
-function expiryOf({ ttlMs = null, expiresAtMs = null }: Fields): Pick<Pair, 'ttlMs' | 'expiresAtMs'> {
+function expiryOf({ ttlMs = null, expiresAtMs = null }: Fields): Pick<KeyValuePair, 'ttlMs' | 'expiresAtMs'> {
   if (ttlMs !== null && expiresAtMs !== null) throw invalidArgument('it has both "ttlMs" and "expiresAtMs"; keep one');
   if (ttlMs !== null) {
     if (typeof ttlMs === 'number' && isTtl(ttlMs)) return ttlMs === 0 ? {} : { ttlMs };

@@ -8,8 +8,8 @@ export type Format = (typeof FORMATS)[number];
 export const CELL_TYPES = ['number', 'boolean', 'date', 'utc', 'json'] as const;
 export type CellType = (typeof CELL_TYPES)[number];
 
-export const QUOTINGS = ['csv', 'none', 'postgres'] as const;
-export type Quoting = (typeof QUOTINGS)[number];
+export const QUOTING_STYLES = ['csv', 'none', 'postgres'] as const;
+export type Quoting = (typeof QUOTING_STYLES)[number];
 
 export type Fields = { readonly [name: string]: Json | undefined };
 
@@ -51,15 +51,15 @@ const WARNINGS_MAX = 20;
 
 /** Reports each kind of warning once, and counts its occurrences. */
 export class Warnings {
-  readonly #kinds = new Map<string, { readonly message: string; count: number }>();
+  readonly #warningsByKind = new Map<string, { readonly message: string; count: number }>();
 
   constructor(private readonly print: (message: string) => void) {}
 
   add(kind: string, message: string): void {
-    const known = this.#kinds.get(kind);
+    const known = this.#warningsByKind.get(kind);
     if (known !== undefined) known.count += 1;
     else {
-      this.#kinds.set(kind, { message, count: 1 });
+      this.#warningsByKind.set(kind, { message, count: 1 });
       this.print(message);
     }
   }
@@ -67,7 +67,7 @@ export class Warnings {
   /** Warns about a field that is not imported. Input may have any number of field names, so only some are listed. */
   ignoredField(name: string): void {
     const kind = `field ${name}`;
-    if (this.#kinds.size >= WARNINGS_MAX && !this.#kinds.has(kind))
+    if (this.#warningsByKind.size >= WARNINGS_MAX && !this.#warningsByKind.has(kind))
       return this.add('fields', 'Further unknown fields are not imported either.');
     const remedy = /ttl|expir/i.test(name)
       ? 'The keys will not expire; use "ttlMs" or "expiresAtMs", in milliseconds'
@@ -76,7 +76,7 @@ export class Warnings {
   }
 
   list(): readonly { readonly message: string; readonly count: number }[] {
-    return [...this.#kinds.values()];
+    return [...this.#warningsByKind.values()];
   }
 }
 
@@ -92,7 +92,7 @@ export function quotedList(names: readonly string[]): string {
 const BLANK_LINES_MAX = 100_000;
 
 /** Refuses a long run of blank lines. A small gzip file can hold billions of them. */
-export function checkBlankRun(line: number, lastRecordLine: number): void {
+export function checkBlankLineLimit(line: number, lastRecordLine: number): void {
   if (line - lastRecordLine <= BLANK_LINES_MAX) return;
   const max = BLANK_LINES_MAX.toLocaleString('en-US');
   throw invalidArgument(`Line ${line} ends a run of more than ${max} blank lines. Remove them.`);

@@ -1,7 +1,7 @@
 /** Creates clients inside a node's process. They call the local node directly and other nodes over gRPC. */
 import { GrpcPipeTransport } from '../../adapters/grpc/grpc-pipe.js';
 import { lazyChangeTransport } from '../../adapters/grpc/watch/lazy-transport.js';
-import { hmacCursorSeal } from '../../adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from '../../adapters/system/cursor-signing.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { ServerValueCodec } from '../../adapters/wire/server-value-codec.js';
@@ -44,7 +44,7 @@ export function connectInProcess(
       clock: systemClock,
       random: systemRandom,
       codec: new ServerValueCodec(),
-      seal: hmacCursorSeal,
+      seal: hmacCursorSigner,
       changes: lazyChangeTransport(credentials),
     },
   );

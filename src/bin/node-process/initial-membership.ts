@@ -6,7 +6,7 @@ import type { Node } from '../../node/node.js';
 import type { NodeOptions } from '../../node/node-options.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Hello } from '../../ports/pipe.js';
-import { unknownMember } from '../cluster/start-failure.js';
+import { unknownMemberError } from '../cluster/start-failure.js';
 import {
   INITIAL_MEMBERSHIP_CONFIG,
   initialConfigOf,
@@ -33,19 +33,19 @@ export function clusterOf(
   const { nodes, replicas } = membershipConfig.layout ?? members ?? { ...topology, nodes: listed.map(({ id }) => id) };
   const known = { ...membershipConfig.layout?.addresses, ...addressesIn(listed) };
   const unknown = nodes.find((id) => known[id] === undefined);
-  if (unknown !== undefined) throw unknownMember(unknown, folder);
+  if (unknown !== undefined) throw unknownMemberError(unknown, folder);
   const addresses = Object.fromEntries(nodes.map((id) => [id, known[id]!]));
   return { name, policy, nodes, replicas, addresses };
 }
 
 /** Returns the membership configuration of a new cluster with this cluster file. */
-export function configOfFile({ nodes, replicas }: Topology): MembershipConfig {
+export function membershipConfigFromFile({ nodes, replicas }: Topology): MembershipConfig {
   const ids = nodes.map(({ id }) => id);
   return initialConfigOf({ nodes: ids, replicas, zones: zonesIn({ nodes }), addresses: addressesIn(nodes) });
 }
 
 /** Reads the node's stored metadata, and completes it for a node that starts for the first time. */
-export async function startingMetadata(
+export async function loadStartupMetadata(
   store: Store,
   { self, topology, log }: { readonly self: ProcessId; readonly topology: Topology; readonly log: Log },
 ): Promise<PersistentMetadata> {
@@ -69,7 +69,7 @@ async function startingConfig(
   const isStored = membershipConfig !== INITIAL_MEMBERSHIP_CONFIG;
   if (isStored || zonesIn(topology) === undefined) return withListedAddresses(membershipConfig, topology);
   // Store format 2 has records but no membership configuration.
-  return (await isEmpty(store)) ? configOfFile(topology) : membershipConfig;
+  return (await isEmpty(store)) ? membershipConfigFromFile(topology) : membershipConfig;
 }
 
 /** Whether the node may assume that its cluster is new, until a peer says otherwise (docs/protocol.md rule T13). */
@@ -94,7 +94,7 @@ function withListedAddresses(config: MembershipConfig, { nodes }: Topology): Mem
 }
 
 /** Returns the address that this node dials for each peer, applying its `dial` overrides. */
-export function dialledBy(self: string, topology: Topology): { readonly [node: string]: string } {
+export function peerAddressesFor(self: string, topology: Topology): { readonly [node: string]: string } {
   const addresses = topology.nodes.map(({ id, address }) => [id, address] as const);
   return { ...Object.fromEntries(addresses), ...topology.nodes.find(({ id }) => id === self)?.dial };
 }
@@ -104,7 +104,11 @@ function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
 }
 
 /** Builds the handshake message for clients: the members, their addresses and the policy. */
-export function helloOf({ layout, lost, epochs, policyState, now }: Node, self: ProcessId, topology: Topology): Hello {
+export function buildClientHello(
+  { layout, lost, epochs, policyState, now }: Node,
+  self: ProcessId,
+  topology: Topology,
+): Hello {
   const { nodes, replicas, addresses, move, zones, placement } = layout;
   const own = addressesIn(topology.nodes);
   return {

@@ -3,9 +3,9 @@ import { removeRunFile, runningNode, writeRunFile } from '../../../cluster/proce
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
-import { readDamageMarker, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
+import { readDamageMarker, openDataFolder, quarantineDamagedData } from '../../adapters/disk/data-folder.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
-import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
+import { recordedDamageError, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import { GrpcLinks } from '../../adapters/grpc/grpc-links.js';
 import { startGrpcServer, type GrpcServer } from '../../adapters/grpc/grpc-server.js';
@@ -22,7 +22,7 @@ import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/st
 import { tokenIn } from '../../edge/http-authorization.js';
 import { readinessOf, startingReadiness, type NodeIdentity } from '../../edge/status/readiness.js';
 import { startStatusServer, type StatusServer } from '../../edge/status/status-server.js';
-import { LimitedKv } from '../../node/admission/client-admission.js';
+import { RateLimitedKv } from '../../node/admission/client-admission.js';
 import { AuthorizedKv } from '../../node/users/authorized-kv.js';
 import type { UserRegistry } from '../../node/users/user-registry.js';
 import { Node } from '../../node/node.js';
@@ -30,7 +30,7 @@ import { InProcessTransport } from '../../node/in-process-transport.js';
 import { ChangeLog } from '../../node/watch/change-log.js';
 import { isNodeExposed } from './exposure.js';
 import { publishHealth } from './grpc-health.js';
-import { openUnlessReplaceable } from './last-copy.js';
+import { openStoreOrAwaitPeers } from './damaged-store-guard.js';
 import { loadUsers } from './node-users.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Kv } from '../../ports/kv.js';
@@ -39,14 +39,20 @@ import type { Hello } from '../../ports/pipe.js';
 import type { LoggedStore, Store } from '../../ports/store.js';
 import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
-import { replayOf } from '../../node/replica/owner-path.js';
+import { createFrameReplay } from '../../node/replica/owner-path.js';
 import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-version.js';
 import { NodeDisk } from './node-disk.js';
 import { openNodeStore } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
-import { clusterOf, dialledBy, helloOf, startingMetadata, type Cluster } from './initial-membership.js';
-import { listening, opened } from '../cluster/start-failure.js';
+import {
+  clusterOf,
+  peerAddressesFor,
+  buildClientHello,
+  loadStartupMetadata,
+  type Cluster,
+} from './initial-membership.js';
+import { wrapListenErrors, wrapDataFolderErrors } from '../cluster/start-failure.js';
 
 interface AssemblyOptions {
   readonly self: ProcessId;
@@ -71,7 +77,7 @@ interface AssemblyOptions {
   readonly onRemoved: () => void;
 }
 
-type Step = () => unknown;
+type CleanupStep = () => unknown;
 
 interface CreateNodeDeps {
   readonly store: LoggedStore;
@@ -94,22 +100,22 @@ export class NodeAssembly {
   readonly #identity: NodeIdentity;
   readonly #platform: NodePlatform;
   /** Cleanup callbacks for the completed startup steps, in startup order. */
-  readonly #undo: Step[] = [];
+  readonly #cleanupSteps: CleanupStep[] = [];
   /** Log of recent key changes, streamed to clients that watch keys. */
   readonly #changes: ChangeLog;
   readonly #disk: NodeDisk;
   readonly #startup: StartupReporter;
   readonly #memoryScale = memoryScale();
-  readonly #waits = new AbortController();
+  readonly #abortWaiting = new AbortController();
   #stopping = false;
   /** Cleared at shutdown, because stopped links list no peers and so report this node's own wire version. */
   #runningLinks: GrpcLinks | undefined;
   #stamper: FolderStamper | undefined;
-  #isIntact = false;
+  #isWalIntact = false;
   #lossEvidence: string | undefined;
   /** Transport for in-process clients. Undefined until the node listens. */
   pipes: InProcessTransport | undefined;
-  #refusals = (): ReadonlyMap<string, string> => new Map();
+  #getPeerRefusals = (): ReadonlyMap<string, string> => new Map();
 
   constructor(options: AssemblyOptions) {
     const { self, topology } = options;
@@ -131,9 +137,11 @@ export class NodeAssembly {
     }
   }
 
-  /** Makes a start or a write that waits for disk space or for peers fail, so that the process can end. */
+  /**
+   * Cancels all waits for disk space or peers. The waiting startup or write then fails, so that the process can exit.
+   */
   stopWaiting(): void {
-    this.#waits.abort();
+    this.#abortWaiting.abort();
     void this.#disk.stop();
   }
 
@@ -142,31 +150,33 @@ export class NodeAssembly {
     this.#stopping = true;
     this.#runningLinks = undefined;
     await this.#disk.stop();
-    for (let step = this.#undo.pop(); step !== undefined; step = this.#undo.pop()) await step();
+    for (let step = this.#cleanupSteps.pop(); step !== undefined; step = this.#cleanupSteps.pop()) await step();
   }
 
   async #start(): Promise<{ readonly address: string; readonly http: string }> {
     const { self, topology, folder } = this.#options;
-    // Liveness comes first: verifying a large store takes longer than an orchestrator waits for an answer.
+    // Start the HTTP server first, because an orchestrator's liveness probe would time out while a large store is
+    // verified.
     const http = await this.#startHttp().catch(async (error: unknown) => {
-      // If this node already runs, its locked store explains the failure better than its port does.
+      // If another process already runs this node, open the store to get a "store is locked" error, which is more
+      // helpful than "port in use".
       if (runningNode(folder) !== undefined) await this.#openStore();
       throw error;
     });
     const store = await this.#openStore();
     this.#startup.reached({ step: 'opening the gRPC port' });
-    const memory = await opened(this.#loadMetadata(store));
+    const memory = await wrapDataFolderErrors(this.#loadMetadata(store));
     checkWireVersionFor(memory.membershipConfig);
     const cluster = clusterOf(topology, memory, folder);
-    const links: GrpcLinks = this.#links(() => node);
-    this.#refusals = () => links.refusals;
+    const links: GrpcLinks = this.#createLinks(() => node);
+    this.#getPeerRefusals = () => links.refusals;
     let announce = (): void => undefined;
     let usersChanged = (): void => undefined;
-    const node: Node = this.#node({ store, links, memory, cluster, announce: () => announce() });
+    const node: Node = this.#createNode({ store, links, memory, cluster, announce: () => announce() });
     const { clock } = this.#platform;
-    const users = await opened(this.#users(node, () => usersChanged()));
-    const kv = new LimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
-    const hello = (): Hello => helloOf(node, self, topology);
+    const users = await wrapDataFolderErrors(this.#loadUserRegistry(node, () => usersChanged()));
+    const kv = new RateLimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
+    const hello = (): Hello => buildClientHello(node, self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
     const pipes = (this.pipes = new InProcessTransport({
       kv,
@@ -175,20 +185,20 @@ export class NodeAssembly {
       now: node.now,
       clock,
     }));
-    this.#undo.push(() => pipes.stop());
+    this.#cleanupSteps.push(() => pipes.stop());
     const served = [grpc, pipes];
     announce = () => served.forEach((one) => one.announce());
     usersChanged = () => served.forEach((one) => one.usersChanged());
     node.start(users);
     this.#runningLinks = links;
     users.start();
-    this.#undo.push(() => Promise.resolve(users.stop()));
+    this.#cleanupSteps.push(() => Promise.resolve(users.stop()));
     // The node stops before the servers do, so that in-flight requests can still be answered.
-    this.#undo.push(() => node.stop());
-    this.#undo.push(publishHealth(node, grpc));
+    this.#cleanupSteps.push(() => node.stop());
+    this.#cleanupSteps.push(publishHealth(node, grpc));
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
     await this.#disk.withSpace(() => writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real }));
-    this.#undo.push(() => removeRunFile(folder));
+    this.#cleanupSteps.push(() => removeRunFile(folder));
     this.#reportStatus(http, node, kv, users);
     return real;
   }
@@ -196,35 +206,39 @@ export class NodeAssembly {
   async #openStore(): Promise<LoggedStore> {
     const { self, topology, folder, log } = this.#options;
     const owner = { folder, cluster: topology.name, node: self.node };
-    const dataFolder = await opened(this.#disk.withSpace(() => openDataFolder(owner)));
+    const dataFolder = await wrapDataFolderErrors(this.#disk.withSpace(() => openDataFolder(owner)));
     const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
     const system = { clock: systemClock, random: systemRandom, ...format, ...this.#disk.storeOptions() };
     const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
-    const wal = { frames: replayOf(replicationCodec), took: this.#changes.took, onFatal: this.#options.onFatal };
+    const wal = {
+      frames: createFrameReplay(replicationCodec),
+      took: this.#changes.took,
+      onFatal: this.#options.onFatal,
+    };
     const options = { ...system, ...wal, folder, log, isOnlyCopy };
     const damage = isOnlyCopy ? undefined : await readDamageMarker(folder);
     const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
-    const openUnmarked = damage === undefined ? open : () => Promise.reject(damagedBefore(damage));
+    const openUnmarked = damage === undefined ? open : () => Promise.reject(recordedDamageError(damage));
     const onWait = (step: string): void => void (this.#startup.progress = { step });
-    const lastCopy = { ...this.#options, node: self.node, onWait, signal: this.#waits.signal };
-    const real = await opened(
-      openUnlessReplaceable(openUnmarked, lastCopy).then((found) =>
+    const lastCopy = { ...this.#options, node: self.node, onWait, signal: this.#abortWaiting.signal };
+    const real = await wrapDataFolderErrors(
+      openStoreOrAwaitPeers(openUnmarked, lastCopy).then((found) =>
         found instanceof DamagedStore ? this.#replaceCorruptStore(open, found) : found,
       ),
     );
-    this.#isIntact = dataFolder.isOriginal && real.isIntact;
+    this.#isWalIntact = dataFolder.isOriginal && real.isIntact;
     const store = this.#platform.store(real);
-    this.#undo.push(() => store.close());
+    this.#cleanupSteps.push(() => store.close());
     await this.#disk.start(real);
     this.#stamper = new FolderStamper(dataFolder, systemClock, log);
-    this.#undo.push(() => this.#stamper?.stop());
+    this.#cleanupSteps.push(() => this.#stamper?.stop());
     return store;
   }
 
   /** Moves a corrupt store aside and opens an empty one. The node then recovers its data from its peers. */
   async #replaceCorruptStore(open: () => Promise<WalStore>, error: DamagedStore): Promise<WalStore> {
     const { folder, log } = this.#options;
-    const aside = await setAside(folder);
+    const aside = await quarantineDamagedData(folder);
     log.error(
       { error: error.message, aside },
       'The store is damaged and was moved aside; recovering data from the other nodes',
@@ -235,11 +249,11 @@ export class NodeAssembly {
 
   /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */
   async #loadMetadata(store: Store): Promise<PersistentMetadata> {
-    const memory = await startingMetadata(store, this.#options);
+    const memory = await loadStartupMetadata(store, this.#options);
     return { ...memory, lossEvidence: memory.lossEvidence ?? this.#lossEvidence };
   }
 
-  #links(node: () => Node): GrpcLinks {
+  #createLinks(node: () => Node): GrpcLinks {
     const { self, topology, tls, secret, log } = this.#options;
     return new GrpcLinks({
       cluster: topology.name,
@@ -248,7 +262,7 @@ export class NodeAssembly {
       epochs: () => node().epochs,
       members: () => node().layout,
       hasTransactions: () => node().transactionStatus === 'enabled',
-      dial: () => dialledBy(self.node, this.#options.present()),
+      dial: () => peerAddressesFor(self.node, this.#options.present()),
       tls,
       secret,
       clock: this.#platform.clock,
@@ -257,7 +271,7 @@ export class NodeAssembly {
     });
   }
 
-  #node({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
+  #createNode({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
     const { self, topology, log, onDataLoss, onRemoved } = this.#options;
     const onFatal = (error: Error): void => {
       this.#disk.markIfDamage(error);
@@ -276,7 +290,7 @@ export class NodeAssembly {
       transport: links,
       wireVersion: links.versions.wireVersion,
       log,
-      isWalIntact: this.#isIntact,
+      isWalIntact: this.#isWalIntact,
       onVote: () => this.#stamper?.start(),
       onFatal,
       onDataLoss,
@@ -297,7 +311,7 @@ export class NodeAssembly {
     });
   }
 
-  #users({ own, mint }: Node, changed: () => void): Promise<UserRegistry> {
+  #loadUserRegistry({ own, mint }: Node, changed: () => void): Promise<UserRegistry> {
     const { self, topology, folder, secret, log } = this.#options;
     const isExposed = isNodeExposed(topology, self.node);
     return loadUsers(folder, secret, { own, mint, isExposed, changed, clock: this.#platform.clock, log });
@@ -316,15 +330,15 @@ export class NodeAssembly {
       tls,
       log,
     });
-    const http = await listening('HTTP', address, server);
-    this.#undo.push(() => http.close());
+    const http = await wrapListenErrors('HTTP', address, server);
+    this.#cleanupSteps.push(() => http.close());
     return http;
   }
 
-  #reportStatus(http: StatusServer, node: Node, kv: LimitedKv, users: UserRegistry): void {
+  #reportStatus(http: StatusServer, node: Node, kv: RateLimitedKv, users: UserRegistry): void {
     const { tls } = this.#options;
     http.report({
-      readiness: () => readinessOf(this.#identity, node.stats(), this.#stopping, this.#refusals()),
+      readiness: () => readinessOf(this.#identity, node.stats(), this.#stopping, this.#getPeerRefusals()),
       live: node.live,
       refusal: (headers) => {
         const who = users.identify({ token: tokenIn(headers), certificate: undefined });
@@ -365,9 +379,9 @@ export class NodeAssembly {
       clock: this.#platform.clock,
       log,
     });
-    const grpc = await listening('gRPC', address, server);
-    this.#undo.push(() => grpc.stop());
-    this.#undo.push(() => this.#changes.stop());
+    const grpc = await wrapListenErrors('gRPC', address, server);
+    this.#cleanupSteps.push(() => grpc.stop());
+    this.#cleanupSteps.push(() => this.#changes.stop());
     return grpc;
   }
 }

@@ -4,7 +4,7 @@ import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
 import { fileSizesFor } from '../../adapters/disk/file-sizes.js';
 import { FreeSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
 import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
-import { openWhenSpace } from '../../adapters/disk/space-waits.js';
+import { openWhenSpaceIsFree } from '../../adapters/disk/disk-full-retry.js';
 import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { isFull } from '../../core/storage/disk-space.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
@@ -29,7 +29,7 @@ export class NodeDisk {
 
   /** Runs a step of the startup, and waits for space if the step finds the disk full. */
   withSpace<T>(step: () => Promise<T>): Promise<T> {
-    return openWhenSpace(this.space, step, () => this.startup.reached({ step: 'waiting for free disk space' }));
+    return openWhenSpaceIsFree(this.space, step, () => this.startup.reached({ step: 'waiting for free disk space' }));
   }
 
   /** Returns the store's options that depend on the machine. The disk has been measured once {@link withSpace} ran. */
@@ -70,7 +70,7 @@ export class NodeDisk {
     }
   }
 
-  /** Records the error that ends the process, if it means damage. */
+  /** Marks the store as damaged if this fatal error was caused by corrupt data. */
   markIfDamage(error: Error): void {
     if (error instanceof CodecError) this.markDamaged(error.message);
   }

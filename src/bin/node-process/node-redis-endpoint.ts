@@ -9,9 +9,9 @@ import type { Tls } from '../../ports/tls.js';
 import type { RedisEndpoint } from '../redis-endpoint.js';
 import type { InProcessClientDeps } from './in-process-client.js';
 
-const PAUSE_MS = 250;
+const RETRY_DELAY_MS = 250;
 /** An arbitrary key that is read to check that the cluster responds. */
-const PROBED = 'redis';
+const PROBE_KEY = 'redis';
 
 /** Opens the endpoint in the background, retrying until the cluster responds. Returns a function that closes it. */
 export function openNodeRedisEndpoint(
@@ -38,7 +38,7 @@ export function openNodeRedisEndpoint(
           connectInProcess({ self, nodes, tls, pipes }, 'redis', token);
         // Test a read before opening the Redis port, because a node rejects all requests just after it starts.
         const endpoint = await openRedisEndpoint({ connectAs, ...where }, (nobody) =>
-          nobody?.get(PROBED).then(nothing),
+          nobody?.get(PROBE_KEY).then(ignoreResult),
         );
         log.info({ redis }, "The node's Redis endpoint is listening");
         return endpoint;
@@ -46,7 +46,7 @@ export function openNodeRedisEndpoint(
         // The cluster may still be starting. Retry, and log only when the error changes.
         if (said !== messageOf(error)) log.warn({ redis, error }, 'The Redis port is not open yet');
         said = messageOf(error);
-        await sleep(PAUSE_MS, undefined, { signal: end.signal, ref: false }).catch(() => undefined);
+        await sleep(RETRY_DELAY_MS, undefined, { signal: end.signal, ref: false }).catch(() => undefined);
       }
     }
     return undefined;
@@ -58,4 +58,4 @@ export function openNodeRedisEndpoint(
   };
 }
 
-function nothing(): void {}
+function ignoreResult(): void {}

@@ -8,7 +8,7 @@ import { openProvisionalStore, type LevelStoreOptions } from '../../adapters/dis
 import { exists } from '../../adapters/disk/private-files.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
-import { requireSpaceToReopen, storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/space-waits.js';
+import { requireSpaceToReopen, storeWaitingForSpace, walWaitingForSpace } from '../../adapters/disk/disk-full-retry.js';
 import { ReopeningStore } from '../../adapters/disk/reopening-store.js';
 import { openFailure, TruncatedLog, UnreplayableWrites } from '../../adapters/disk/store-failures.js';
 import {
@@ -71,7 +71,7 @@ export async function openNodeStore({
     compaction,
     valueFiles,
     recordHeaders,
-    mayConvert,
+    mayConvert: mayDowngradeFormat,
   };
   const first = await openProvisionalStore(levelOptions);
   const requireSpace = space && ((): Promise<void> => requireSpaceToReopen(space, storeFolder));
@@ -81,7 +81,7 @@ export async function openNodeStore({
     if (unreplayed.length > 0 && isOnlyCopy && !exists(marker)) throw new UnreplayableWrites(unreplayed, marker);
     if (end !== 'intact') options.log.warn({ folder: logFolder }, WAL_WARNINGS[end]);
     await first.confirm();
-    // The marker must not accept a later loss too.
+    // Delete the operator's accept-loss file, so that any later data loss needs a new confirmation.
     if (isOnlyCopy) await rm(marker, { force: true });
   };
   const confirm: WalStoreOptions['confirm'] = (end, done, unreplayed = []) =>
@@ -98,7 +98,8 @@ export async function openNodeStore({
         else resolve(opened);
       });
     });
-    // An older release cannot replay retained outcomes. A log that may have lost entries keeps that evidence for now.
+    // Checkpoint before a rollback, because an older release cannot replay the operation outcomes retained in the WAL.
+    // Skip this if the WAL may have lost entries, to preserve the evidence of that loss.
     if (recordHeaders === 'remove' && walStore.isIntact) await walStore.checkpointReplayed();
     return walStore;
   } catch (error) {
@@ -127,8 +128,11 @@ async function reopen(options: LevelStoreOptions): Promise<Store> {
   }
 }
 
-/** No older release can open a store with transactions, so converting it would only delay the node's refusal to start. */
-async function mayConvert(store: Store): Promise<boolean> {
+/**
+ * Whether to convert the store to an older format for a rollback. False once transactions are enabled: no older release
+ * can open such a store, and the node will refuse to start anyway.
+ */
+async function mayDowngradeFormat(store: Store): Promise<boolean> {
   return !(await readNodeMetadata(store, 'PC/EC')).membershipConfig.transactions;
 }
 

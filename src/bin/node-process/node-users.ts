@@ -7,13 +7,13 @@ import { userTokens } from '../../adapters/system/tokens.js';
 import { UserRegistry, type UserRegistryDeps } from '../../node/users/user-registry.js';
 import type { Log } from '../../ports/log.js';
 
-const FILE = 'users.json';
+const USERS_FILE = 'users.json';
 const RETRY_MS = 1_000;
 
-type Given = Omit<UserRegistryDeps, 'tokens' | 'root' | 'known' | 'keep'>;
+type LoadUsersDeps = Omit<UserRegistryDeps, 'tokens' | 'root' | 'known' | 'keep'>;
 
-export async function loadUsers(folder: string, secret: Uint8Array, given: Given): Promise<UserRegistry> {
-  const file = join(folder, FILE);
+export async function loadUsers(folder: string, secret: Uint8Array, given: LoadUsersDeps): Promise<UserRegistry> {
+  const file = join(folder, USERS_FILE);
   return new UserRegistry({
     ...given,
     tokens: userTokens,
@@ -47,5 +47,5 @@ export function usersSaver(file: string, log: Pick<Log, 'error'>): (users: strin
 
 /** Writes the user accounts to users.json in the data folder of a node that has not been started yet. */
 export function writeUsers(folder: string, users: string): Promise<void> {
-  return writeFileAtomic(join(folder, FILE), users);
+  return writeFileAtomic(join(folder, USERS_FILE), users);
 }

@@ -35,8 +35,9 @@ export function checkWireVersionFor({ layout, transactions }: MembershipConfig):
 }
 
 /**
- * A store starts to use value files or record headers only when every node has them, so that an unfinished upgrade rolls back without
- * a conversion. A node that is held at an older wire version converts its store back.
+ * Chooses the store's format features. Value files and record headers are enabled only once every node supports them,
+ * so that an unfinished upgrade can be rolled back without a conversion. A node that is pinned to an older wire version
+ * converts its store back.
  */
 export function storeFormatAt(
   commonWireVersion: () => number | undefined,

@@ -8,10 +8,10 @@ import {
   type ClusterFile,
 } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
-import { nodeTls } from '../../adapters/cluster-file/tls-files.js';
+import { loadNodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
 import { machineMemoryBytes } from '../../adapters/system/machine-memory.js';
-import { interned } from '../../core/register/interned-incarnations.js';
+import { internString } from '../../core/register/interned-incarnations.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
@@ -20,7 +20,7 @@ import { invalidArgument } from '../../core/errors.js';
 import { exposureProblem, exposureWarning } from '../../core/access/insecure-bind.js';
 import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
-import { configured } from '../cluster/start-failure.js';
+import { wrapConfigErrors } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import { letHeapGrow } from './heap-growth.js';
@@ -52,13 +52,13 @@ interface RunningNode {
 export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   // LevelDB sets no restrictive file mode, so its files would otherwise be world-readable.
   process.umask(0o077);
-  const { cluster, node } = await configured(findNode(options));
-  const tls = await configured(nodeTls(cluster, node.id));
+  const { cluster, node } = await wrapConfigErrors(findNode(options));
+  const tls = await wrapConfigErrors(loadNodeTls(cluster, node.id));
   const isInsecure = options.insecure === true || cluster.topology.insecure === true;
-  if (tls === undefined && !isInsecure) await configured(checkSecureBind(node, cluster.file));
-  const secret = await configured(clusterSecret(cluster.file));
+  if (tls === undefined && !isInsecure) await wrapConfigErrors(checkSecureBind(node, cluster.file));
+  const secret = await wrapConfigErrors(clusterSecret(cluster.file));
   const folder = folderOf(cluster, node);
-  const log = logOf(cluster, node, options.logLevel);
+  const log = createNodeLogger(cluster, node, options.logLevel);
   // An uncaught error leaves the process in an unknown state, so exit.
   const crashed = (error: unknown): void => crash(log, 'The node crashed', error);
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
@@ -67,7 +67,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const removed = new Promise<string>((resolve) => (leave = resolve));
   const assemble = (incarnation: string): NodeAssembly =>
     new NodeAssembly({
-      self: { node: interned(node.id), incarnation },
+      self: { node: internString(node.id), incarnation },
       topology: { ...cluster.topology, insecure: isInsecure },
       present: () => reloadTopology(cluster),
       folder,
@@ -93,12 +93,12 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     });
   const incarnation = systemRandom.hex64();
   let assembly = assemble(incarnation);
-  const stopRequest = requestToStop(log, options).finally(() => assembly.stopWaiting());
+  const stopRequest = waitForStopRequest(log, options).finally(() => assembly.stopWaiting());
   const { address, http } = await assembly.start();
   log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
-  for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
+  for (const warning of exposureWarnings(node, tls !== undefined)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
-  fitToMemory(log);
+  tuneHeapForMemory(log);
   const ended = Promise.race([stopRequest, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
     await closeRedis();
@@ -110,15 +110,15 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
 }
 
 /** Resolves with the reason once a signal or the end of the parent process asks the node to stop. */
-function requestToStop(log: Log, { withParent }: RunNodeOptions): Promise<string> {
+function waitForStopRequest(log: Log, { withParent }: RunNodeOptions): Promise<string> {
   const stopSignal = waitForStopSignal((signal) => {
     log.warn({ signal }, 'Received a second signal; exiting immediately');
     process.exit(NODE_EXIT.crashed);
   });
-  return Promise.race(withParent === true ? [stopSignal, endWithParent()] : [stopSignal]);
+  return Promise.race(withParent === true ? [stopSignal, waitForParentExit()] : [stopSignal]);
 }
 
-function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['logLevel']): Log {
+function createNodeLogger(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['logLevel']): Log {
   const fields = { cluster: cluster.topology.name, node: node.id, pid: process.pid };
   const folder = folderOf(cluster, node);
   try {
@@ -129,7 +129,7 @@ function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['
   }
 }
 
-function fitToMemory(log: Log): void {
+function tuneHeapForMemory(log: Log): void {
   const memoryBytes = machineMemoryBytes();
   // With little memory, keep V8's own heap growth, which follows the container's limit.
   if (memoryBytes >= 2 * MEMORY_BYTES_MIN) letHeapGrow();
@@ -154,7 +154,7 @@ function crash(log: Log, message: string, error: unknown): never {
 }
 
 /** Resolves when standard input closes. The parent holds the pipe's other end, so this also detects a SIGKILL. */
-function endWithParent(): Promise<string> {
+function waitForParentExit(): Promise<string> {
   return new Promise((resolve) => {
     const gone = (): void => resolve('the parent process has ended');
     process.stdin.on('end', gone).on('close', gone).on('error', gone).resume();
@@ -170,7 +170,7 @@ async function checkSecureBind({ id, address, http, redis = http, listen }: Node
 }
 
 /** Returns a warning for each server that other machines can reach without TLS. */
-function exposed({ address, http, redis, listen }: NodeTopology, isSecured: boolean): string[] {
+function exposureWarnings({ address, http, redis, listen }: NodeTopology, isSecured: boolean): string[] {
   const grpc = isSecured
     ? undefined
     : exposureWarning('gRPC', listen ?? hostOf(address), 'read, change and administer everything');

@@ -7,13 +7,13 @@ const LOG_PERIOD_MS = 5_000;
 
 export class StartupReporter {
   progress: StartupProgress = { step: 'opening the data folder' };
-  #loggedMs: number;
+  #lastLoggedAtMs: number;
 
   constructor(
     private readonly clock: Pick<Clock, 'monotonicMs'>,
     private readonly log: Pick<Log, 'info'>,
   ) {
-    this.#loggedMs = clock.monotonicMs();
+    this.#lastLoggedAtMs = clock.monotonicMs();
   }
 
   /** Records the number of verified tables. The write-ahead log is replayed after the last one. */
@@ -24,8 +24,8 @@ export class StartupReporter {
   reached(progress: StartupProgress): void {
     this.progress = progress;
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.#loggedMs < LOG_PERIOD_MS) return;
-    this.#loggedMs = nowMs;
+    if (nowMs - this.#lastLoggedAtMs < LOG_PERIOD_MS) return;
+    this.#lastLoggedAtMs = nowMs;
     this.log.info(progress, 'The node is starting');
   }
 }

@@ -8,10 +8,10 @@ import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
 import { leafHashOf, leafIndexName } from '../../core/repair/merkle-tree.js';
 import type { MetadataChange, StoreChange } from '../../ports/store.js';
 
-/** One bucket at a time is sorted in memory. */
+/** Number of leading hash bits that select an entry's bucket. Only one bucket at a time is sorted in memory. */
 const BUCKET_BITS = 8;
 const BUFFER_BYTES = 24 * 1024;
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 interface Bucket {
   readonly file: string;
@@ -39,11 +39,11 @@ export class LeafIndexSpool {
     for (const { key, record } of changes) {
       const { buffer } = this.#buckets[leafHashOf(key) >>> (32 - BUCKET_BITS)]!;
       buffer.text(key);
-      buffer.blob(record && NOTHING);
+      buffer.blob(record && EMPTY_BYTES);
     }
     for (const bucket of this.#buckets) {
-      if (buffered(bucket).length < this.bufferBytes) continue;
-      await appendFile(bucket.file, buffered(bucket));
+      if (bufferedBytes(bucket).length < this.bufferBytes) continue;
+      await appendFile(bucket.file, bufferedBytes(bucket));
       bucket.hasFile = true;
       bucket.buffer.begin();
     }
@@ -52,14 +52,14 @@ export class LeafIndexSpool {
   /** Yields the changes in hash order, and deletes the files. The changes of one key keep their order. */
   async *sorted(): AsyncGenerator<readonly MetadataChange[]> {
     for (const bucket of this.#buckets) {
-      const spilled = bucket.hasFile ? await readFile(bucket.file) : NOTHING;
+      const spilled = bucket.hasFile ? await readFile(bucket.file) : EMPTY_BYTES;
       if (bucket.hasFile) await rm(bucket.file);
       const changes: (MetadataChange & { readonly rank: number })[] = [];
-      for (const reader of [new PayloadReader(spilled), new PayloadReader(buffered(bucket))]) {
+      for (const reader of [new PayloadReader(spilled), new PayloadReader(bufferedBytes(bucket))]) {
         while (reader.hasMore) {
           const key = reader.text();
           const rank = leafHashOf(key) % 2 ** (32 - BUCKET_BITS);
-          changes.push({ space: 'place', name: leafIndexName(key), bytes: reader.blob() && NOTHING, rank });
+          changes.push({ space: 'place', name: leafIndexName(key), bytes: reader.blob() && EMPTY_BYTES, rank });
         }
       }
       yield changes.sort((a, b) => a.rank - b.rank);
@@ -67,6 +67,6 @@ export class LeafIndexSpool {
   }
 }
 
-function buffered({ buffer }: Bucket): Uint8Array {
+function bufferedBytes({ buffer }: Bucket): Uint8Array {
   return buffer.end().subarray(ENTRY_HEAD_BYTES);
 }

@@ -10,7 +10,7 @@ import { RestoredNode } from './restored-node.js';
 import { StoreBuilder } from './store-builder.js';
 
 /** Nodes that replicate the same keys. The store is built for the first one, and copied to the others. */
-interface Group {
+interface ReplicaGroup {
   readonly builder: StoreBuilder;
   readonly first: RestoredNode;
   readonly others: RestoredNode[];
@@ -18,7 +18,7 @@ interface Group {
 
 export class RestoredCluster {
   readonly #nodes: RestoredNode[] = [];
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new Map<string, ReplicaGroup>();
 
   constructor(
     private readonly cluster: ClusterFile,

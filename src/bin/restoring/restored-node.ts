@@ -30,7 +30,7 @@ export class RestoredNode {
   /** Creates the temporary folder. Throws INVALID_ARGUMENT if the node already has data. */
   static async begin(cluster: ClusterFile, node: NodeTopology): Promise<RestoredNode> {
     const folder = folderOf(cluster, node);
-    await refuseData(node.id, folder);
+    await requireEmptyFolder(node.id, folder);
     const draft = `${folder}.restoring`;
     await rm(draft, { recursive: true, force: true });
     await openDataFolder({ folder: draft, cluster: cluster.topology.name, node: node.id });
@@ -54,7 +54,7 @@ export class RestoredNode {
     try {
       disk = await openLogFiles(join(this.draft, 'log'));
       await writeTo(backing, { records: [], metadata: firstCheckpoint(filter, disk) });
-      store = await this.#withLog(backing, disk);
+      store = await this.#openWithWal(backing, disk);
     } catch (error) {
       await backing.close();
       disk?.close();
@@ -80,7 +80,7 @@ export class RestoredNode {
     return rm(this.draft, { recursive: true, force: true });
   }
 
-  #withLog(store: Store, disk: WalDisk): Promise<LoggedStore> {
+  #openWithWal(store: Store, disk: WalDisk): Promise<LoggedStore> {
     const log = createLogger({ fields: { node: this.id }, level: 'error' });
     return new Promise((resolve, reject) => {
       openWalStore({ store, disk, codec: recordCodec, clock: systemClock, random: systemRandom, log }, (opened) => {
@@ -98,7 +98,7 @@ function firstCheckpoint(filter: Uint8Array, { checksum }: WalDisk): MetadataCha
   return [...chunks, checkpointEntry({ id: systemRandom.hex64(), position: 0, filter: extent })];
 }
 
-async function refuseData(id: string, folder: string): Promise<void> {
+async function requireEmptyFolder(id: string, folder: string): Promise<void> {
   const found = await readdir(folder).catch((cause: unknown) => {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
     const message = `The data folder of node ${id} cannot be read: ${(cause as Error).message}. Nothing was changed. Fix the path or its permissions, or restore into another folder with --cluster.`;

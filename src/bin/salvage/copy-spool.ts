@@ -6,20 +6,20 @@ import type { ByteKey } from '../../adapters/salvage/byte-keys.js';
 import { ENTRY_HEAD_BYTES } from '../../core/log/entry.js';
 import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
-import type { Copy } from './copy.js';
+import type { SalvagedCopy } from './salvaged-copy.js';
 
 const FILE_BYTES = 1024 * 1024;
 const [CERTAIN, UNLINKED] = [1, 2];
 
 export class CopySpool {
-  #written = 0;
-  #read = 0;
+  #filesWritten = 0;
+  #filesRead = 0;
   /** In reverse key order. */
   #page: BackupEntry[] = [];
 
   constructor(private readonly pathPrefix: string) {}
 
-  async write(copies: AsyncIterable<[ByteKey, Copy]>): Promise<void> {
+  async write(copies: AsyncIterable<[ByteKey, SalvagedCopy]>): Promise<void> {
     const payload = new PayloadWriter();
     const entries: BackupEntry[] = [];
     let bytes = 0;
@@ -36,11 +36,11 @@ export class CopySpool {
 
   /** Whether {@link load} must be called before the next key is known. */
   get needsLoad(): boolean {
-    return this.#page.length === 0 && this.#read < this.#written;
+    return this.#page.length === 0 && this.#filesRead < this.#filesWritten;
   }
 
   async load(): Promise<void> {
-    const name = `${this.pathPrefix}-${this.#read++}`;
+    const name = `${this.pathPrefix}-${this.#filesRead++}`;
     this.#page = (await unpackPart({ name, bytes: await readFile(name) })).entries.toReversed();
     await rm(name);
   }
@@ -49,7 +49,7 @@ export class CopySpool {
     return this.#page.at(-1)?.key;
   }
 
-  take(): Copy {
+  take(): SalvagedCopy {
     const payload = new PayloadReader(this.#page.pop()!.record);
     const [flags, record, unread] = [payload.count(), payload.blob(), payload.blob()];
     return {
@@ -61,11 +61,11 @@ export class CopySpool {
   }
 
   async #writeFile(entries: readonly BackupEntry[]): Promise<void> {
-    await writeFile(`${this.pathPrefix}-${this.#written++}`, (await packPart({ entries })).bytes);
+    await writeFile(`${this.pathPrefix}-${this.#filesWritten++}`, (await packPart({ entries })).bytes);
   }
 }
 
-function encodeCopy(payload: PayloadWriter, { isCertain, isUnlinked, record, unread }: Copy): Uint8Array {
+function encodeCopy(payload: PayloadWriter, { isCertain, isUnlinked, record, unread }: SalvagedCopy): Uint8Array {
   payload.begin();
   payload.count((isCertain ? CERTAIN : 0) | (isUnlinked === true ? UNLINKED : 0));
   payload.blob(record === undefined ? null : encodeRecord(record));

@@ -1,13 +1,13 @@
 /** Chooses each key's record from the copies in several data folders, and decides whether a newer one may be lost. */
 import { ALL_KEYS, LAST_KEY, SpanSet, textKey, type ByteKey, type KeySpan } from '../../adapters/salvage/byte-keys.js';
 import { majority } from '../../core/level.js';
-import { compareBallots, isNone } from '../../core/register/ballot.js';
+import { compareBallots, isNoBallot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { Ring, type Membership } from '../../core/placement/ring.js';
 import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
-import { acceptedOf, type Copy } from './copy.js';
+import { acceptedBallotOf, type SalvagedCopy } from './salvaged-copy.js';
 
-export interface Source {
+export interface SalvageSource {
   readonly node: string;
   readonly metadata: PersistentMetadata;
   /** The keys of which the folder may have lost a record without a trace. */
@@ -16,7 +16,7 @@ export interface Source {
   readonly position: number;
 }
 
-export interface Choice {
+export interface ChosenRecord {
   readonly record: ReplicaRecord | undefined;
   /** Whether a write that a majority acknowledged may be newer than the record. */
   readonly isInDoubt: boolean;
@@ -29,14 +29,20 @@ export function membershipIn({ membershipConfig, members }: PersistentMetadata):
 }
 
 export class ReplicaVote {
-  /** Undefined if no folder has a readable one. Every folder must then be certain of a key. */
+  /**
+   * The newest membership that is readable in any folder. If there is none, a key's record is trusted only if its copy
+   * in every folder is certain.
+   */
   readonly membership: Membership | undefined;
-  /** For each folder, why it may lack any write although its files do not show that. */
+  /**
+   * For each folder, the reason why its data may be stale even where its files are intact, or undefined if there is
+   * none.
+   */
   readonly outdated: readonly (string | undefined)[];
-  readonly #sources: readonly Source[];
+  readonly #sources: readonly SalvageSource[];
   readonly #ring: Ring | undefined;
 
-  constructor(sources: readonly Source[]) {
+  constructor(sources: readonly SalvageSource[]) {
     const byEpoch = sources
       .map(({ metadata }) => metadata)
       .sort((a, b) => b.membershipConfig.epoch - a.membershipConfig.epoch);
@@ -46,20 +52,32 @@ export class ReplicaVote {
     this.outdated = sources.map((source) => whyOutdated(source, sources, byEpoch[0]!));
   }
 
-  /** `found` has the copy of each folder, or undefined if that has no trace of the key. */
-  choose(key: ByteKey, found: readonly (Copy | undefined)[]): Choice {
+  /**
+   * Chooses the newest usable record of a key. `found` has one entry per folder: the folder's copy, or undefined if the
+   * key was not found in that folder.
+   */
+  choose(key: ByteKey, found: readonly (SalvagedCopy | undefined)[]): ChosenRecord {
     const replicas = this.#ring?.replicasOf(textKey(key));
-    const copies = found.map((copy, index): Copy => copy ?? { isCertain: !this.#sources[index]!.gaps.has(key) });
-    const certain = copies.map(({ isCertain }, index) => isCertain && this.#counts(index, replicas));
+    const copies = found.map(
+      (copy, index): SalvagedCopy => copy ?? { isCertain: !this.#sources[index]!.gaps.has(key) },
+    );
+    const certain = copies.map(({ isCertain }, index) => isCertain && this.#countsTowardsQuorum(index, replicas));
     const hasQuorum = this.#hasQuorum(certain, replicas);
     const usable = copies.filter(({ isCertain, isUnlinked }) => isCertain || !(isUnlinked === true && hasQuorum));
-    const best = usable.reduce<Copy>((a, b) => (compareBallots(acceptedOf(b), acceptedOf(a)) > 0 ? b : a), NOTHING);
-    const accepted = acceptedOf(best);
+    const best = usable.reduce<SalvagedCopy>(
+      (a, b) => (compareBallots(acceptedBallotOf(b), acceptedBallotOf(a)) > 0 ? b : a),
+      EMPTY_COPY,
+    );
+    const accepted = acceptedBallotOf(best);
     const hasUnread = copies.some(({ unread }) => unread !== undefined);
     const isBehind = copies.some(({ unread }) => unread !== undefined && compareBallots(unread, accepted) > 0);
-    const isConfirmed = copies.some((copy, index) => certain[index]! && !isNone(copy.unread ?? acceptedOf(copy)));
-    if (isConfirmed || isNone(accepted)) return { record: best.record, isInDoubt: !hasQuorum || isBehind, hasUnread };
-    // Only doubtful copies have the key. Below another replica's floor it was deleted and collected (rule 17).
+    const isConfirmed = copies.some(
+      (copy, index) => certain[index]! && !isNoBallot(copy.unread ?? acceptedBallotOf(copy)),
+    );
+    if (isConfirmed || isNoBallot(accepted))
+      return { record: best.record, isInDoubt: !hasQuorum || isBehind, hasUnread };
+    // Only unreliable copies have this key. If its ballot is at or below a reliable replica's ballot floor, the key was
+    // deleted and its tombstone was garbage-collected (docs/protocol.md rule 17).
     const isCollected = this.#sources.some(
       ({ metadata }, index) => certain[index]! && compareBallots(accepted, metadata.floor) <= 0,
     );
@@ -71,7 +89,9 @@ export class ReplicaVote {
   get doubtfulSpans(): readonly KeySpan[] {
     const isInDoubt = (key: ByteKey): boolean =>
       (this.#ring?.userReplicaSets ?? [undefined]).some((replicas) => {
-        const certain = this.#sources.map(({ gaps }, index) => !gaps.has(key) && this.#counts(index, replicas));
+        const certain = this.#sources.map(
+          ({ gaps }, index) => !gaps.has(key) && this.#countsTowardsQuorum(index, replicas),
+        );
         return !this.#hasQuorum(certain, replicas);
       });
     const spans = [ALL_KEYS, ...this.#sources.flatMap(({ gaps }) => gaps.spans)];
@@ -85,7 +105,7 @@ export class ReplicaVote {
     ).spans;
   }
 
-  #counts(index: number, replicas: readonly string[] | undefined): boolean {
+  #countsTowardsQuorum(index: number, replicas: readonly string[] | undefined): boolean {
     return this.outdated[index] === undefined && (replicas?.includes(this.#sources[index]!.node) ?? true);
   }
 
@@ -97,10 +117,14 @@ export class ReplicaVote {
   }
 }
 
-const NOTHING: Copy = { isCertain: false };
+const EMPTY_COPY: SalvagedCopy = { isCertain: false };
 
-/** Applies the checks of docs/protocol.md rule 2c to a stopped node. */
-function whyOutdated(source: Source, all: readonly Source[], newest: PersistentMetadata): string | undefined {
+/** Returns why a stopped node's data may be stale, or undefined if it passes the checks of docs/protocol.md rule 2c. */
+function whyOutdated(
+  source: SalvageSource,
+  all: readonly SalvageSource[],
+  newest: PersistentMetadata,
+): string | undefined {
   const { node, position, metadata } = source;
   const { log, lossEvidence, members } = metadata;
   if (log === undefined) return undefined;

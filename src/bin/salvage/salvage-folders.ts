@@ -1,22 +1,22 @@
 /** Merges the readable records of stopped nodes into a backup, and reports the rest. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { backupOf } from '../../adapters/backup/backup-files.js';
+import { generateBackupFiles } from '../../adapters/backup/backup-files.js';
 import { saveBackup } from '../../adapters/backup/backup-folder.js';
 import type { BackupEntry } from '../../adapters/backup/part-files.js';
 import { encodeRecord } from '../../adapters/disk/record-codec.js';
 import { ALL_KEYS, SpanSet, textKey, type ByteKey, type KeySpan } from '../../adapters/salvage/byte-keys.js';
 import { KeySorter } from '../../adapters/salvage/key-sorter.js';
 import { StoredRecords } from '../../adapters/salvage/stored-records.js';
-import { isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { USERS_KEY } from '../../core/access/permissions.js';
 import type { Membership } from '../../core/placement/ring.js';
 import { slotKey, slotNumber } from '../../core/transaction/slot.js';
 import type { Progress } from '../terminal/progress.js';
-import { BackupRecords } from './backup-record.js';
-import type { Copy } from './copy.js';
+import { IntentResolver } from './intent-resolver.js';
+import type { SalvagedCopy } from './salvaged-copy.js';
 import { CopySpool } from './copy-spool.js';
-import { ReplicaVote, type Choice, type Source } from './replica-vote.js';
+import { ReplicaVote, type ChosenRecord, type SalvageSource } from './replica-vote.js';
 import { copiesOf } from './source-reader.js';
 import { surveySource, type Damage } from './source-survey.js';
 
@@ -26,7 +26,7 @@ export interface SourceFolder {
 }
 
 /** A `lost` key is not in the backup. An `outdated` one is, but a newer value or a deletion may be unreadable. */
-export interface ListedKey {
+export interface AffectedKey {
   readonly kind: 'lost' | 'outdated';
   readonly key: string;
 }
@@ -38,11 +38,11 @@ interface SalvageOptions {
   readonly to: string;
   /** An existing folder for temporary files. */
   readonly scratch: string;
-  readonly onListed: (listed: ListedKey) => void;
+  readonly onListed: (listed: AffectedKey) => void;
   readonly progress: (title: string, total: number | undefined, unit: string) => Progress;
 }
 
-export interface Salvaged {
+export interface SalvageResult {
   readonly keys: number;
   /** The ranges in which further keys may be lost. */
   readonly spans: readonly KeySpan[];
@@ -52,29 +52,29 @@ export interface Salvaged {
   readonly areUsersInDoubt: boolean;
 }
 
-interface SpooledSource extends Source {
+interface SpooledSource extends SalvageSource {
   readonly spool: CopySpool;
   readonly damage: readonly Damage[];
 }
 
 const PAGE_BYTES = 1024 * 1024;
 
-export async function salvageFolders(options: SalvageOptions): Promise<Salvaged> {
+export async function salvageFolders(options: SalvageOptions): Promise<SalvageResult> {
   const sources: SpooledSource[] = [];
   for (const source of options.sources)
     sources.push(await spoolSource(source, join(options.scratch, `source${sources.length}`), options));
   const vote = new ReplicaVote(sources);
-  const merge = new Merge(sources, vote, options.onListed);
+  const merge = new SourceMerger(sources, vote, options.onListed);
   const progress = options.progress(`write ${options.to}`, undefined, 'keys');
   const contents = { cluster: options.cluster, entries: merge.pages(progress), clock: () => merge.clock };
-  await saveBackup(options.to, backupOf({ ...contents, missing: new Set() })).finally(() => progress.stop());
+  await saveBackup(options.to, generateBackupFiles({ ...contents, missing: new Set() })).finally(() => progress.stop());
   const damage = options.sources.flatMap(({ folder }, index) => {
     const problem = vote.outdated[index];
     const all = [...sources[index]!.damage, ...(problem === undefined ? [] : [{ file: '.', problem }])];
     return all.map((one) => ({ folder, ...one }));
   });
   // Reserved keys sort first.
-  const spans = vote.doubtfulSpans.filter(({ to }) => to !== '' && !isReserved(to));
+  const spans = vote.doubtfulSpans.filter(({ to }) => to !== '' && !isReservedKey(to));
   return { keys: merge.keys, spans, damage, membership: vote.membership, areUsersInDoubt: merge.areUsersInDoubt };
 }
 
@@ -90,10 +90,10 @@ async function spoolSource(
   const records = new StoredRecords(join(folder, 'store'));
   const [spool, sorter] = [new CopySpool(scratchPrefix), new KeySorter(scratchPrefix)];
   const reading = start(`read ${folder}`, undefined, 'keys');
-  async function* needed(): AsyncGenerator<[ByteKey, Copy]> {
+  async function* needed(): AsyncGenerator<[ByteKey, SalvagedCopy]> {
     let count = 0;
     for await (const [key, copy] of copiesOf(survey, records, sorter)) {
-      if (isReserved(key) && key !== USERS_KEY && slotNumber(key) === undefined) continue;
+      if (isReservedKey(key) && key !== USERS_KEY && slotNumber(key) === undefined) continue;
       reading.update((count += 1));
       yield [key, copy];
     }
@@ -116,19 +116,22 @@ async function spoolSource(
   return { node, metadata, gaps, position, spool, damage: [...survey.damage, ...unread] };
 }
 
-class Merge {
+class SourceMerger {
   keys = 0;
-  /** A restored node promises no ballot up to this time, so it must cover the tombstones that the backup omits. */
+  /**
+   * The backup's timestamp, in microseconds. Restored nodes reject ballots up to this time, so it must be at least as
+   * late as every tombstone that the backup omits.
+   */
   clock = Date.now() * 1_000;
   areUsersInDoubt: boolean;
-  readonly #records = new BackupRecords((slot) => this.#withoutTrace(slotKey(slot)).isInDoubt);
+  readonly #intentResolver = new IntentResolver((slot) => this.#chooseForUnseenKey(slotKey(slot)).isInDoubt);
 
   constructor(
     private readonly sources: readonly SpooledSource[],
     private readonly vote: ReplicaVote,
     private readonly onListed: SalvageOptions['onListed'],
   ) {
-    this.areUsersInDoubt = this.#withoutTrace(USERS_KEY).isInDoubt;
+    this.areUsersInDoubt = this.#chooseForUnseenKey(USERS_KEY).isInDoubt;
     for (const { metadata } of sources) this.clock = Math.max(this.clock, metadata.floor.time);
   }
 
@@ -151,10 +154,10 @@ class Merge {
     yield page;
   }
 
-  #entryOf(key: string, chosen: Choice): BackupEntry | undefined {
+  #entryOf(key: string, chosen: ChosenRecord): BackupEntry | undefined {
     this.clock = Math.max(this.clock, chosen.record?.accepted.time ?? 0, chosen.record?.maxOpTime ?? 0);
-    if (this.#records.addSlot(key, chosen)) return undefined;
-    const { record, isInDoubt, hasUnread } = this.#records.resolve(key, chosen);
+    if (this.#intentResolver.addSlot(key, chosen)) return undefined;
+    const { record, isInDoubt, hasUnread } = this.#intentResolver.resolve(key, chosen);
     if (key === USERS_KEY) this.areUsersInDoubt = isInDoubt;
     else if (isInDoubt && (record !== undefined || hasUnread))
       this.onListed({ kind: record ? 'outdated' : 'lost', key });
@@ -162,7 +165,7 @@ class Merge {
     return record && { key, record: encodeRecord(record).slice() };
   }
 
-  #withoutTrace(key: ByteKey): Choice {
+  #chooseForUnseenKey(key: ByteKey): ChosenRecord {
     return this.vote.choose(
       key,
       Array.from(this.sources, () => undefined),

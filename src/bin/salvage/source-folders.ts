@@ -2,7 +2,7 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { runningNode } from '../../../cluster/processes/run-file.js';
-import { ASIDE_PREFIX, ownerOf } from '../../adapters/disk/data-folder.js';
+import { DAMAGED_FOLDER_PREFIX, ownerOf } from '../../adapters/disk/data-folder.js';
 import { hasCode, isBadSector } from '../../adapters/salvage/damaged-file.js';
 import { invalidArgument, messageOf, permanentRefusal, type FulcrumError } from '../../core/errors.js';
 import type { SourceFolder } from './salvage-folders.js';
@@ -21,15 +21,15 @@ export async function checkSources(folders: readonly string[], to: string): Prom
   for (const folder of folders) {
     const names = await namesInSource(folder);
     const real = await realpath(folder);
-    if (runningNode(folder) !== undefined) throw inUse(folder);
-    const home = basename(real).startsWith(ASIDE_PREFIX) ? dirname(real) : real;
+    if (runningNode(folder) !== undefined) throw folderInUseError(folder);
+    const home = basename(real).startsWith(DAMAGED_FOLDER_PREFIX) ? dirname(real) : real;
     const owner = await ownerOf(home).catch((error: unknown) => {
       if (!isBadSector(error)) throw error;
     });
     if (owner !== undefined) clusters.set(owner.cluster, folder);
     // A data folder has its node's name by default.
     sources.set(real, { folder, node: owner?.node ?? basename(home) });
-    for (const name of names) if (name.startsWith(ASIDE_PREFIX)) asides.push(join(real, name));
+    for (const name of names) if (name.startsWith(DAMAGED_FOLDER_PREFIX)) asides.push(join(real, name));
   }
   if (clusters.size > 1) {
     const which = [...clusters].map(([cluster, folder]) => `${folder} belongs to ${cluster}`).join(', ');
@@ -40,7 +40,7 @@ export async function checkSources(folders: readonly string[], to: string): Prom
   return { sources: [...sources.values()], cluster, unnamed: asides.filter((aside) => !sources.has(aside)) };
 }
 
-export function inUse(folder: string): FulcrumError {
+export function folderInUseError(folder: string): FulcrumError {
   const message = `${folder} is in use, probably by a node that is still running. Nothing was changed. Stop the node first.`;
   return permanentRefusal('UNAVAILABLE', message);
 }

@@ -5,9 +5,9 @@ import { LAST_KEY, type ByteKey } from '../../adapters/salvage/byte-keys.js';
 import type { KeySorter } from '../../adapters/salvage/key-sorter.js';
 import { newestEntries, type NewestEntry } from '../../adapters/salvage/level-merge.js';
 import type { StoredRecords } from '../../adapters/salvage/stored-records.js';
-import { compareBallots, isNone, NO_BALLOT } from '../../core/register/ballot.js';
-import { acceptedOf, withChange, type Copy } from './copy.js';
-import { changeIn, collectTraces, decodeTrace, type Trace } from './key-traces.js';
+import { compareBallots, isNoBallot, NO_BALLOT } from '../../core/register/ballot.js';
+import { acceptedBallotOf, applyWalChange, type SalvagedCopy } from './salvaged-copy.js';
+import { decodeWalChange, collectKeyEvidence, decodeKeyEvidence, type KeyEvidence } from './key-evidence.js';
 import type { SourceSurvey } from './source-survey.js';
 
 /** Yields the keys in order. `sorter` must be empty. */
@@ -15,13 +15,13 @@ export async function* copiesOf(
   survey: SourceSurvey,
   records: StoredRecords,
   sorter: KeySorter,
-): AsyncGenerator<[ByteKey, Copy]> {
-  await collectTraces(survey, records, sorter);
+): AsyncGenerator<[ByteKey, SalvagedCopy]> {
+  await collectKeyEvidence(survey, records, sorter);
   const traces = sorter.sorted();
   let { value: next } = await traces.next();
-  const copyOf = async (key: ByteKey, entry?: NewestEntry): Promise<[ByteKey, Copy]> => {
+  const copyOf = async (key: ByteKey, entry?: NewestEntry): Promise<[ByteKey, SalvagedCopy]> => {
     const builder = new CopyBuilder(survey, records, key, entry);
-    for (; next?.key === key; { value: next } = await traces.next()) builder.add(decodeTrace(next.bytes));
+    for (; next?.key === key; { value: next } = await traces.next()) builder.add(decodeKeyEvidence(next.bytes));
     return [key, builder.result];
   };
   for await (const page of newestEntries(survey.level, RECORD_PREFIX))
@@ -34,7 +34,7 @@ export async function* copiesOf(
 }
 
 class CopyBuilder {
-  #copy: Copy;
+  #copy: SalvagedCopy;
   /** Whether LevelDB's entry is readable and holds every change up to the checkpoint. */
   readonly #isIntact: boolean;
 
@@ -50,26 +50,26 @@ class CopyBuilder {
     this.#copy = { ...stored, isCertain: isCurrent && survey.lastMissing <= survey.checkpoint };
   }
 
-  add(trace: Trace): void {
+  add(trace: KeyEvidence): void {
     const { checkpoint, lastMissing } = this.survey;
     if (trace.kind === 'indexed') {
       if (this.entry === undefined) this.#copy = { ...this.#copy, unread: NO_BALLOT };
     } else if (trace.kind === 'unlinked') {
       if (this.#isIntact && this.#copy.isCertain) return;
       const record = decodeRecord(trace.content);
-      if (compareBallots(record.accepted, acceptedOf(this.#copy)) > 0)
+      if (compareBallots(record.accepted, acceptedBallotOf(this.#copy)) > 0)
         this.#copy = { ...this.#copy, record, isUnlinked: true };
     } else if (trace.position > checkpoint || !this.#isIntact)
-      this.#copy = withChange(this.#copy, changeIn(trace), trace.position > lastMissing);
+      this.#copy = applyWalChange(this.#copy, decodeWalChange(trace), trace.position > lastMissing);
   }
 
   /** An unreadable record no longer matters if the same or a newer one was found elsewhere. */
-  get result(): Copy {
+  get result(): SalvagedCopy {
     const copy = this.#copy;
     if (copy.unread === undefined) return copy;
-    if (isNone(copy.unread)) return { ...copy, isCertain: false };
-    // A record whose key is unverified must not pass for the certain one.
-    const isFound = copy.isUnlinked !== true && compareBallots(acceptedOf(copy), copy.unread) >= 0;
+    if (isNoBallot(copy.unread)) return { ...copy, isCertain: false };
+    // A record found only in a value file cannot replace the unreadable one, because no checksum confirms its key.
+    const isFound = copy.isUnlinked !== true && compareBallots(acceptedBallotOf(copy), copy.unread) >= 0;
     if (isFound) return { ...copy, unread: undefined };
     return copy.isUnlinked === true ? { ...copy, isCertain: false } : copy;
   }

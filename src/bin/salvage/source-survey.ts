@@ -11,7 +11,12 @@ import { surveyWal, type WalSurvey } from '../../adapters/salvage/wal-survey.js'
 import { PayloadReader } from '../../core/log/payload.js';
 import { POLICY_DEFAULT } from '../../core/policy.js';
 import { readBatch } from '../../node/log/batch-codec.js';
-import { CHECKPOINT, checkpointFrom, FLUSHED, flushedFrom } from '../../node/log/checkpoints.js';
+import {
+  CHECKPOINT_ENTRY_NAME,
+  decodeCheckpoint,
+  FLUSHED_ENTRY_NAME,
+  decodeFlushedPosition,
+} from '../../node/log/checkpoints.js';
 import type { Checkpoint } from '../../node/log/write-ahead-log.js';
 import { decodeMetadata, type PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 
@@ -43,19 +48,21 @@ export async function surveySource(
   onTable?: (done: number, total: number) => void,
 ): Promise<SourceSurvey> {
   const store = join(folder, 'store');
-  // After a killed start, the links in the undo folder hold the database. If they are older, the WAL reveals it.
+  // If the node was killed during startup, read the database from the links in the undo folder. If those files are out
+  // of date, comparing them with the WAL reveals that.
   const isUndone = await needsUndo(store).catch(() => true);
   const level = await surveyLevel(isUndone ? join(store, UNDO_FOLDER) : store, onTable);
-  const [format] = await entriesUnder(level, FORMAT_KEY);
+  const [format] = await entriesWithPrefix(level, FORMAT_KEY);
   checkFormat(format?.value?.toString(), store);
   const stored = await checkpointOf(level);
   const wal = await surveyWal(join(folder, 'log'), stored?.id);
   const gaps = level.tables.flatMap((table) => table.gaps);
   // Store format 2 has no WAL.
   const hasWal = stored !== undefined || wal.segments > 0;
-  const isComplete = level.damagedLogs.length === 0 && !new SpanSet(gaps).has(metadataKey('log', CHECKPOINT));
+  const isComplete =
+    level.damagedLogs.length === 0 && !new SpanSet(gaps).has(metadataKey('log', CHECKPOINT_ENTRY_NAME));
   const checkpoint = stored?.position ?? (!hasWal && isComplete ? 0 : -1);
-  const missing = hasWal ? missingPositions(wal, Math.max(checkpoint, await flushedOf(level))) : [];
+  const missing = hasWal ? missingPositions(wal, Math.max(checkpoint, await readFlushedPosition(level))) : [];
   const needed = missing
     .filter(({ to }) => to > checkpoint)
     .map(({ from, to }) => ({ from: Math.max(from, checkpoint + 1), to: to === Infinity ? null : to }));
@@ -67,13 +74,13 @@ export async function surveySource(
     gaps: new SpanSet(gaps.flatMap((gap) => withinPrefix(gap, RECORD_PREFIX) ?? [])),
     metadata: await metadataOf(level, wal, checkpoint),
     damage: [
-      ...levelDamage(level),
+      ...levelDbDamage(level),
       ...needed.map((positions) => ({ file: 'log', problem: 'entries are damaged or missing', positions })),
     ],
   };
 }
 
-function* levelDamage({ tables, damagedLogs, hasManifest }: LevelSurvey): Generator<Damage> {
+function* levelDbDamage({ tables, damagedLogs, hasManifest }: LevelSurvey): Generator<Damage> {
   if (!hasManifest)
     yield { file: 'store', problem: 'the manifest is unusable, so a deleted table file would go unnoticed' };
   for (const { name, gaps } of tables)
@@ -88,25 +95,31 @@ function* levelDamage({ tables, damagedLogs, hasManifest }: LevelSurvey): Genera
   for (const name of damagedLogs) yield { file: join('store', name), problem: 'writes are damaged or missing' };
 }
 
-async function entriesUnder(level: LevelSurvey, prefix: string): Promise<NewestEntry[]> {
+async function entriesWithPrefix(level: LevelSurvey, prefix: string): Promise<NewestEntry[]> {
   const entries: NewestEntry[] = [];
   for await (const page of newestEntries(level, prefix)) entries.push(...page);
   return entries;
 }
 
-/** A checkpoint that follows a damaged write in LevelDB's log may cover that write, so this returns an earlier one. */
+/**
+ * Returns the last checkpoint that precedes any damage in LevelDB's log. A later checkpoint could claim to include a
+ * write that is unreadable.
+ */
 async function checkpointOf(level: LevelSurvey): Promise<Checkpoint | undefined> {
   const logged = level.logged.filter(({ followsDamage }) => !followsDamage);
-  const [entry] = await entriesUnder({ ...level, logged }, metadataKey('log', CHECKPOINT));
-  return entry?.value && checkpointFrom(entry.value);
+  const [entry] = await entriesWithPrefix({ ...level, logged }, metadataKey('log', CHECKPOINT_ENTRY_NAME));
+  return entry?.value && decodeCheckpoint(entry.value);
 }
 
-async function flushedOf(level: LevelSurvey): Promise<number> {
-  const [entry] = await entriesUnder(level, metadataKey('log', FLUSHED));
-  return entry?.value === undefined ? 0 : flushedFrom(entry.value);
+async function readFlushedPosition(level: LevelSurvey): Promise<number> {
+  const [entry] = await entriesWithPrefix(level, metadataKey('log', FLUSHED_ENTRY_NAME));
+  return entry?.value === undefined ? 0 : decodeFlushedPosition(entry.value);
 }
 
-/** `synced` is a position that the WAL is known to have reached. */
+/**
+ * Returns the ranges of WAL positions that cannot be read. `synced` is a position that the WAL is known to have
+ * reached.
+ */
 function missingPositions(
   { entries, segments, isEndDamaged }: WalSurvey,
   synced: number,
@@ -123,7 +136,7 @@ function missingPositions(
 
 async function metadataOf(level: LevelSurvey, wal: WalSurvey, checkpoint: number): Promise<PersistentMetadata> {
   const prefix = metadataKey('meta', '');
-  const stored = await entriesUnder(level, prefix);
+  const stored = await entriesWithPrefix(level, prefix);
   const values = new Map<string, Uint8Array | undefined>(stored.map(({ key, value }) => [key, value]));
   const isHidden = level.tables.some(({ gaps }) => gaps.some((gap) => withinPrefix(gap, prefix) !== undefined));
   const certain = new Set(stored.filter(({ mayBeHidden }) => !mayBeHidden).map(({ key }) => key));

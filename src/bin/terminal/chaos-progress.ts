@@ -21,7 +21,7 @@ export class ChaosProgress implements RunWatcher {
   readonly #faults = new Set<string>();
   #bar: cliProgress.SingleBar | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #startedMs = 0;
+  #startedAtMs = 0;
 
   constructor(
     private readonly output: Output,
@@ -40,7 +40,9 @@ export class ChaosProgress implements RunWatcher {
     if (this.#bar !== undefined) return;
     const { warning, dim } = this.output.noteStyle;
     const text = (what === 'confirmed' ? dim('took effect') : what) + (effect === undefined ? '' : `: ${effect}`);
-    this.output.note(`  ${this.#clock()}  ${title} ${text}${problem === undefined ? '' : ` ${warning(problem)}`}`);
+    this.output.note(
+      `  ${this.#formatElapsed()}  ${title} ${text}${problem === undefined ? '' : ` ${warning(problem)}`}`,
+    );
   }
 
   stop(): void {
@@ -50,10 +52,10 @@ export class ChaosProgress implements RunWatcher {
   }
 
   #run(rates: LiveRates): void {
-    this.#startedMs = performance.now();
+    this.#startedAtMs = performance.now();
     if (!process.stderr.isTTY) {
       this.#timer = setInterval(
-        () => this.output.note(`  ${this.#clock()}  ${ratesText(rates.take())}`),
+        () => this.output.note(`  ${this.#formatElapsed()}  ${ratesText(rates.take())}`),
         LINE_PERIOD_MS,
       );
       return;
@@ -64,7 +66,7 @@ export class ChaosProgress implements RunWatcher {
       cliProgress.Presets.shades_classic,
     );
     const payload = () => ({
-      clock: this.#clock(),
+      clock: this.#formatElapsed(),
       seconds: this.seconds,
       rates: ratesText(rates.take()),
       faults: printable(this.output.noteStyle.bad([...this.#faults].join(', '))),
@@ -75,11 +77,11 @@ export class ChaosProgress implements RunWatcher {
   }
 
   #elapsedS(): number {
-    return (performance.now() - this.#startedMs) / 1_000;
+    return (performance.now() - this.#startedAtMs) / 1_000;
   }
 
-  #clock(): string {
-    return this.#startedMs === 0 ? '' : this.#elapsedS().toFixed(1).padStart(5);
+  #formatElapsed(): string {
+    return this.#startedAtMs === 0 ? '' : this.#elapsedS().toFixed(1).padStart(5);
   }
 }
 

@@ -6,8 +6,8 @@ import type { Style } from './output.js';
 export function diskLines(nodes: readonly { id: string; disk?: SpaceStats | undefined }[], style: Style): string[] {
   return nodes.flatMap(({ id, disk }) => {
     if (disk === undefined || disk.level === 'ok') return [];
-    const space = `${size(disk.freeBytes)} of ${size(disk.capacityBytes)} free`;
-    const reserve = size(disk.reserveBytes);
+    const space = `${formatSize(disk.freeBytes)} of ${formatSize(disk.capacityBytes)} free`;
+    const reserve = formatSize(disk.reserveBytes);
     return isFull(disk.level)
       ? style.bad(
           `${id}: the disk is full (${space}, reserve ${reserve}). The node refuses writes that add data. ` +
@@ -17,6 +17,6 @@ export function diskLines(nodes: readonly { id: string; disk?: SpaceStats | unde
   });
 }
 
-function size(bytes: number): string {
+function formatSize(bytes: number): string {
   return bytes < 2 ** 30 ? `${Math.floor(bytes / 2 ** 20)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 }

@@ -2,14 +2,14 @@ import { FulcrumError, messageOf, type ErrorDetails } from '../../core/errors.js
 import { exposureWarning } from '../../core/access/insecure-bind.js';
 import { print, styled } from './printable.js';
 
-export type Paint = (text: string) => string;
+export type TextStyler = (text: string) => string;
 
 export interface Style {
-  readonly bold: Paint;
-  readonly dim: Paint;
-  readonly good: Paint;
-  readonly warning: Paint;
-  readonly bad: Paint;
+  readonly bold: TextStyler;
+  readonly dim: TextStyler;
+  readonly good: TextStyler;
+  readonly warning: TextStyler;
+  readonly bad: TextStyler;
 }
 
 /** Writes a command's output. With --json, standard output contains only JSON. */

@@ -6,24 +6,25 @@ import { escapeControls, escapeToOneLine } from '../../core/util/control-charact
 
 const CSI = '\u001b[';
 /**
- * Starts the command's own colour codes until they are printed. Data cannot imitate the random parameters, and their
- * form lets tables measure the text as they would with plain colour codes.
+ * A random prefix that marks the CLI's own colour codes, so that stored data cannot forge them. It is replaced by the
+ * standard prefix when printed. It has the syntax of a colour code, so tables still measure text widths correctly.
  */
-const OWN_CSI = CSI + Array.from({ length: 4 }, () => `${1_000 + Math.floor(Math.random() * 9_000)};`).join('');
+const TRUSTED_ESCAPE_PREFIX =
+  CSI + Array.from({ length: 4 }, () => `${1_000 + Math.floor(Math.random() * 9_000)};`).join('');
 
 /** Encloses text in two SGR (colour) codes, which take effect only through {@link printable}. */
 export function styled(text: string, on: number, off: number): string {
-  return `${OWN_CSI}${on}m${text}${OWN_CSI}${off}m`;
+  return `${TRUSTED_ESCAPE_PREFIX}${on}m${text}${TRUSTED_ESCAPE_PREFIX}${off}m`;
 }
 
 /** Escapes control characters, except tabs, line ends and the codes of {@link styled}. */
 export function printable(text: string): string {
-  return text.split(OWN_CSI).map(escapeControls).join(CSI);
+  return text.split(TRUSTED_ESCAPE_PREFIX).map(escapeControls).join(CSI);
 }
 
 /** Escapes a table cell before it is measured. The result still needs {@link printable}. */
 export function cellText(text: string): string {
-  return text.split(OWN_CSI).map(escapeToOneLine).join(OWN_CSI);
+  return text.split(TRUSTED_ESCAPE_PREFIX).map(escapeToOneLine).join(TRUSTED_ESCAPE_PREFIX);
 }
 
 /** Writes {@link printable} text. Returns false if the caller should wait for the stream to drain. */

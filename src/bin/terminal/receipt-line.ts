@@ -19,7 +19,7 @@ export function receiptLine(receipt: Receipt): string {
 }
 
 /** Prints a write's result and receipt. `done` is the summary, such as "stored greeting". */
-export function showWritten(
+export function printWriteResult(
   key: string,
   { version, existed, receipt }: MutateResult,
   done: string,

@@ -3,13 +3,13 @@ import type { NodeScrub } from '../../client/admin/scrub.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { FULL_RECOVERY_ADVICE, NO_SCRUB_COUNTS, type ScrubCounts } from '../../core/live/damage-stats.js';
 import type { Style } from './output.js';
-import { shownKey } from './terminal-text.js';
+import { displayKey } from './terminal-text.js';
 import { textTable } from './text-table.js';
 
 const UNREPAIRED_ADVICE =
   'Start all other replicas. If they have no copy either, see "Damaged records" in docs/operations/recovery.md.';
 /** The share of a scrub that the check of the files is assumed to take. */
-const FILES_SHARE = 0.1;
+const FILE_CHECK_FRACTION = 0.1;
 
 /** `incomplete`: the scrub did not end, and has left no known damage. */
 type Result = 'intact' | 'damaged' | 'incomplete';
@@ -34,7 +34,7 @@ export function percentScrubbed(nodes: readonly NodeScrub[]): number {
     if (problem !== undefined) return 1;
     if (step?.phase !== 'reading') return Number(step !== undefined);
     const [files, records] = [step.files / (step.filesTotal || 1), step.records / (step.recordsTotal || 1)];
-    return FILES_SHARE * files + (1 - FILES_SHARE) * records;
+    return FILE_CHECK_FRACTION * files + (1 - FILE_CHECK_FRACTION) * records;
   });
   return Math.floor((100 * shares.reduce((sum, share) => sum + share, 0)) / nodes.length);
 }
@@ -91,7 +91,7 @@ function detailsOf(node: NodeResult, style: Style): string[] {
   else if (reason !== undefined) lines.push(style.warning(`${id} was not completely scrubbed: ${reason}`));
   if (left === 0) return lines;
   lines.push(style.bad(`${id}: damaged records that could not be repaired: ${left}. ${UNREPAIRED_ADVICE}`));
-  lines.push(...unrepairedKeys.map((key) => `  ${shownKey(key)}`));
+  lines.push(...unrepairedKeys.map((key) => `  ${displayKey(key)}`));
   if (left > unrepairedKeys.length) lines.push(`Not listed: ${left - unrepairedKeys.length}. See the node's log.`);
   return lines;
 }

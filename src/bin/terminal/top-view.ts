@@ -1,5 +1,5 @@
 /** Renders the `fulcrum top` screen as lines of text. */
-import type { Figure, LevelTable } from '../../console/figure-types.js';
+import type { Figure, LevelTable } from '../../console/level-table-types.js';
 import { ifEnoughSamples, SAMPLES_MIN } from '../../console/sample-size.js';
 import { milliseconds as latencyText } from '../../console/page/format.js';
 import { livePolicyAgreement, type ClusterLive } from '../../core/live/cluster-stats.js';
@@ -14,7 +14,7 @@ import { incompleteReads } from '../../core/live/unverified-reads.js';
 import { disagreementLines } from '../../core/live/policy-agreement.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
-import type { Paint, Style } from './output.js';
+import type { TextStyler, Style } from './output.js';
 
 export interface TopSnapshot extends ClusterLive {
   readonly figures: LevelTable;
@@ -25,14 +25,14 @@ export function topView(live: TopSnapshot, style: Style, showsDetails: boolean):
     title(live, style),
     ...disagreementLines(livePolicyAgreement(live)).map((line) => style.warning(line)),
     '',
-    nodes(live, style),
+    renderNodes(live, style),
     '',
     ...section('Links', "each node's view of its peers", style),
-    links(live, style),
-    ...hints(live, style),
+    renderLinks(live, style),
+    ...renderHints(live, style),
     '',
     ...levelTable(live.figures, style),
-    ...(showsDetails ? details(live, style) : []),
+    ...(showsDetails ? renderDetails(live, style) : []),
   ];
 }
 
@@ -50,13 +50,13 @@ function levelTable({ scope, headline, sides }: LevelTable, style: Style): strin
   return [...section('Consistency levels', scope, style), headline, ...tables];
 }
 
-function details(live: ClusterLive, style: Style): string[] {
+function renderDetails(live: ClusterLive, style: Style): string[] {
   return [
     '',
     ...section('Requests', 'in the last second, including retries', style),
-    traffic(live, style),
+    renderTraffic(live, style),
     '',
-    ...counterfactual(live, style),
+    ...renderLevelComparison(live, style),
   ];
 }
 
@@ -76,32 +76,36 @@ function section(name: string, what: string, { bold, dim }: Style): string[] {
   return [`${bold(name)}  ${dim(what)}`];
 }
 
-function nodes(live: ClusterLive, style: Style): string {
+function renderNodes(live: ClusterLive, style: Style): string {
   const rows = live.nodes.map(({ node, address, state, ready, uptimeSeconds, inFlightRequests, repair }) => [
     node ?? '?',
     address,
     state === 'silent' ? style.bad('silent') : ready ? style.good('ready') : style.warning('not ready'),
     duration(uptimeSeconds),
-    count(inFlightRequests),
+    formatCount(inFlightRequests),
     String(live.hints.filter((hint) => hint.node === node).reduce((sum, { kept }) => sum + kept, 0)),
     repair === undefined
       ? '-'
       : repair.comparing === undefined
         ? 'idle'
         : `${repair.comparing} ${percent(repair.progress)}`,
-    count(repair?.mended),
+    formatCount(repair?.mended),
   ]);
   return textTable(['node', 'gRPC', 'state', 'up', 'in flight', 'hints kept', 'repair with', 'repaired'], rows, style);
 }
 
-function links({ links: all, nodes: known }: ClusterLive, style: Style): string {
+function renderLinks({ links: all, nodes: known }: ClusterLive, style: Style): string {
   const ids = known.map(({ node }) => node).filter((id) => id !== undefined);
   const rows = ids.map((from) => [
     from,
     ...ids.map((to) => {
       const link = all.find(({ node, peer }) => node === from && peer === to);
       if (link === undefined) return from === to ? '' : style.dim('?');
-      const paint: Record<typeof link.state, Paint> = { alive: style.good, suspected: style.warning, dead: style.bad };
+      const paint: Record<typeof link.state, TextStyler> = {
+        alive: style.good,
+        suspected: style.warning,
+        dead: style.bad,
+      };
       const detail = link.state === 'alive' ? milliseconds(link.roundTripMs) : `phi ${link.phi?.toFixed(1) ?? '-'}`;
       return `${paint[link.state](link.state)} ${style.dim(detail)}`;
     }),
@@ -109,7 +113,7 @@ function links({ links: all, nodes: known }: ClusterLive, style: Style): string 
   return textTable(['from', ...ids.map((id) => `to ${id}`)], rows, style);
 }
 
-function hints(live: ClusterLive, style: Style): string[] {
+function renderHints(live: ClusterLive, style: Style): string[] {
   if (live.hints.length === 0) return [];
   const kept = live.hints.map(
     ({ node, target, kept: number, keptBytes }) => `${node} for ${target}: ${number} (${bytesText(keptBytes)})`,
@@ -117,19 +121,19 @@ function hints(live: ClusterLive, style: Style): string[] {
   return [`  ${style.warning('hints')}  ${kept.join(', ')}`];
 }
 
-function traffic({ levels, transactions = [] }: ClusterLive, style: Style): string {
+function renderTraffic({ levels, transactions = [] }: ClusterLive, style: Style): string {
   const row = (level: string, operation: string, one: Traffic, stale: string): string[] => [
     level,
     operation,
     Math.round(one.perSecond).toString(),
     milliseconds(one.latency.p50Ms),
     milliseconds(one.latency.p99Ms),
-    alarming(one.degraded, style.warning),
+    highlightNonZero(one.degraded, style.warning),
     stale,
-    errors(one, style),
+    formatErrorCounts(one, style),
   ];
   const rows = levels.flatMap(({ level, reads, writes }: LevelSample) => [
-    row(level, 'reads', reads, staleOfChecked(reads, style)),
+    row(level, 'reads', reads, formatStaleReads(reads, style)),
     row('', 'writes', writes, ''),
   ]);
   for (const { name, calls } of transactions)
@@ -137,17 +141,17 @@ function traffic({ levels, transactions = [] }: ClusterLive, style: Style): stri
   return textTable(['level', '', 'per s', 'p50', 'p99', 'degraded', 'stale of checked', 'errors'], rows, style);
 }
 
-function staleOfChecked({ checked, stale, unverified = 0 }: ReadTraffic, style: Style): string {
+function formatStaleReads({ checked, stale, unverified = 0 }: ReadTraffic, style: Style): string {
   if (unverified > 0) return style.warning('unknown');
-  return checked === 0 ? '-' : `${alarming(stale, style.warning)} of ${checked}`;
+  return checked === 0 ? '-' : `${highlightNonZero(stale, style.warning)} of ${checked}`;
 }
 
-function errors({ errors: byCode }: Traffic, style: Style): string {
+function formatErrorCounts({ errors: byCode }: Traffic, style: Style): string {
   const codes = Object.entries(byCode).map(([code, number]) => `${code} ${number}`);
   return codes.length === 0 ? '0' : style.bad(codes.join(', '));
 }
 
-function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: Style): string[] {
+function renderLevelComparison({ counterfactual: all, staleness }: ClusterLive, style: Style): string[] {
   if (all.share === 0) return section('Comparison of consistency levels', 'not sampled in this cluster', style);
   const what = `${percent(all.share)} of the requests of the last ${all.windowSeconds} s: ${all.reads} reads, ${all.writes} writes`;
   const incomplete = incompleteReads(all);
@@ -155,16 +159,16 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
     const { reads: predictions, predicted, calibrationError } = staleness[index]!;
     return [
       level,
-      ...readCells(reads, style),
-      latency(writes),
-      failing(writes.asked, writes.answered, style),
+      ...formatReadStats(reads, style),
+      formatLatency(writes),
+      formatFailureRate(writes.asked, writes.answered, style),
       incomplete > 0 && all.reads >= SAMPLES_MIN ? 'unknown' : percent(ifEnoughSamples(predictions, predicted)),
       percent(ifEnoughSamples(predictions, calibrationError)),
     ];
   });
   const replicas = all.replicas.map(({ node, reads }) => [
     `ONE at ${node}`,
-    ...readCells(reads, style),
+    ...formatReadStats(reads, style),
     '',
     '',
     '',
@@ -180,30 +184,30 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
   ];
 }
 
-function readCells(reads: CounterfactualReads, style: Style): string[] {
+function formatReadStats(reads: CounterfactualReads, style: Style): string[] {
   const { asked, answered, stale, staleShare, versionsBehind, msBehind } = reads;
-  if (answered < SAMPLES_MIN) return ['-', failing(asked, answered, style), '-', '-', '-'];
+  if (answered < SAMPLES_MIN) return ['-', formatFailureRate(asked, answered, style), '-', '-', '-'];
   const staleText = staleShare === undefined ? 'unknown' : `${stale} of ${answered}`;
   return [
-    latency(reads),
-    failing(asked, answered, style),
+    formatLatency(reads),
+    formatFailureRate(asked, answered, style),
     stale > 0 ? style.warning(staleText) : staleText,
     versionsBehind.mean === undefined ? '-' : versionsBehind.mean.toFixed(1),
     msBehind.mean === undefined ? '-' : `${Math.round(msBehind.mean)} (max ${Math.round(msBehind.max ?? 0)})`,
   ];
 }
 
-function failing(asked: number, answered: number, style: Style): string {
+function formatFailureRate(asked: number, answered: number, style: Style): string {
   if (asked < SAMPLES_MIN) return '-';
   const share = percent(1 - answered / asked);
   return answered < asked ? style.bad(share) : share;
 }
 
-function latency({ answered, latency: { p50Ms, p99Ms } }: CounterfactualWrites): string {
+function formatLatency({ answered, latency: { p50Ms, p99Ms } }: CounterfactualWrites): string {
   return answered < SAMPLES_MIN ? '-' : `${milliseconds(p50Ms)} / ${milliseconds(p99Ms)}`;
 }
 
-function alarming(number: number, paint: Paint): string {
+function highlightNonZero(number: number, paint: TextStyler): string {
   return number === 0 ? '0' : paint(String(number));
 }
 
@@ -216,7 +220,7 @@ function percent(share: number | undefined): string {
   return `${(share * 100).toFixed(share > 0 && share < 0.1 ? 2 : share === 0 || share === 1 ? 0 : 1)} %`;
 }
 
-function count(number: number | undefined): string {
+function formatCount(number: number | undefined): string {
   return number === undefined ? '-' : String(number);
 }
 

@@ -1,19 +1,19 @@
 import { print } from './printable.js';
 
-/** A shorter wait needs no explanation. */
-const QUIET_MS = 3_000;
+/** How long a command waits before it prints the reason for waiting. */
+const NOTICE_DELAY_MS = 3_000;
 
 /**
  * Returns a function that a command calls repeatedly with the reason why it waits. A reason that lasts is printed once
  * on standard error, also without a terminal. An empty reason is never printed.
  */
-export function waitNotice(): (reason: string) => void {
+export function createWaitReporter(): (reason: string) => void {
   let current = '';
   let printAtMs = Infinity;
   return (reason) => {
     // A changed percentage is not a new reason.
     const kind = reason.replaceAll(/\d+ %/g, '');
-    if (kind !== current) printAtMs = performance.now() + QUIET_MS;
+    if (kind !== current) printAtMs = performance.now() + NOTICE_DELAY_MS;
     current = kind;
     if (reason === '' || performance.now() < printAtMs) return;
     printAtMs = Infinity;

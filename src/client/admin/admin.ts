@@ -1,5 +1,5 @@
 /** The admin client, for a cluster's node status, policy, membership, users and log of write conflicts. */
-import { snapshot } from '../calls/copy-arguments.js';
+import { deepCopy } from '../calls/copy-arguments.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 import { FulcrumError, isAccessDenied, retryableRefusal } from '../../core/errors.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
@@ -10,13 +10,13 @@ import type { UserChange } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';
 import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../../ports/admin.js';
 import type { NodeAddress } from '../../ports/pipe.js';
-import { runMemberChange, type ChangingCluster, type SeenMembers } from './member-change.js';
+import { runMemberChange, type MemberChangeDeps, type MembershipStatus } from './member-change.js';
 import {
   checkAcceptLossSupported,
   checkReplaceable,
   checkTransactionsSupported,
   latestReport,
-  membersOf,
+  buildMembersView,
   type Members,
   type NodeStatus,
 } from './members.js';
@@ -70,24 +70,28 @@ export interface ConflictsOptions {
   readonly limit?: number | undefined;
 }
 
-const CHANGE_POLICY: OptionNames<ChangePolicyOptions> = { onStep: true, timeoutMs: true };
-const CHANGE_MEMBERS: OptionNames<ChangeMembersOptions> = { onProgress: true, onWaiting: true, timeoutMs: true };
-const CONFLICTS: OptionNames<ConflictsOptions> = { limit: true };
-const RIGHTS: OptionNames<Partial<Grants>> = { read: true, write: true, admin: true };
+const CHANGE_POLICY_OPTION_NAMES: OptionNames<ChangePolicyOptions> = { onStep: true, timeoutMs: true };
+const CHANGE_MEMBERS_OPTION_NAMES: OptionNames<ChangeMembersOptions> = {
+  onProgress: true,
+  onWaiting: true,
+  timeoutMs: true,
+};
+const CONFLICTS_OPTION_NAMES: OptionNames<ConflictsOptions> = { limit: true };
+const PERMISSION_NAMES: OptionNames<Partial<Grants>> = { read: true, write: true, admin: true };
 
 /** A client for the Admin service of all nodes, created by `connectAdmin`. Failed calls reject with a FulcrumError. */
 export class Admin {
-  readonly #given: readonly SeedNode[];
-  readonly #open: (address: string) => AdminCalls;
+  readonly #seedNodes: readonly SeedNode[];
+  readonly #connectToNode: (address: string) => AdminCalls;
   readonly #clock: Clock;
-  readonly #calls = new Map<string, AdminCalls>();
+  readonly #clientsByAddress = new Map<string, AdminCalls>();
   /** The report that the last successful status was based on. */
-  #lastSeen: NodeReport | undefined;
+  #lastStatusReport: NodeReport | undefined;
   #isClosed = false;
 
   constructor(given: readonly SeedNode[], open: (address: string) => AdminCalls, clock: Clock) {
-    this.#given = given;
-    this.#open = open;
+    this.#seedNodes = given;
+    this.#connectToNode = open;
     this.#clock = clock;
   }
 
@@ -103,7 +107,7 @@ export class Admin {
     if (latestReport(asked) === undefined) asked = [...asked, ...(await this.#queryLastSeen())];
     const known = latestReport(asked);
     if (known === undefined) throw asked.map(({ problem }) => problem).find(isAccessDenied) ?? noNodeReachable(asked);
-    this.#lastSeen = known;
+    this.#lastStatusReport = known;
     return Promise.all(
       known.nodes.map(async ({ id, address }) => {
         const given = asked.find((one) => one.report?.node === id || one.id === id);
@@ -123,15 +127,15 @@ export class Admin {
    * @throws UNAVAILABLE if the cluster refuses the change. The policy is then unchanged.
    */
   async changePolicy(policy: Policy, options: ChangePolicyOptions = {}): Promise<PolicyStep> {
-    checkOptions('changePolicy', options, CHANGE_POLICY);
+    checkOptions('changePolicy', options, CHANGE_POLICY_OPTION_NAMES);
     const { onStep, timeoutMs = CHANGE_TIMEOUT_MS } = options;
-    const cluster = { clock: this.#clock, status: () => this.status(), callsTo: this.#callsTo.bind(this) };
+    const cluster = { clock: this.#clock, status: () => this.status(), callsTo: this.#clientForAddress.bind(this) };
     return runPolicyChange(cluster, policy, timeoutMs, onStep);
   }
 
   /** Returns the cluster's members, including nodes that are joining or leaving. */
   async members(): Promise<Members> {
-    return (await this.#members()).members;
+    return (await this.#fetchMembers()).members;
   }
 
   /**
@@ -149,16 +153,16 @@ export class Admin {
    * @throws CONDITION_FAILED if the opposite change is requested meanwhile, which cancels this one.
    */
   async changeMembers(requested: MemberChange, options: ChangeMembersOptions = {}): Promise<Members> {
-    checkOptions('changeMembers', options, CHANGE_MEMBERS);
+    checkOptions('changeMembers', options, CHANGE_MEMBERS_OPTION_NAMES);
     const { onProgress, timeoutMs = CHANGE_TIMEOUT_MS } = options;
-    const change = snapshot(requested);
+    const change = deepCopy(requested);
     if (change.kind === 'accept-loss') return this.#acceptLoss(change);
-    const cluster: ChangingCluster = {
+    const cluster: MemberChangeDeps = {
       clock: this.#clock,
       isClosed: () => this.#isClosed,
       status: () => this.status(),
-      ask: (nodes) => this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
-      fetchMembers: () => this.#members(),
+      ask: (nodes) => this.#pickReadyNode(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
+      fetchMembers: () => this.#fetchMembers(),
       onWaiting: options.onWaiting,
     };
     return runMemberChange(cluster, change, timeoutMs, onProgress);
@@ -171,10 +175,10 @@ export class Admin {
    * @throws INVALID_ARGUMENT if a member is down or runs an older release.
    */
   async enableTransactions(): Promise<void> {
-    const { members, latest } = await this.#members();
+    const { members, latest } = await this.#fetchMembers();
     if (latest.transactions === 'enabled') return;
     checkTransactionsSupported(members);
-    await this.#onAnyNode((node) => node.changeMembers({ kind: 'enable-transactions' }, CHANGE_MEMBERS_TIMEOUT_MS));
+    await this.#sendToAnyNode((node) => node.changeMembers({ kind: 'enable-transactions' }, CHANGE_MEMBERS_TIMEOUT_MS));
   }
 
   /** Call this before wiping a node's disk. Rejects with UNAVAILABLE if some keys have no majority without the node. */
@@ -184,13 +188,13 @@ export class Admin {
 
   /** Returns the merged conflict ledgers of all nodes that respond. Entries are kept for 7 days. */
   async conflicts(options: ConflictsOptions = {}): Promise<ConflictLedger> {
-    checkOptions('conflicts', options, CONFLICTS);
+    checkOptions('conflicts', options, CONFLICTS_OPTION_NAMES);
     const { limit = 1_000 } = options;
     const nodes = await this.status();
     const missing = new Set(nodes.filter(({ report }) => report === undefined).map(({ id }) => id));
     const ledgers = nodes
       .filter(({ report }) => report !== undefined)
-      .map(({ id, address }) => this.#ledger(id, address, missing));
+      .map(({ id, address }) => this.#readConflictLedger(id, address, missing));
     const conflicts: ReportedConflict[] = [];
     for await (const conflict of mergedConflicts(ledgers)) {
       if (conflicts.length === limit) return { conflicts, more: true, missing: [...missing] };
@@ -206,17 +210,17 @@ export class Admin {
    * @throws INVALID_ARGUMENT if a named node is not a member.
    */
   scrub(options: ScrubOptions = {}): Promise<readonly NodeScrub[]> {
-    return runScrub({ status: () => this.status(), callsTo: this.#callsTo.bind(this) }, options);
+    return runScrub({ status: () => this.status(), callsTo: this.#clientForAddress.bind(this) }, options);
   }
 
   /** Returns the cluster's users and their permissions, as reported by one node. */
   async users(): Promise<UserReport> {
-    return (await this.#ready()).users(PAGE_TIMEOUT_MS);
+    return (await this.#findReadyNode()).users(PAGE_TIMEOUT_MS);
   }
 
   /** Creates a user and returns the user's token, which cannot be retrieved later. The token works within a second. */
   async addUser(name: string, rights: Partial<Grants>): Promise<string> {
-    checkOptions('addUser', rights, RIGHTS);
+    checkOptions('addUser', rights, PERMISSION_NAMES);
     const { read = [], write = [], admin = [] } = rights;
     return this.#changeUser({ action: 'add', name, grants: { read, write, admin } });
   }
@@ -239,16 +243,16 @@ export class Admin {
   /** Closes the connections. A pending `changeMembers` call rejects with ABORTED, but the change continues. */
   close(): void {
     this.#isClosed = true;
-    for (const calls of this.#calls.values()) calls.close();
-    this.#calls.clear();
+    for (const calls of this.#clientsByAddress.values()) calls.close();
+    this.#clientsByAddress.clear();
   }
 
   #changeUser(change: UserChange): Promise<string> {
-    return this.#onAnyNode((node) => node.changeUser(change, PAGE_TIMEOUT_MS));
+    return this.#sendToAnyNode((node) => node.changeUser(change, PAGE_TIMEOUT_MS));
   }
 
   /** Sends a change to one node after another, as long as it fails temporarily and certainly had no effect. */
-  async #onAnyNode<T>(send: (node: AdminCalls) => Promise<T>): Promise<T> {
+  async #sendToAnyNode<T>(send: (node: AdminCalls) => Promise<T>): Promise<T> {
     const nodes = (await this.status()).filter(({ report }) => report !== undefined);
     const first = Math.max(
       0,
@@ -257,7 +261,7 @@ export class Admin {
     const endMs = this.#clock.monotonicMs() + RETRY_FOR_MS;
     for (let at = first; ; at += 1) {
       try {
-        return await send(this.#callsTo(nodes[at % nodes.length]!.address));
+        return await send(this.#clientForAddress(nodes[at % nodes.length]!.address));
       } catch (error) {
         const mayRetry = error instanceof FulcrumError && error.definite && error.retryable;
         if (!mayRetry || this.#clock.monotonicMs() >= endMs) throw error;
@@ -267,34 +271,34 @@ export class Admin {
     }
   }
 
-  async #members(): Promise<SeenMembers> {
+  async #fetchMembers(): Promise<MembershipStatus> {
     const known = await this.status();
     const latest = latestReport(known)!.members;
     const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
     const asked = await Promise.all(others.map(([id, { clients }]) => this.#queryStatus({ id, address: clients })));
-    return { members: membersOf([...known, ...asked], latest), latest };
+    return { members: buildMembersView([...known, ...asked], latest), latest };
   }
 
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {
     checkAcceptLossSupported(await this.members(), change.lost);
-    await (await this.#ready(change.lost)).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
+    await (await this.#findReadyNode(change.lost)).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
     return this.members();
   }
 
   /** Returns a client for one responding node. Prefers nodes that are not in `except`, and among those a ready one. */
-  async #ready(except: readonly string[] = []): Promise<AdminCalls> {
-    return this.#readyOf(await this.status(), except);
+  async #findReadyNode(except: readonly string[] = []): Promise<AdminCalls> {
+    return this.#pickReadyNode(await this.status(), except);
   }
 
-  #readyOf(asked: readonly NodeStatus[], except: readonly string[] = []): AdminCalls {
+  #pickReadyNode(asked: readonly NodeStatus[], except: readonly string[] = []): AdminCalls {
     const all = asked.filter(({ report }) => report !== undefined);
     const others = all.filter(({ id }) => !except.includes(id));
     const nodes = others.length > 0 ? others : all;
-    return this.#callsTo((nodes.find(({ report }) => report?.ready === true) ?? nodes[0]!).address);
+    return this.#clientForAddress((nodes.find(({ report }) => report?.ready === true) ?? nodes[0]!).address);
   }
 
-  async *#ledger(id: string, address: string, missing: Set<string>): AsyncGenerator<ReportedConflict> {
-    const calls = this.#callsTo(address);
+  async *#readConflictLedger(id: string, address: string, missing: Set<string>): AsyncGenerator<ReportedConflict> {
+    const calls = this.#clientForAddress(address);
     let after = '';
     do {
       const page = await calls.conflicts(after, 0, PAGE_TIMEOUT_MS).catch(() => undefined);
@@ -305,7 +309,9 @@ export class Admin {
   }
 
   async #querySeeds(): Promise<readonly NodeStatus[]> {
-    const asked = await Promise.all(this.#given.map(({ address, id = address }) => this.#queryStatus({ id, address })));
+    const asked = await Promise.all(
+      this.#seedNodes.map(({ address, id = address }) => this.#queryStatus({ id, address })),
+    );
     if (asked.some(({ report }) => report !== undefined)) return asked;
     return Promise.all(
       asked.map(async (node) =>
@@ -314,27 +320,30 @@ export class Admin {
     );
   }
 
-  /** Asks the members that are not seeds. Another cluster may use one of their addresses by now. */
+  /**
+   * Requests the status of the last known members, except the seed nodes. Ignores replies from another cluster, which
+   * may have taken over an address.
+   */
   async #queryLastSeen(): Promise<readonly NodeStatus[]> {
-    const { cluster, nodes = [] } = this.#lastSeen ?? {};
-    const others = nodes.filter(({ address }) => this.#given.every((seed) => seed.address !== address));
+    const { cluster, nodes = [] } = this.#lastStatusReport ?? {};
+    const others = nodes.filter(({ address }) => this.#seedNodes.every((seed) => seed.address !== address));
     const asked = await Promise.all(others.map((node) => this.#queryStatus(node)));
     return asked.filter(({ report }) => report === undefined || report.cluster === cluster);
   }
 
   async #queryStatus({ id, address }: NodeAddress, timeoutMs = STATUS_TIMEOUT_MS): Promise<NodeStatus> {
     try {
-      return { id, address, report: await this.#callsTo(address).status(timeoutMs), problem: undefined };
+      return { id, address, report: await this.#clientForAddress(address).status(timeoutMs), problem: undefined };
     } catch (error) {
       return { id, address, report: undefined, problem: error as FulcrumError };
     }
   }
 
-  #callsTo(address: string): AdminCalls {
-    let calls = this.#calls.get(address);
+  #clientForAddress(address: string): AdminCalls {
+    let calls = this.#clientsByAddress.get(address);
     if (calls === undefined) {
-      calls = this.#open(address);
-      this.#calls.set(address, calls);
+      calls = this.#connectToNode(address);
+      this.#clientsByAddress.set(address, calls);
     }
     return calls;
   }
@@ -356,21 +365,22 @@ export async function* mergedConflicts(
   const heads = await Promise.all(ledgers.map(async (ledger) => ({ ledger, next: await ledger.next() })));
   for (;;) {
     const waiting = heads.flatMap(({ next }) => (next.done === true ? [] : [next.value]));
-    const [first, ...rest] = waiting.sort(compareNames);
+    const [first, ...rest] = waiting.sort(compareConflictIds);
     if (first === undefined) return;
-    yield rest.filter((other) => compareNames(first, other) === 0).reduce(mergeReports, first);
+    yield rest.filter((other) => compareConflictIds(first, other) === 0).reduce(mergeReports, first);
     for (const head of heads) {
-      if (head.next.done !== true && compareNames(first, head.next.value) === 0) head.next = await head.ledger.next();
+      if (head.next.done !== true && compareConflictIds(first, head.next.value) === 0)
+        head.next = await head.ledger.next();
     }
   }
 }
 
-function compareNames(a: ReportedConflict, b: ReportedConflict): number {
-  return compareKeys(nameOf(a), nameOf(b));
+function compareConflictIds(a: ReportedConflict, b: ReportedConflict): number {
+  return compareKeys(conflictId(a), conflictId(b));
 }
 
 /** Returns the identifier under which nodes store and sort a conflict. */
-function nameOf({ key, discarded }: ReportedConflict): string {
+function conflictId({ key, discarded }: ReportedConflict): string {
   return `${key}\n${discarded.version}`;
 }
 

@@ -16,7 +16,7 @@ export function describeWait(
     return `Waiting for a majority, which is missing without ${names} (down). Start the nodes, or see "fulcrum members --accept-loss" if their disks are lost.`;
   const notVoting = nodes.find(({ reason }) => reason !== '');
   if (notVoting !== undefined) return `Waiting for ${notVoting.id}: ${notVoting.reason}.`;
-  // Steps do not wait for a node without a vote (docs/protocol.md rule 18j).
+  // A membership change does not wait for nodes that have lost their vote (docs/protocol.md rule 18j).
   const awaited = down.filter((id) => !current.lost.includes(id));
   const staying = awaited.filter((id) => wanted.nodes.includes(id));
   const removed = current.nodes.filter((id) => !wanted.nodes.includes(id));

@@ -1,5 +1,5 @@
 /** Requests a membership change (join, decommission, replication factor or zones) and waits for the rebalance. */
-import { causeOnly } from '../../core/requests/nested-failure.js';
+import { extractCause } from '../../core/requests/error-cause-extraction.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import type { LayoutChange } from '../../core/members/rebalance-plan.js';
 import type { MemberReport } from '../../ports/admin.js';
@@ -18,26 +18,26 @@ const POLL_MIN_MS = 200;
 const POLL_MAX_MS = 1_000;
 
 /** The combined member status from all nodes, and the newest membership configuration among them. */
-export interface SeenMembers {
+export interface MembershipStatus {
   readonly members: Members;
   readonly latest: MemberReport;
 }
 
-export interface ChangingCluster {
+export interface MemberChangeDeps {
   readonly clock: Clock;
   /** Returns true once the admin client is closed, which ends the wait. */
   readonly isClosed: () => boolean;
   readonly status: () => Promise<readonly NodeStatus[]>;
   /** Submits the change to one of these nodes. */
   readonly ask: (nodes: readonly NodeStatus[]) => Promise<void>;
-  readonly fetchMembers: () => Promise<SeenMembers>;
+  readonly fetchMembers: () => Promise<MembershipStatus>;
   /** Receives the reason for each further attempt or poll. */
   readonly onWaiting?: ((reason: string) => void) | undefined;
 }
 
 /** Submits the change and resolves when rebalancing has finished. See `Admin.changeMembers` for the errors. */
 export async function runMemberChange(
-  cluster: ChangingCluster,
+  cluster: MemberChangeDeps,
   change: LayoutChange,
   timeoutMs: number,
   onProgress?: (done: number) => void,
@@ -50,23 +50,23 @@ export async function runMemberChange(
     let failure: unknown;
     const seen = await cluster.fetchMembers().catch((error: unknown) => void (failure = error));
     if (seen?.members.wanted === null) {
-      if (isMade(change, seen.latest)) return seen.members;
+      if (isChangeApplied(change, seen.latest)) return seen.members;
       // The membership lacks the requested change. If its epoch has advanced, another request reverted the change;
       // otherwise the change has not propagated yet.
-      if (seen.latest.epoch > before.epoch) throw changeReverted(seen.latest);
+      if (seen.latest.epoch > before.epoch) throw changeRevertedError(seen.latest);
     } else if (seen !== undefined) {
       max = Math.max(max, seen.members.left);
       onProgress?.(1 - seen.members.left / max);
       cluster.onWaiting?.(describeWait(seen.members.nodes, seen.latest, seen.members.wanted));
     } else cluster.onWaiting?.('Waiting for any node to report its status.');
     if (clock.monotonicMs() > beganMs + timeoutMs)
-      throw seen === undefined ? progressUnknown(timeoutMs, failure) : stillRebalancing(timeoutMs);
+      throw seen === undefined ? progressUnknownError(timeoutMs, failure) : rebalanceTimeoutError(timeoutMs);
     await pause(cluster, looks);
   }
 }
 
 /** Retries the change, which is idempotent, until a node accepts it. Returns the previous membership configuration. */
-async function submitChange(cluster: ChangingCluster, change: LayoutChange, endMs: number): Promise<MemberReport> {
+async function submitChange(cluster: MemberChangeDeps, change: LayoutChange, endMs: number): Promise<MemberReport> {
   const { clock, status, ask } = cluster;
   // Fail immediately if no node responds at the start: the addresses are wrong or the cluster is not running.
   let nodes = await status();
@@ -80,17 +80,17 @@ async function submitChange(cluster: ChangingCluster, change: LayoutChange, endM
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // If an earlier attempt may have been accepted, a later refusal leaves the outcome unknown.
-      if (!TRANSIENT_CODES.includes(error.code)) throw failure?.definite === false ? refusedSince(error) : error;
+      if (!TRANSIENT_CODES.includes(error.code)) throw failure?.definite === false ? retryRefusedError(error) : error;
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
-      cluster.onWaiting?.(`Waiting for a node to accept the change: ${causeOnly(error.message)}.`);
+      cluster.onWaiting?.(`Waiting for a node to accept the change: ${extractCause(error.message)}.`);
     }
     await pause(cluster, asks);
   }
 }
 
 /** Sleeps between polls, longer as `times` grows. Throws ABORTED if the admin client was closed. */
-async function pause({ clock, isClosed }: ChangingCluster, times: number): Promise<void> {
+async function pause({ clock, isClosed }: MemberChangeDeps, times: number): Promise<void> {
   await new Promise<void>((resolve) => clock.setTimer(Math.min(POLL_MIN_MS * 1.1 ** times, POLL_MAX_MS), resolve));
   if (!isClosed()) return;
   const message =
@@ -98,32 +98,32 @@ async function pause({ clock, isClosed }: ChangingCluster, times: number): Promi
   throw new FulcrumError({ code: 'ABORTED', message, definite: false, retryable: true });
 }
 
-function isMade(change: LayoutChange, { nodes, replicas, zones }: MemberReport): boolean {
+function isChangeApplied(change: LayoutChange, { nodes, replicas, zones }: MemberReport): boolean {
   if (change.kind === 'zones') return sameZones(nodes, zones, { ...zones, ...change.zones });
   if (change.kind === 'replicas') return replicas === change.replicas;
   return nodes.includes(change.node) === (change.kind === 'add');
 }
 
-function changeReverted({ nodes, replicas }: MemberReport): FulcrumError {
+function changeRevertedError({ nodes, replicas }: MemberReport): FulcrumError {
   const now = `the nodes are ${nodes.join(', ')}, and the replication factor is ${replicas}`;
   const message = `Another request reverted this membership change: ${now}. Repeat the request if you still want the change.`;
   return new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
 }
 
-function refusedSince(refusal: FulcrumError): FulcrumError {
+function retryRefusedError(refusal: FulcrumError): FulcrumError {
   const message =
-    `The membership change may have been accepted: a node did not confirm it, and the retry was refused: ${causeOnly(refusal.message)}. ` +
+    `The membership change may have been accepted: a node did not confirm it, and the retry was refused: ${extractCause(refusal.message)}. ` +
     'Check the result with "fulcrum members".';
   return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: refusal });
 }
 
-function stillRebalancing(timeoutMs: number): FulcrumError {
+function rebalanceTimeoutError(timeoutMs: number): FulcrumError {
   const message = `Rebalancing has not finished after ${timeoutMs} ms and continues in the background. Repeat the request to follow it.`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true });
 }
 
-function progressUnknown(timeoutMs: number, cause: unknown): FulcrumError {
-  const reason = causeOnly(cause instanceof Error ? cause.message : String(cause));
+function progressUnknownError(timeoutMs: number, cause: unknown): FulcrumError {
+  const reason = extractCause(cause instanceof Error ? cause.message : String(cause));
   const message = `The change was accepted, but its progress after ${timeoutMs} ms is unknown: ${reason}. Check the nodes, then repeat the request to follow it.`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true }, { cause });
 }

@@ -69,7 +69,7 @@ export function latestReport(nodes: readonly NodeStatus[]): NodeReport | undefin
 }
 
 /** Builds the membership view. `latest` is the newest membership configuration that `nodes` reported. */
-export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): Members {
+export function buildMembersView(nodes: readonly NodeStatus[], latest: MemberReport): Members {
   const { replicas, goal, addresses, zones, placement } = latest;
   const ring = new Ring({ nodes: latest.nodes, replicas, zones, placement });
   const reports = nodes.flatMap(({ report }) => report ?? []);
@@ -90,7 +90,7 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
     })),
     ...(zones && { zones: zoneStatuses(latest, voters) }),
     wanted: goal ?? latest.next,
-    left: workLeft(layoutOf(latest), movedBy(nodes, latest)),
+    left: workLeft(layoutOf(latest), rebalanceStepProgress(nodes, latest)),
     wireVersion: Math.min(...reports.map((report) => report.commonWireVersion || WIRE_VERSION_MIN)),
   };
 }
@@ -168,7 +168,7 @@ function layoutOf({ next, isSettling, ...members }: MemberReport): Layout {
 }
 
 /** Returns the progress of the current rebalancing step, from 0 to 1, which is that of its slowest target node. */
-function movedBy(nodes: readonly NodeStatus[], { epoch, next }: MemberReport): number {
+function rebalanceStepProgress(nodes: readonly NodeStatus[], { epoch, next }: MemberReport): number {
   if (next === null) return 0;
   const moved = next.nodes.map((id) => {
     const own = nodes.find((node) => node.id === id)?.report?.members;

@@ -5,10 +5,13 @@ import type { AdminCalls, NodeReport, PolicyStep } from '../../ports/admin.js';
 import type { Clock } from '../../ports/clock.js';
 import type { NodeStatus } from './members.js';
 
-/** A further side only has to announce the policy, so it need not get the time that a repair of all keys can take. */
-const OTHER_SIDE_TIMEOUT_MS = 15_000;
+/**
+ * The timeout for sending the new policy to another side of a network partition. It is short because those nodes only
+ * announce the policy and need not repair any keys.
+ */
+const PARTITION_SIDE_TIMEOUT_MS = 15_000;
 
-interface PolicyCluster {
+interface PolicyChangeDeps {
   readonly clock: Clock;
   status(): Promise<readonly NodeStatus[]>;
   callsTo(address: string): AdminCalls;
@@ -20,7 +23,7 @@ interface Responder extends NodeStatus {
 
 /** Returns the last step of the change. Its `waitingFor` names the nodes that are not known to have the policy. */
 export async function runPolicyChange(
-  cluster: PolicyCluster,
+  cluster: PolicyChangeDeps,
   policy: Policy,
   timeoutMs: number,
   onStep: ((step: PolicyStep) => void) | undefined,
@@ -29,7 +32,7 @@ export async function runPolicyChange(
   const endMs = cluster.clock.monotonicMs() + timeoutMs;
   const first = respondersOf(nodes)[0]!;
   const last = await cluster.callsTo(first.address).changePolicy(policy, timeoutMs, onStep);
-  if (last.phase !== 'done') throw refusalOf(last);
+  if (last.phase !== 'done') throw policyRefusedError(last);
 
   const asked = new Set([first.id]);
   const confirmed = new Set([first.id]);
@@ -40,8 +43,8 @@ export async function runPolicyChange(
     // The policy has changed by now, so a failure only leaves nodes unconfirmed.
     nodes = await cluster.status().catch(() => nodes.map((node) => ({ ...node, report: undefined })));
     const next = respondersOf(nodes).find(isBehind);
-    const leftMs = Math.min(OTHER_SIDE_TIMEOUT_MS, Math.floor(endMs - cluster.clock.monotonicMs()));
-    if (next === undefined || leftMs <= 0) return { ...last, waitingFor: unconfirmed(nodes, policy, confirmed) };
+    const leftMs = Math.min(PARTITION_SIDE_TIMEOUT_MS, Math.floor(endMs - cluster.clock.monotonicMs()));
+    if (next === undefined || leftMs <= 0) return { ...last, waitingFor: unconfirmedNodeIds(nodes, policy, confirmed) };
     asked.add(next.id);
     const step = await cluster
       .callsTo(next.address)
@@ -65,8 +68,11 @@ function respondersOf(nodes: readonly NodeStatus[]): Responder[] {
     );
 }
 
-/** A node that does not respond to this client has the policy if it is connected to a node that has it. */
-function unconfirmed(nodes: readonly NodeStatus[], policy: Policy, confirmed: ReadonlySet<string>): string[] {
+/**
+ * Returns the nodes that are not known to have the new policy. An unreachable node is assumed to have the policy if one
+ * of its connected peers does.
+ */
+function unconfirmedNodeIds(nodes: readonly NodeStatus[], policy: Policy, confirmed: ReadonlySet<string>): string[] {
   const hasPolicy = ({ id, report }: NodeStatus): boolean =>
     report === undefined
       ? confirmed.has(id) || nodes.some((peer) => peer.report?.policy === policy && peer.report.reachable.includes(id))
@@ -74,7 +80,7 @@ function unconfirmed(nodes: readonly NodeStatus[], policy: Policy, confirmed: Re
   return nodes.filter((node) => !hasPolicy(node)).map(({ id }) => id);
 }
 
-function refusalOf({ policy, reason, waitingFor }: PolicyStep): FulcrumError {
+function policyRefusedError({ policy, reason, waitingFor }: PolicyStep): FulcrumError {
   const message = `The policy stays ${policy}: ${reason}.`;
   const details = { code: 'UNAVAILABLE', message, definite: true, retryable: true } as const;
   return new FulcrumError(waitingFor.length === 0 ? details : { ...details, missing: waitingFor });

@@ -24,19 +24,19 @@ export interface NodeScrub {
   readonly problem: FulcrumError | undefined;
 }
 
-interface ScrubbedCluster {
+interface ScrubDeps {
   status(): Promise<readonly NodeAddress[]>;
   callsTo(address: string): AdminCalls;
 }
 
-const SCRUB: OptionNames<ScrubOptions> = { nodes: true, onProgress: true };
+const SCRUB_OPTION_NAMES: OptionNames<ScrubOptions> = { nodes: true, onProgress: true };
 
-export async function runScrub(cluster: ScrubbedCluster, options: ScrubOptions): Promise<readonly NodeScrub[]> {
-  checkOptions('scrub', options, SCRUB);
+export async function runScrub(cluster: ScrubDeps, options: ScrubOptions): Promise<readonly NodeScrub[]> {
+  checkOptions('scrub', options, SCRUB_OPTION_NAMES);
   const { nodes: ids, onProgress } = options;
   if (ids !== undefined && (!Array.isArray(ids) || ids.length === 0))
     throw invalidArgument('nodes must be an array of at least one node ID. Omit it to scrub all nodes.');
-  const nodes = selected(await cluster.status(), ids);
+  const nodes = selectNodes(await cluster.status(), ids);
   const scrubs = nodes.map(({ id }): NodeScrub => ({ id, step: undefined, problem: undefined }));
   const scrubOne = async ({ address }: NodeAddress, at: number): Promise<void> => {
     const update = (changes: Partial<NodeScrub>): void => {
@@ -52,7 +52,7 @@ export async function runScrub(cluster: ScrubbedCluster, options: ScrubOptions):
   return scrubs;
 }
 
-function selected(nodes: readonly NodeAddress[], ids: readonly string[] | undefined): readonly NodeAddress[] {
+function selectNodes(nodes: readonly NodeAddress[], ids: readonly string[] | undefined): readonly NodeAddress[] {
   const known = nodes.map(({ id }) => id);
   for (const id of ids ?? [])
     if (!known.includes(id))

@@ -1,8 +1,8 @@
 /** Hit and miss statistics of the near cache. */
-import type { Bounds, CachedValues } from './cached-values.js';
+import type { CacheLimits, CachedValues } from './cached-values.js';
 
 /** The possible outcomes of a cache lookup, each with its description for the statistics report. */
-const MEANINGS = {
+const OUTCOME_DESCRIPTIONS = {
   hits: 'served from the cache',
   refreshing: 'served stale, refreshed in the background',
   shared: 'joined a read of the same key that was in flight',
@@ -12,8 +12,8 @@ const MEANINGS = {
   fallbacks: 'served stale: cluster unavailable',
   failed: 'failed with no fallback value',
 };
-type Lookup = keyof typeof MEANINGS;
-const LOOKUPS = Object.keys(MEANINGS) as Lookup[];
+type LookupOutcome = keyof typeof OUTCOME_DESCRIPTIONS;
+const LOOKUP_OUTCOMES = Object.keys(OUTCOME_DESCRIPTIONS) as LookupOutcome[];
 
 export interface CacheStats {
   /** Lookups served from the cache without a request. */
@@ -41,36 +41,36 @@ export interface CacheStats {
 }
 
 export class CacheCounters {
-  readonly #counts = Object.fromEntries(LOOKUPS.map((name) => [name, 0])) as Record<Lookup, number>;
+  readonly #counts = Object.fromEntries(LOOKUP_OUTCOMES.map((name) => [name, 0])) as Record<LookupOutcome, number>;
 
-  count(lookup: Lookup): void {
+  count(lookup: LookupOutcome): void {
     this.#counts[lookup] += 1;
   }
 
   stats(values: CachedValues): CacheStats {
-    const all = this.#all;
+    const all = this.#totalLookups;
     const hitRatio = all === 0 ? 0 : (this.#counts.hits + this.#counts.refreshing) / all;
     return { ...this.#counts, hitRatio, evicted: values.evicted, entries: values.size, bytes: values.bytes };
   }
 
-  report(values: CachedValues, { maxEntries, maxBytes }: Bounds): string {
+  report(values: CachedValues, { maxEntries, maxBytes }: CacheLimits): string {
     const { hitRatio, evicted, entries, bytes } = this.stats(values);
-    const lines = LOOKUPS.map((name) => {
+    const lines = LOOKUP_OUTCOMES.map((name) => {
       const count = this.#counts[name];
-      return `  ${name.padEnd(12)}${String(count).padStart(9)}  ${MEANINGS[name]}`;
+      return `  ${name.padEnd(12)}${String(count).padStart(9)}  ${OUTCOME_DESCRIPTIONS[name]}`;
     });
     return [
-      `near cache: ${(hitRatio * 100).toFixed(1)} % of ${this.#all} lookups were hits`,
+      `near cache: ${(hitRatio * 100).toFixed(1)} % of ${this.#totalLookups} lookups were hits`,
       ...lines,
-      `  ${entries} of ${maxEntries} entries, ${kib(bytes)} of ${kib(maxBytes)} KiB, ${evicted} evicted`,
+      `  ${entries} of ${maxEntries} entries, ${formatKib(bytes)} of ${formatKib(maxBytes)} KiB, ${evicted} evicted`,
     ].join('\n');
   }
 
-  get #all(): number {
-    return LOOKUPS.reduce((sum, name) => sum + this.#counts[name], 0);
+  get #totalLookups(): number {
+    return LOOKUP_OUTCOMES.reduce((sum, name) => sum + this.#counts[name], 0);
   }
 }
 
-function kib(bytes: number): string {
+function formatKib(bytes: number): string {
   return (bytes / 1_024).toFixed(0);
 }

@@ -16,13 +16,13 @@ export interface CachedValue {
   readonly expiresAtMs: number | undefined;
 }
 
-export interface Bounds {
+export interface CacheLimits {
   readonly maxEntries: number;
   readonly maxBytes: number;
 }
 
 /** The estimated memory overhead of an entry, excluding its key and value. */
-const ENTRY_BYTES = 200;
+const ENTRY_OVERHEAD_BYTES = 200;
 
 class Generation {
   readonly entries = new Map<string, CachedValue>();
@@ -46,28 +46,28 @@ class Generation {
 export class CachedValues {
   readonly #entriesMax: number;
   readonly #bytesMax: number;
-  #young = new Generation();
-  #old = new Generation();
+  #youngGeneration = new Generation();
+  #oldGeneration = new Generation();
   /** The number of entries dropped because the cache was full. */
   evicted = 0;
 
-  constructor({ maxEntries, maxBytes }: Bounds) {
+  constructor({ maxEntries, maxBytes }: CacheLimits) {
     this.#entriesMax = Math.max(1, Math.floor(maxEntries / 2));
     this.#bytesMax = maxBytes / 2;
   }
 
   get size(): number {
-    return this.#young.entries.size + this.#old.entries.size;
+    return this.#youngGeneration.entries.size + this.#oldGeneration.entries.size;
   }
 
   get bytes(): number {
-    return this.#young.bytes + this.#old.bytes;
+    return this.#youngGeneration.bytes + this.#oldGeneration.bytes;
   }
 
   /** Returns the entry unless it has expired at `clusterMs`. */
   get(key: string, clusterMs: number): CachedValue | undefined {
-    const young = this.#young.entries.get(key);
-    const value = young ?? this.#old.entries.get(key);
+    const young = this.#youngGeneration.entries.get(key);
+    const value = young ?? this.#oldGeneration.entries.get(key);
     if (value === undefined) return undefined;
     if (value.expiresAtMs !== undefined && clusterMs >= value.expiresAtMs) {
       this.delete(key);
@@ -85,31 +85,34 @@ export class CachedValues {
       this.evicted += 1;
       return;
     }
-    if (this.#young.entries.size >= this.#entriesMax || this.#young.bytes + bytes > this.#bytesMax) {
-      this.evicted += this.#old.entries.size;
-      this.#old = this.#young;
-      this.#young = new Generation();
+    if (
+      this.#youngGeneration.entries.size >= this.#entriesMax ||
+      this.#youngGeneration.bytes + bytes > this.#bytesMax
+    ) {
+      this.evicted += this.#oldGeneration.entries.size;
+      this.#oldGeneration = this.#youngGeneration;
+      this.#youngGeneration = new Generation();
     }
-    this.#young.set(key, value);
+    this.#youngGeneration.set(key, value);
   }
 
   /** Stores the result of a read, unless the cached entry comes from a request that started later. */
   renew(key: string, value: CachedValue): void {
-    const held = this.#young.entries.get(key) ?? this.#old.entries.get(key);
+    const held = this.#youngGeneration.entries.get(key) ?? this.#oldGeneration.entries.get(key);
     if (held === undefined || held.atMs <= value.atMs) this.set(key, value);
   }
 
   delete(key: string): void {
-    this.#young.delete(key);
-    this.#old.delete(key);
+    this.#youngGeneration.delete(key);
+    this.#oldGeneration.delete(key);
   }
 
   clear(): void {
-    this.#young = new Generation();
-    this.#old = new Generation();
+    this.#youngGeneration = new Generation();
+    this.#oldGeneration = new Generation();
   }
 }
 
 function bytesOf(key: string, { value }: CachedValue): number {
-  return ENTRY_BYTES + key.length + (value?.length ?? 0);
+  return ENTRY_OVERHEAD_BYTES + key.length + (value?.length ?? 0);
 }

@@ -11,11 +11,11 @@ import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Waiter } from '../call.js';
 import { unlessAborted } from '../calls/aborts.js';
 import type { Dispatch } from '../calls/dispatch.js';
-import { CALL, type CallOptions } from '../calls/options.js';
+import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { checkKey, signalOf, checkAge, type CacheSettings } from '../calls/settings.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { RecentWrites } from '../nodes/recent-writes.js';
-import { hitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
+import { cacheHitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
 import { CacheCounters, type CacheStats } from './cache-counters.js';
 import { CachedValues, type CachedValue } from './cached-values.js';
 import * as failures from '../failures.js';
@@ -40,7 +40,7 @@ export interface CachedResult<T = unknown, Found extends boolean = boolean> exte
 /** If `found` is true, `value` and `version` are defined. */
 export type CachedReadResult<T = unknown> = CachedResult<T, true> | CachedResult<T, false>;
 
-interface HeldValue {
+interface CacheEntryInfo {
   /** The cached version, or undefined if the key never had a value. */
   readonly version: string | undefined;
   /** Milliseconds since this client requested or wrote the value. */
@@ -52,8 +52,8 @@ export interface CachedGetOptions extends CallOptions {
   readonly maxAgeMs?: number | undefined;
 }
 
-const CACHED_GET: OptionNames<CachedGetOptions> = { ...CALL, maxAgeMs: true };
-const AFTER_COMMIT = { level: 'QUORUM', allowStale: true } as const;
+const CACHED_GET_OPTION_NAMES: OptionNames<CachedGetOptions> = { ...CALL_OPTION_NAMES, maxAgeMs: true };
+const POST_COMMIT_READ_OPTIONS = { level: 'QUORUM', allowStale: true } as const;
 
 interface NearCacheDeps {
   readonly clock: Clock;
@@ -83,7 +83,7 @@ interface Lookup {
   readonly signal: AbortSignal | undefined;
 }
 
-/** A lookup reads again after a shared read has failed only if it has this much more time than the read had. */
+/** After a shared read fails, a lookup retries only if its own deadline is at least this much later than the read's. */
 const REREAD_MIN_MS = 30;
 
 /** This client's in-flight writes of one key. */
@@ -120,8 +120,8 @@ export class NearCache {
   readonly #values: CachedValues;
   /** The in-flight reads of each key, oldest first. */
   readonly #pendingReads = new Map<string, Set<PendingRead>>();
-  readonly #writing = new Map<string, PendingWrites>();
-  readonly #committed = new RecentWrites();
+  readonly #pendingWrites = new Map<string, PendingWrites>();
+  readonly #recentlyCommittedKeys = new RecentWrites();
   readonly #counters = new CacheCounters();
 
   /** Internal: use the `nearCache` option of `connect`. */
@@ -136,28 +136,28 @@ export class NearCache {
     key: string,
     options: CachedGetOptions = {},
   ): Promise<CachedReadResult<T> | OrPlain<CachedResult<T>, Known>> {
-    checkOptions('nearCache.get', options, CACHED_GET, this.#deps.dispatch.warn);
+    checkOptions('nearCache.get', options, CACHED_GET_OPTION_NAMES, this.#deps.dispatch.warn);
     checkKey(key);
     const signal = signalOf(options);
     const maxAgeMs = options.maxAgeMs === undefined ? this.#settings.maxAgeMs : checkAge(options.maxAgeMs);
     const level = this.#deps.dispatch.level(options);
     const nowMs = this.#deps.clock.monotonicMs();
-    const known = this.#unexpired(key, nowMs);
+    const known = this.#getUnexpiredEntry(key, nowMs);
     if (known !== undefined && isFresh(nowMs - known.atMs, maxAgeMs)) {
       this.#counters.count('hits');
-      return this.#result(key, known, 'cache', this.#hitReceipt(level, known), nowMs);
+      return this.#buildResult(key, known, 'cache', this.#hitReceipt(level, known), nowMs);
     }
     if (known !== undefined && this.#mayRefresh(nowMs - known.atMs, options)) {
       this.#counters.count('refreshing');
       if (this.#pendingReadOf(key, level) === undefined) {
         this.#startRead(key, level, known, this.#deps.dispatch.deadline({}), 'cache').answer.catch(() => undefined);
       }
-      return this.#result(key, known, 'refreshing', this.#hitReceipt(level, known), nowMs);
+      return this.#buildResult(key, known, 'refreshing', this.#hitReceipt(level, known), nowMs);
     }
     try {
       const deadlineMs = this.#deps.dispatch.deadline(options);
-      const fetched = this.#fetched<T>({ key, level, maxAgeMs, deadlineMs, signal }, known);
-      return await unlessAborted(fetched, signal, (reason) => failures.aborted(summaryOf(key), reason));
+      const fetched = this.#fetchFromCluster<T>({ key, level, maxAgeMs, deadlineMs, signal }, known);
+      return await unlessAborted(fetched, signal, (reason) => failures.aborted(readCallSummary(key), reason));
     } catch (error) {
       return this.#fallBack(key, level, known, error);
     }
@@ -168,16 +168,16 @@ export class NearCache {
     key: string,
   ): CachedReadResult<T> | OrPlain<CachedResult<T>, Known> | undefined {
     const nowMs = this.#deps.clock.monotonicMs();
-    const known = this.#unexpired(key, nowMs);
+    const known = this.#getUnexpiredEntry(key, nowMs);
     if (known === undefined || !isFresh(nowMs - known.atMs, this.#settings.maxAgeMs)) return undefined;
     this.#counters.count('hits');
-    return this.#result(key, known, 'cache', this.#hitReceipt(this.#deps.dispatch.level({}), known), nowMs);
+    return this.#buildResult(key, known, 'cache', this.#hitReceipt(this.#deps.dispatch.level({}), known), nowMs);
   }
 
   /** Returns the version and age of a cached entry, however old. Sends no request and does not affect `stats`. */
-  held(key: string): HeldValue | undefined {
+  held(key: string): CacheEntryInfo | undefined {
     const nowMs = this.#deps.clock.monotonicMs();
-    const known = this.#unexpired(key, nowMs);
+    const known = this.#getUnexpiredEntry(key, nowMs);
     return known === undefined ? undefined : { version: known.version, ageMs: Math.max(0, nowMs - known.atMs) };
   }
 
@@ -223,13 +223,24 @@ export class NearCache {
     return {
       resolve: (result, reply) => {
         const { superseded, replayed } = (reply as MutateReply).receipt;
-        if (this.#wrote(key, writing) && !superseded && !replayed && isExpiryKnown && mutation.kind !== 'increment') {
-          this.#values.set(key, { ...contentOf(mutation), version: result.version, atMs: startedMs, expiresAtMs });
+        if (
+          this.#finishWrite(key, writing) &&
+          !superseded &&
+          !replayed &&
+          isExpiryKnown &&
+          mutation.kind !== 'increment'
+        ) {
+          this.#values.set(key, {
+            ...valueOfMutation(mutation),
+            version: result.version,
+            atMs: startedMs,
+            expiresAtMs,
+          });
         }
         waiter.resolve(result, reply);
       },
       reject: (error) => {
-        this.#wrote(key, writing);
+        this.#finishWrite(key, writing);
         waiter.reject(error);
       },
     };
@@ -240,8 +251,8 @@ export class NearCache {
     const writes = keys.map((key) => ({ key, writing: this.#startWrite(key) }));
     return () => {
       for (const { key, writing } of writes) {
-        this.#wrote(key, writing);
-        this.#committed.add(key, this.#deps.clock.monotonicMs());
+        this.#finishWrite(key, writing);
+        this.#recentlyCommittedKeys.add(key, this.#deps.clock.monotonicMs());
       }
     };
   }
@@ -249,10 +260,10 @@ export class NearCache {
   #startWrite(key: string): PendingWrites {
     this.#values.delete(key);
     this.#invalidateReads(key);
-    const writing = this.#writing.get(key) ?? { count: 0, isMixed: false };
+    const writing = this.#pendingWrites.get(key) ?? { count: 0, isMixed: false };
     writing.count += 1;
     writing.isMixed ||= writing.count > 1;
-    this.#writing.set(key, writing);
+    this.#pendingWrites.set(key, writing);
     return writing;
   }
 
@@ -263,36 +274,39 @@ export class NearCache {
   }
 
   /** Records the end of a write. Returns true if no other write of the key by this client overlapped it. */
-  #wrote(key: string, writing: PendingWrites): boolean {
+  #finishWrite(key: string, writing: PendingWrites): boolean {
     // A read that overlapped the write may return the overwritten value.
     this.#invalidateReads(key);
     writing.count -= 1;
     if (writing.count > 0) return false;
-    this.#writing.delete(key);
+    this.#pendingWrites.delete(key);
     return !writing.isMixed;
   }
 
-  #unexpired(key: string, nowMs: number): CachedValue | undefined {
+  #getUnexpiredEntry(key: string, nowMs: number): CachedValue | undefined {
     return this.#values.get(key, this.#deps.nodes.clusterClock.latestMs(nowMs));
   }
 
-  async #fetched<T>(lookup: Lookup, known: CachedValue | undefined): Promise<CachedResult<T>> {
+  async #fetchFromCluster<T>(lookup: Lookup, known: CachedValue | undefined): Promise<CachedResult<T>> {
     const { key, level, maxAgeMs } = lookup;
-    let { fetched, isShared } = await this.#read(lookup, known, this.#freshRead(lookup));
+    let { fetched, isShared } = await this.#read(lookup, known, this.#findShareableRead(lookup));
     if (this.remainingTtlMs(fetched.value) === 0) {
       // The value's TTL ended while the reply was in flight, so read the key again. Share another caller's read only if
       // that read was sent after the expiry.
-      const later = maxAgeMs > 0 ? this.#flightAfterExpiry(key, level, fetched.value) : undefined;
+      const later = maxAgeMs > 0 ? this.#findReadAfterExpiry(key, level, fetched.value) : undefined;
       ({ fetched, isShared } = await this.#read(lookup, undefined, later));
     }
     const { value, receipt } = fetched;
     const nowMs = this.#deps.clock.monotonicMs();
     this.#counters.count(isShared ? 'shared' : fetched.lookup);
-    if (isShared) return this.#result(key, value, 'shared', this.#hitReceipt(level, value), nowMs);
-    return this.#result(key, value, fetched.lookup === 'revalidated' ? 'revalidated' : 'cluster', receipt, nowMs);
+    if (isShared) return this.#buildResult(key, value, 'shared', this.#hitReceipt(level, value), nowMs);
+    return this.#buildResult(key, value, fetched.lookup === 'revalidated' ? 'revalidated' : 'cluster', receipt, nowMs);
   }
 
-  /** Joins `shared`, or else sends a read that lasts until `untilMs`. Either way, the lookup keeps its own deadline. */
+  /**
+   * Waits for the in-flight read `shared`, or starts a read with the deadline `untilMs` if there is none. In both
+   * cases, the lookup times out at its own deadline.
+   */
   async #read(
     lookup: Lookup,
     known: CachedValue | undefined,
@@ -303,34 +317,35 @@ export class NearCache {
     const flight = shared ?? this.#startRead(key, level, known, untilMs);
     flight.latestDeadlineMs = Math.max(flight.latestDeadlineMs, deadlineMs);
     try {
-      const answer = deadlineMs < flight.deadlineMs ? this.#unlessLate(flight.answer, lookup) : flight.answer;
+      const answer = deadlineMs < flight.deadlineMs ? this.#withDeadline(flight.answer, lookup) : flight.answer;
       return { fetched: await answer, isShared: shared !== undefined };
     } catch (error) {
-      // The read may have failed only because another caller's time ran out. The remaining lookups share one more.
+      // A shared read may have failed only because another caller's deadline passed. The lookups that still have time
+      // retry with one new shared read.
       const hasMoreTime = deadlineMs - Math.max(flight.deadlineMs, this.#deps.clock.monotonicMs()) >= REREAD_MIN_MS;
       if (!hasMoreTime || !isUnavailable(error) || signal?.aborted === true) throw error;
-      return this.#read(lookup, known, this.#freshRead(lookup), flight.latestDeadlineMs);
+      return this.#read(lookup, known, this.#findShareableRead(lookup), flight.latestDeadlineMs);
     }
   }
 
-  #unlessLate<T>(answer: Promise<T>, { key, deadlineMs }: Lookup): Promise<T> {
+  #withDeadline<T>(answer: Promise<T>, { key, deadlineMs }: Lookup): Promise<T> {
     const { clock } = this.#deps;
     return new Promise((resolve, reject) => {
       const leftMs = Math.max(0, deadlineMs - clock.monotonicMs());
-      const timer = clock.setTimer(leftMs, () => reject(failures.sharedReadIsLate(summaryOf(key))));
+      const timer = clock.setTimer(leftMs, () => reject(failures.sharedReadTimeoutError(readCallSummary(key))));
       answer.then(resolve, reject).finally(() => timer.cancel());
     });
   }
 
   /** Returns a read in flight that is recent enough for the lookup to share. */
-  #freshRead({ key, level, maxAgeMs }: Lookup): PendingRead | undefined {
+  #findShareableRead({ key, level, maxAgeMs }: Lookup): PendingRead | undefined {
     const flight = this.#pendingReadOf(key, level);
     return flight !== undefined && isFresh(this.#deps.clock.monotonicMs() - flight.sentMs, maxAgeMs)
       ? flight
       : undefined;
   }
 
-  #flightAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): PendingRead | undefined {
+  #findReadAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): PendingRead | undefined {
     const flight = this.#pendingReadOf(key, level);
     const { clusterClock } = this.#deps.nodes;
     return flight !== undefined && clusterClock.latestMs(flight.sentMs) >= expiresAtMs ? flight : undefined;
@@ -346,8 +361,8 @@ export class NearCache {
     const { clock, dispatch } = this.#deps;
     const sentMs = clock.monotonicMs();
     // A commit is acknowledged before its keys are released. Until then, a read at ONE would cache the old value.
-    const mayBeLocked = level === 'ONE' && known === undefined && this.#committed.has(key, sentMs);
-    const asked = mayBeLocked ? AFTER_COMMIT : { level, knownVersion: known?.version };
+    const mayBeLocked = level === 'ONE' && known === undefined && this.#recentlyCommittedKeys.has(key, sentMs);
+    const asked = mayBeLocked ? POST_COMMIT_READ_OPTIONS : { level, knownVersion: known?.version };
     let settle!: { readonly resolve: (fetched: FetchResult) => void; readonly reject: (error: Error) => void };
     const answer = new Promise<FetchResult>((resolve, reject) => (settle = { resolve, reject }));
     const flight: PendingRead = { level, sentMs, answer, deadlineMs, latestDeadlineMs: deadlineMs, isOutdated: false };
@@ -358,7 +373,7 @@ export class NearCache {
       resolve: (result, reply) => {
         this.#finishRead(key, flight);
         const fetched = toFetchResult(result, reply as ValueReply, known, sentMs);
-        if (!flight.isOutdated && !this.#writing.has(key)) this.#values.renew(key, fetched.value);
+        if (!flight.isOutdated && !this.#pendingWrites.has(key)) this.#values.renew(key, fetched.value);
         settle.resolve(fetched);
       },
       reject: (error) => {
@@ -390,16 +405,22 @@ export class NearCache {
   #fallBack<T>(key: string, level: Level, known: CachedValue | undefined, error: unknown): CachedResult<T> {
     const nowMs = this.#deps.clock.monotonicMs();
     // Look the cache entry up again, because this client may have overwritten the key during the failed read.
-    const left = known === undefined || !isUnavailable(error) ? undefined : this.#unexpired(key, nowMs);
+    const left = known === undefined || !isUnavailable(error) ? undefined : this.#getUnexpiredEntry(key, nowMs);
     if (left === undefined || nowMs - left.atMs > this.#settings.fallbackMs) {
       this.#counters.count('failed');
       throw error;
     }
     this.#counters.count('fallbacks');
-    return this.#result(key, left, 'fallback', this.#hitReceipt(level, left), nowMs);
+    return this.#buildResult(key, left, 'fallback', this.#hitReceipt(level, left), nowMs);
   }
 
-  #result<T>(key: string, held: CachedValue, source: CacheSource, receipt: Receipt, nowMs: number): CachedResult<T> {
+  #buildResult<T>(
+    key: string,
+    held: CachedValue,
+    source: CacheSource,
+    receipt: Receipt,
+    nowMs: number,
+  ): CachedResult<T> {
     const { value, encoding, version, atMs, expiresAtMs } = held;
     return {
       key,
@@ -416,7 +437,7 @@ export class NearCache {
   }
 
   #hitReceipt(level: Level, { version }: CachedValue): Receipt {
-    return hitReceipt(level, this.#deps.nodes.policy, version);
+    return cacheHitReceipt(level, this.#deps.nodes.policy, version);
   }
 }
 
@@ -424,11 +445,11 @@ function isUnavailable(error: unknown): boolean {
   return error instanceof FulcrumError && UNAVAILABLE_CODES.includes(error.code);
 }
 
-function summaryOf(key: string): failures.CallSummary {
+function readCallSummary(key: string): failures.CallSummary {
   return { title: `get of ${JSON.stringify(key)}`, mutates: false, isSafeToRepeat: false, unresolved: 0 };
 }
 
-function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> {
+function valueOfMutation(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> {
   if (mutation.kind !== 'put') return { value: null, encoding: 'bytes' };
   return { value: Uint8Array.from(mutation.value), encoding: mutation.encoding };
 }

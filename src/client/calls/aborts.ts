@@ -2,13 +2,13 @@
 import type { Clock } from '../../ports/clock.js';
 import type { Call } from '../call.js';
 
-interface Watched<T> {
+interface SignalSubscription<T> {
   readonly calls: Set<T>;
   readonly stop: () => void;
 }
 
 export class Aborts<T extends Pick<Call, 'signal'> = Call> {
-  readonly #bySignal = new Map<AbortSignal, Watched<T>>();
+  readonly #bySignal = new Map<AbortSignal, SignalSubscription<T>>();
 
   constructor(private readonly aborted: (call: T, reason: unknown) => void) {}
 
@@ -30,7 +30,7 @@ export class Aborts<T extends Pick<Call, 'signal'> = Call> {
     this.#bySignal.delete(signal);
   }
 
-  #listen(signal: AbortSignal): Watched<T> {
+  #listen(signal: AbortSignal): SignalSubscription<T> {
     const calls = new Set<T>();
     const abort = (): void => {
       for (const call of [...calls]) this.aborted(call, signal.reason);

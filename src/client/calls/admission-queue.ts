@@ -22,11 +22,11 @@ const REFUSAL_PAUSE_MS = 100;
 /** Under overload, the oldest queued call is failed if the newest call's remaining time is longer by this factor. */
 const NEWER_WORK_FACTOR = 2;
 /** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
-const BLOCKED_MAX = 256;
+const BREAKER_WAITERS_MAX = 256;
 /** The SDK's own traffic, which does not queue behind the application's calls. */
-const BACKGROUND: readonly TrafficClass[] = ['lease', 'outcome', 'lock', 'watch', 'cache'];
+const BACKGROUND_TRAFFIC: readonly TrafficClass[] = ['lease', 'outcome', 'lock', 'watch', 'cache'];
 /** Each class of background traffic may have this many calls in flight even if the client is at its limits. */
-const RESERVED_CALLS = 16;
+const RESERVED_BACKGROUND_CALLS = 16;
 
 export interface ThrottleSettings extends ThrottleOptions {
   /** The tokens charged per byte of key and value, in addition to one token per call. */
@@ -54,21 +54,21 @@ export interface AdmissionHandler {
 
 export class AdmissionQueue {
   readonly #queue: CallQueue;
-  readonly #large: LargeWriteQueue;
+  readonly #largeWrites: LargeWriteQueue;
   readonly #commits: CommitQueue;
-  readonly #background = new Map<TrafficClass, { readonly line: CallQueue; inFlight: number }>();
+  readonly #backgroundByClass = new Map<TrafficClass, { readonly line: CallQueue; inFlight: number }>();
   /** The background queues that may have calls. */
-  readonly #backgroundLines = new Set<CallQueue>();
+  readonly #activeBackgroundQueues = new Set<CallQueue>();
   readonly #throttle: Throttle | undefined;
   /** The number of admitted calls that have not ended. */
   inFlight = 0;
   #inFlightBytes = 0;
   /** The number of refused calls whose error is being delayed. */
-  #refused = 0;
+  #delayedRefusalCount = 0;
   /** The throughput estimate, kept only while calls are queued. */
   #backlog: BacklogEstimator | undefined;
   /** Calls that left the queue and found the circuit breakers open. */
-  readonly #blocked = new Set<Call>();
+  readonly #callsAwaitingBreaker = new Set<Call>();
   #admitting = false;
   #isClosed = false;
 
@@ -79,9 +79,10 @@ export class AdmissionQueue {
     private readonly handler: AdmissionHandler,
   ) {
     this.#queue = new CallQueue(options.maxWaiting);
-    this.#large = new LargeWriteQueue(options.maxWaiting);
+    this.#largeWrites = new LargeWriteQueue(options.maxWaiting);
     this.#commits = new CommitQueue(options.maxInFlight + options.maxWaiting);
-    for (const traffic of BACKGROUND) this.#background.set(traffic, { line: new CallQueue(Infinity), inFlight: 0 });
+    for (const traffic of BACKGROUND_TRAFFIC)
+      this.#backgroundByClass.set(traffic, { line: new CallQueue(Infinity), inFlight: 0 });
     if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
   }
 
@@ -90,23 +91,27 @@ export class AdmissionQueue {
 
   /** The number of calls that are queued because of the rate limit or the concurrency limit. */
   get waiting(): number {
-    const background = [...this.#backgroundLines].reduce((sum, { size }) => sum + size, 0);
+    const background = [...this.#activeBackgroundQueues].reduce((sum, { size }) => sum + size, 0);
     return (
-      background + this.#queue.size + this.#large.line.size + this.#commits.line.size + (this.#throttle?.waiting ?? 0)
+      background +
+      this.#queue.size +
+      this.#largeWrites.line.size +
+      this.#commits.line.size +
+      (this.#throttle?.waiting ?? 0)
     );
   }
 
   /** The total size of the large values in flight. */
   get largeBytes(): number {
-    return this.#large.pace.inFlightBytes;
+    return this.#largeWrites.pace.inFlightBytes;
   }
 
   /** True if no call is in flight, queued for admission, or awaiting a delayed refusal. */
   get isEmpty(): boolean {
     return (
-      this.inFlight + this.#refused === 0 &&
+      this.inFlight + this.#delayedRefusalCount === 0 &&
       this.#queue.isEmpty &&
-      this.#large.line.isEmpty &&
+      this.#largeWrites.line.isEmpty &&
       this.#commits.line.isEmpty
     );
   }
@@ -115,24 +120,24 @@ export class AdmissionQueue {
     // A batch that was started before `close` may finish.
     const continuesBatch = call.continuesBatch && this.inFlight > 0;
     if (this.#isClosed && !continuesBatch) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
-    else if (this.#throttle === undefined) this.#pass(call);
-    else this.#throttled(this.#throttle, call);
+    else if (this.#throttle === undefined) this.#admitOrEnqueue(call);
+    else this.#applyRateLimit(this.#throttle, call);
   }
 
   /** Records that an admitted call has to wait for a circuit breaker. */
   block(call: Call): void {
     call.wasQueued = true;
-    this.#blocked.add(call);
+    this.#callsAwaitingBreaker.add(call);
   }
 
   /** Records the end of an admitted call and admits queued calls. */
   left(call: Call): void {
-    if (!this.#queue.isEmpty) this.#measure(call);
-    if (this.#blocked.size > 0) this.#blocked.delete(call);
-    this.#count(call, -1);
+    if (!this.#queue.isEmpty) this.#recordLatency(call);
+    if (this.#callsAwaitingBreaker.size > 0) this.#callsAwaitingBreaker.delete(call);
+    this.#adjustInFlightCount(call, -1);
     this.#inFlightBytes -= call.bytes;
     if (isCommit(call)) this.#commits.ended(call, this.clock.monotonicMs());
-    if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
+    if (hasLargePayload(call)) this.#largeWrites.pace.ended(call.bytes, this.clock.monotonicMs());
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
     this.admit();
@@ -144,11 +149,11 @@ export class AdmissionQueue {
     this.#throttle?.stop(new Error('the client was closed'));
   }
 
-  #throttled(throttle: Throttle, call: Call): void {
+  #applyRateLimit(throttle: Throttle, call: Call): void {
     const cost = this.#costOf(call, throttle);
     const { burst } = throttle;
-    if (cost > burst) return this.handler.rejectUnsent(call, failures.aboveBurst(call, cost, burst));
-    if (throttle.tryTake(cost)) return this.#pass(call);
+    if (cost > burst) return this.handler.rejectUnsent(call, failures.burstExceededError(call, cost, burst));
+    if (throttle.tryTake(cost)) return this.#admitOrEnqueue(call);
     this.throttled += 1;
     if (this.events.isHeard) {
       this.events.emit({ kind: 'throttle', operation: call.title, waiting: throttle.waiting });
@@ -160,7 +165,7 @@ export class AdmissionQueue {
       () => {
         if (call.phase !== 'throttled') return;
         if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
-        else if (waits.resume(call, this.clock.monotonicMs())) this.#pass(call);
+        else if (waits.resume(call, this.clock.monotonicMs())) this.#admitOrEnqueue(call);
         else {
           throttle.refund(cost);
           this.handler.rejectUnsent(call, failures.throttledTooLong(call));
@@ -185,48 +190,50 @@ export class AdmissionQueue {
     return tokens;
   }
 
-  #pass(call: Call): void {
-    const background = this.#background.get(call.traffic)?.line;
-    const line = background ?? this.#lineOf(call);
+  #admitOrEnqueue(call: Call): void {
+    const background = this.#backgroundByClass.get(call.traffic)?.line;
+    const line = background ?? this.#queueFor(call);
     if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
-    if (background !== undefined) this.#backgroundLines.add(background);
-    const refusal = isLarge(call) ? this.#large.refusal(call, false, this.clock.monotonicMs()) : undefined;
+    if (background !== undefined) this.#activeBackgroundQueues.add(background);
+    const refusal = hasLargePayload(call)
+      ? this.#largeWrites.refusal(call, false, this.clock.monotonicMs())
+      : undefined;
     if (refusal !== undefined && !this.handler.pacing.extendIfPaced(call)) this.#refuse(call, refusal);
     else if (line.join(call)) this.handler.wait(call);
     else this.handler.rejectUnsent(call, failures.queueIsFull(call, line.size));
   }
 
-  #lineOf(call: Call): CallQueue {
-    if (isLarge(call)) return this.#large.line;
+  #queueFor(call: Call): CallQueue {
+    if (hasLargePayload(call)) return this.#largeWrites.line;
     const commits = this.#commits;
     return isCommit(call) && !(commits.hasCapacity && commits.line.isEmpty) ? commits.line : this.#queue;
   }
 
   #refuse(call: Call, refusal: FulcrumError): void {
     call.phase = 'shed';
-    this.#refused += 1;
+    this.#delayedRefusalCount += 1;
     this.clock.setTimer(REFUSAL_PAUSE_MS, () => {
-      this.#refused -= 1;
+      this.#delayedRefusalCount -= 1;
       this.handler.rejectUnsent(call, refusal);
     });
   }
 
   #begin(call: Call): void {
-    this.#count(call, 1);
+    this.#adjustInFlightCount(call, 1);
     call.concurrency = this.inFlight;
     this.#inFlightBytes += call.bytes;
     if (isCommit(call)) this.#commits.began(call);
-    if (isLarge(call)) this.#large.pace.began(call.bytes, this.clock.monotonicMs());
+    if (hasLargePayload(call)) this.#largeWrites.pace.began(call.bytes, this.clock.monotonicMs());
     this.handler.begin(call);
   }
 
-  #count({ traffic }: Call, change: number): void {
+  #adjustInFlightCount({ traffic }: Call, change: number): void {
     this.inFlight += change;
-    const background = this.#background.get(traffic);
+    const background = this.#backgroundByClass.get(traffic);
     if (background !== undefined) background.inFlight += change;
   }
 
-  #measure({ last, concurrency }: Call): void {
+  #recordLatency({ last, concurrency }: Call): void {
     if (last === null || last.sentMs === 0) return;
     this.#backlog ??= new BacklogEstimator();
     this.#backlog.record(this.clock.monotonicMs() - last.sentMs, Math.max(concurrency, this.inFlight));
@@ -237,11 +244,11 @@ export class AdmissionQueue {
     if (this.#admitting) return;
     this.#admitting = true;
     this.#admitFrom(this.#queue);
-    this.#admitFrom(this.#large.line);
+    this.#admitFrom(this.#largeWrites.line);
     this.#admitFrom(this.#commits.line);
-    for (const line of this.#backgroundLines) {
+    for (const line of this.#activeBackgroundQueues) {
       this.#admitFrom(line);
-      if (line.isEmpty) this.#backgroundLines.delete(line);
+      if (line.isEmpty) this.#activeBackgroundQueues.delete(line);
     }
     if (this.#queue.isEmpty) this.#backlog = undefined;
     this.#admitting = false;
@@ -261,10 +268,10 @@ export class AdmissionQueue {
   /** Decides whether to send, hold or fail the call at the front of a queue. */
   #decide(call: Call, line: CallQueue, nowMs: number): 'send' | 'hold' | FulcrumError {
     if (this.handler.pacing.extendIfPaced(call)) return 'send';
-    if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
-    if (this.#background.has(call.traffic)) return 'send';
-    if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
-    if (isLarge(call)) return this.#large.refusal(call, true, nowMs) ?? 'send';
+    if (nowMs >= call.deadlineMs) return failures.queueTimeoutError(call);
+    if (this.#backgroundByClass.has(call.traffic)) return 'send';
+    if (this.#callsAwaitingBreaker.size >= BREAKER_WAITERS_MAX) return 'hold';
+    if (hasLargePayload(call)) return this.#largeWrites.refusal(call, true, nowMs) ?? 'send';
     const forCommit = isCommit(call) ? this.#commits.decide(call, nowMs) : 'send';
     if (forCommit !== 'send' || line !== this.#queue) return forCommit;
     const backlog = this.#backlog;
@@ -275,15 +282,15 @@ export class AdmissionQueue {
     const lastLeftMs = lastDeadlineMs - nowMs;
     const isOverloaded = !backlog.canFinish(this.inFlight + size, lastLeftMs);
     const hasNewerWork = lastLeftMs > NEWER_WORK_FACTOR * (call.deadlineMs - nowMs);
-    return isOverloaded && hasNewerWork ? failures.outOfTime(call) : 'hold';
+    return isOverloaded && hasNewerWork ? failures.queueTimeoutError(call) : 'hold';
   }
 
   /** Returns whether the call fits the in-flight limits. An idle client admits a call of any size. */
   #hasCapacityFor(call: Call): boolean {
     const { maxInFlight, maxInFlightBytes } = this.options;
     if (this.inFlight === 0) return true;
-    if ((this.#background.get(call.traffic)?.inFlight ?? Infinity) < RESERVED_CALLS) return true;
-    if (isLarge(call) && !this.#large.hasCapacity) return false;
+    if ((this.#backgroundByClass.get(call.traffic)?.inFlight ?? Infinity) < RESERVED_BACKGROUND_CALLS) return true;
+    if (hasLargePayload(call) && !this.#largeWrites.hasCapacity) return false;
     if (isCommit(call) && !this.#commits.hasCapacity) return false;
     return this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
   }
@@ -319,6 +326,6 @@ class LargeWriteQueue {
   }
 }
 
-export function isLarge({ payloadBytes }: Call): boolean {
+export function hasLargePayload({ payloadBytes }: Call): boolean {
   return payloadBytes > LARGE_VALUE_BYTES;
 }

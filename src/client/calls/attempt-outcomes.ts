@@ -4,7 +4,7 @@ import type { CallAttempt } from '../call.js';
 import { ListEntry } from '../timer-wheel.js';
 import type { ErrorCode, ErrorDetails } from '../../core/errors.js';
 import type { Reply } from '../../core/requests/request.js';
-import { isAnswer } from '../failures.js';
+import { isFinalErrorCode } from '../failures.js';
 import type { Hedging } from './hedging.js';
 
 /**
@@ -32,17 +32,22 @@ export function classifyReply(reply: Reply): AttemptOutcome {
   if (reply.kind !== 'error') return 'answered';
   const { code } = reply.error;
   if (CLUSTER_ERROR_CODES.includes(code)) return 'nothing';
-  return isAnswer(code) ? 'answered' : 'refused';
+  return isFinalErrorCode(code) ? 'answered' : 'refused';
 }
 
 /** Records the `retryAfterMs` of a throttled or overloaded node, so that reads avoid the node for that long. */
-export function savePushback({ channel }: CallAttempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
+export function recordRetryAfter({ channel }: CallAttempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
   if (retryAfterMs === undefined || (code !== 'THROTTLED' && code !== 'OVERLOADED')) return;
   channel.heldUntilMs = Math.max(channel.heldUntilMs, nowMs + retryAfterMs);
 }
 
 /** Records the outcome of an attempt. Returns false if an outcome was already recorded. */
-export function report(attempt: CallAttempt, verdict: AttemptOutcome, nowMs: number, hedging: Hedging): boolean {
+export function recordAttemptOutcome(
+  attempt: CallAttempt,
+  verdict: AttemptOutcome,
+  nowMs: number,
+  hedging: Hedging,
+): boolean {
   const { lease, channel, call } = attempt;
   if (lease === null) return false;
   attempt.lease = null;

@@ -7,7 +7,7 @@
 /** The calls in flight must be able to finish even if the cluster becomes this many times slower. */
 const SAFETY_FACTOR = 3;
 /** The length of the moving average, as a fraction of the number of calls in flight. */
-const AVERAGED_SHARE = 0.25;
+const AVERAGE_WINDOW_FRACTION = 0.25;
 
 export class BacklogEstimator {
   /** The average time between call completions (1 / throughput, by Little's law). 0 until a call has finished. */
@@ -18,7 +18,7 @@ export class BacklogEstimator {
   /** Records a call that took `latencyMs` as one of `concurrency` calls in flight. */
   record(latencyMs: number, concurrency: number): void {
     this.#samples += 1;
-    const averaged = Math.max(1, Math.min(this.#samples, concurrency * AVERAGED_SHARE));
+    const averaged = Math.max(1, Math.min(this.#samples, concurrency * AVERAGE_WINDOW_FRACTION));
     this.#msPerCall += (latencyMs / concurrency - this.#msPerCall) / averaged;
     if (this.#samples === 1 || latencyMs < this.#fastestMs) this.#fastestMs = latencyMs;
   }

@@ -2,7 +2,14 @@
 import { BacklogEstimator } from './backlog-estimator.js';
 import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/options/option-names.js';
-import { CALL, GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
+import {
+  CALL_OPTION_NAMES,
+  GET_OPTION_NAMES,
+  PUT_MANY_OPTION_NAMES,
+  type CallOptions,
+  type GetOptions,
+  type PutManyOptions,
+} from './options.js';
 import { refuse } from './settings.js';
 import type { Waiter } from '../call.js';
 import type { Dispatch } from './dispatch.js';
@@ -18,7 +25,7 @@ export type Entry<R> =
   | { readonly key: string; readonly ok: false; readonly result: undefined; readonly error: FulcrumError };
 
 /** The concurrency limit of one batch: enough to keep a connection busy without starving other calls. */
-const ENTRIES_IN_FLIGHT = 256;
+const ENTRIES_IN_FLIGHT_MAX = 256;
 
 /** Starts the call for entry `index`. Throws a FulcrumError if the entry is invalid. */
 type StartEntry<R> = (index: number, waiter: Waiter<R>) => void;
@@ -45,7 +52,7 @@ export function runBatch<R>(
   const entries = new Array<Entry<R>>(keys.length);
   const estimator = new BacklogEstimator();
   let [started, ended, isFilling, continuesBatch] = [0, 0, false, false];
-  let limit = ENTRIES_IN_FLIGHT;
+  let limit = ENTRIES_IN_FLIGHT_MAX;
   const leftMs = (): number => (transfers?.extended(deadlineMs) ?? deadlineMs) - now();
   return new Promise((resolve) => {
     const startNext = (index: number): void => {
@@ -60,7 +67,7 @@ export function runBatch<R>(
         // An entry that is refused while it is being started says nothing about the cluster's speed.
         if (!isFilling) estimator.record(now() - startedMs, Math.max(concurrency, started - ended));
         if (entry.ok && transfers !== undefined)
-          limit = transfers.nextSize(limitAtStart, startedMs, now(), ENTRIES_IN_FLIGHT);
+          limit = transfers.nextSize(limitAtStart, startedMs, now(), ENTRIES_IN_FLIGHT_MAX);
         entries[index] = entry;
         ended += 1;
         fill();
@@ -97,9 +104,9 @@ export function runBatch<R>(
 
 export function getMany(dispatch: Dispatch, keys: readonly string[], options: GetOptions): Promise<Entry<GetResult>[]> {
   if (!isList(keys)) refuse('getMany takes an array of keys');
-  checkOptions('getMany', options, GET, dispatch.warn);
-  const captured = captureOptions(options, GET);
-  const deadline = checked(dispatch, captured);
+  checkOptions('getMany', options, GET_OPTION_NAMES, dispatch.warn);
+  const captured = captureOptions(options, GET_OPTION_NAMES);
+  const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
   return runBatch(
     ownKeys,
@@ -114,14 +121,14 @@ export function putMany(
   options: PutManyOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
-  checkOptions('putMany', options, PUT_MANY, dispatch.warn);
-  const captured = captureOptions(options, PUT_MANY);
+  checkOptions('putMany', options, PUT_MANY_OPTION_NAMES, dispatch.warn);
+  const captured = captureOptions(options, PUT_MANY_OPTION_NAMES);
   checkTtl(captured.ttlMs);
-  const deadline = checked(dispatch, captured);
+  const deadline = validatedBatchDeadline(dispatch, captured);
   const keys = Array.from(entries, (entry: PutRow | undefined) => entry?.key ?? '');
   const batch = new PutEntries(entries, captured);
   const writes: (EntryWrite | FulcrumError | undefined)[] = Array.from(entries, (entry) =>
-    writeOrError(dispatch, entry, batch),
+    tryBuildWrite(dispatch, entry, batch),
   );
   const start: StartEntry<MutateResult> = (index, waiter) => {
     const write = writes[index]!;
@@ -141,16 +148,16 @@ export function deleteMany(
   options: CallOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(keys)) refuse('deleteMany takes an array of keys');
-  checkOptions('deleteMany', options, CALL, dispatch.warn);
-  const captured = captureOptions(options, CALL);
-  const deadline = checked(dispatch, captured);
+  checkOptions('deleteMany', options, CALL_OPTION_NAMES, dispatch.warn);
+  const captured = captureOptions(options, CALL_OPTION_NAMES);
+  const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
   const start: StartEntry<MutateResult> = (index, waiter) =>
     dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.deadlineMs, waiter);
   return runBatch(ownKeys, start, deadline);
 }
 
-function writeOrError(dispatch: Dispatch, entry: unknown, batch: PutEntries): EntryWrite | FulcrumError {
+function tryBuildWrite(dispatch: Dispatch, entry: unknown, batch: PutEntries): EntryWrite | FulcrumError {
   try {
     return batch.writeOf(entry, dispatch);
   } catch (error) {
@@ -165,7 +172,7 @@ export function isList(value: unknown): boolean {
 }
 
 /** Validates the shared options and returns the deadline. Invalid options fail the whole batch. */
-function checked(dispatch: Dispatch, options: CallOptions): BatchDeadline {
+function validatedBatchDeadline(dispatch: Dispatch, options: CallOptions): BatchDeadline {
   dispatch.level(options);
   const transfers = dispatch.hasDefaultTimeout(options) ? dispatch.transfers : undefined;
   return { deadlineMs: dispatch.deadline(options), now: () => dispatch.now(), transfers };

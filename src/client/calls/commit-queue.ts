@@ -9,8 +9,11 @@ import { BacklogEstimator } from './backlog-estimator.js';
 import { CallQueue } from './call-queue.js';
 
 const KEYS_IN_FLIGHT_MAX = 1_024;
-/** The largest share of a commit's timeout that is kept from waiting here. */
-const RESERVE_SHARE = 0.25;
+/**
+ * The largest fraction of a commit's timeout that is reserved for executing the commit, and so cannot be spent
+ * queueing.
+ */
+const RESERVED_TIMEOUT_FRACTION = 0.25;
 
 export class CommitQueue {
   readonly line: CallQueue;
@@ -44,7 +47,8 @@ export class CommitQueue {
   decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
     const { deadlineMs, startedMs, commitReserveMs } = call;
     const leftMs = deadlineMs - nowMs;
-    if (leftMs < Math.min(commitReserveMs, RESERVE_SHARE * (deadlineMs - startedMs))) return failures.outOfTime(call);
+    if (leftMs < Math.min(commitReserveMs, RESERVED_TIMEOUT_FRACTION * (deadlineMs - startedMs)))
+      return failures.queueTimeoutError(call);
     return this.#backlog?.maySend(leftMs, this.#inFlight, Infinity) === false ? 'hold' : 'send';
   }
 }

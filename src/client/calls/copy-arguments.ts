@@ -15,7 +15,7 @@ export function captureOptions<Options extends object>(options: Options, names: 
  * Deep-copies plain objects, arrays, maps, sets, dates and binary data. Unlike `structuredClone`, it keeps a Buffer a
  * Buffer, and shares functions and instances of other classes, whose private state cannot be copied.
  */
-export function snapshot<T>(value: T): T {
+export function deepCopy<T>(value: T): T {
   return copyOf(value, new Map(), 0) as T;
 }
 

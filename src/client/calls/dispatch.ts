@@ -18,7 +18,7 @@ import type { SlowTransfers } from './slow-transfers.js';
 import { ReservationCall } from './reservation-call.js';
 import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
-import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
+import { checkVersion, ttlOf, buildWrite, type WriteConditions, type Write } from './writes.js';
 import type { Warn } from '../../core/options/warnings.js';
 import type { FulcrumError } from '../../core/errors.js';
 import type { Transaction } from '../../core/register/transaction.js';
@@ -31,7 +31,7 @@ interface ReadConstraints {
   readonly target?: AttemptChannel | null;
 }
 
-const ANY: ReadConstraints = Object.freeze({});
+const NO_READ_CONSTRAINTS: ReadConstraints = Object.freeze({});
 
 /** Observes the start and the outcome of every write. */
 interface WriteWatcher {
@@ -64,14 +64,14 @@ export interface TransactionWaiter {
 }
 
 /** Observes reads and writes as they are sent. Each method returns a waiter that forwards the outcome to `waiter`. */
-export interface CallTap {
+export interface CallInterceptor {
   read(key: string, waiter: Waiter<GetResult>): Waiter<GetResult>;
   write(key: string, write: Write, waiter: Waiter<MutateResult>): Waiter<MutateResult>;
   transaction?(request: TransactionRequest, waiter: TransactionWaiter): TransactionWaiter;
 }
 
 export class Dispatch {
-  tap: CallTap | undefined;
+  tap: CallInterceptor | undefined;
   /** The near cache, which is notified of this client's writes. */
   cache: WriteWatcher | undefined;
   /** Notified when the application asks for a write. */
@@ -89,7 +89,7 @@ export class Dispatch {
     options: GetOptions,
     deadlineMs: number,
     waiter: Waiter<GetResult>,
-    { after, target = null, reservation }: ReadConstraints = ANY,
+    { after, target = null, reservation }: ReadConstraints = NO_READ_CONSTRAINTS,
   ): void {
     checkKey(key);
     const { allowStale = false, knownVersion } = options;
@@ -126,7 +126,7 @@ export class Dispatch {
   ): void {
     checkKey(key);
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
-    const [plain, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
+    const [plain, signal] = [buildWrite(mutation, above, options, defaults), signalOf(options)];
     const write = reservation === undefined ? plain : { ...plain, reservation };
     if (waiter.traffic !== 'lock' && waiter.traffic !== 'lease') this.directWrites?.onWrite();
     const effectiveWaiter = this.cache?.watch(key, mutation, waiter, write.idempotencyKey !== null) ?? waiter;
@@ -137,7 +137,10 @@ export class Dispatch {
     );
   }
 
-  /** Releases a reservation or observes a write. Failures are ignored. */
+  /**
+   * Sends a best-effort request that releases a key's reservation, or asks to be notified when a write commits.
+   * Failures are ignored.
+   */
   advise(key: string, reservation: Reservation, onReply?: (reply: Reply) => void): void {
     this.engine.start(new ReservationCall(key, this.now() + 2 * RESERVATION_MS, reservation, onReply));
   }

@@ -1,5 +1,5 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
-import { OPERATION_LIFETIME_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
+import { OPERATION_LIFETIME_MS, PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { type ErrorReply, type Reply, withoutValidation } from '../../core/requests/request.js';
@@ -11,7 +11,7 @@ import {
   isPending,
   mayAnswerLate,
   oldestSentMs,
-  type AttemptSink,
+  type AttemptListener,
   type Call,
   type AttemptChannel,
 } from '../call.js';
@@ -23,14 +23,34 @@ import type { NodeChannelDeps } from '../nodes/node-channel.js';
 import { waitsForBreakers } from '../nodes/node-health.js';
 import { NodePool, type NodesSettings } from '../nodes/node-pool.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
-import { toAnswerError } from '../results.js';
+import { errorFromReply } from '../results.js';
 import { TimerWheel } from '../timer-wheel.js';
 import { Aborts } from './aborts.js';
 import { AdmissionQueue, type AdmissionHandler, type AdmissionOptions } from './admission-queue.js';
-import { Straggler, Stragglers, savePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
-import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } from './attempt-timeout.js';
+import {
+  Straggler,
+  Stragglers,
+  recordRetryAfter,
+  recordAttemptOutcome,
+  classifyReply,
+  type AttemptOutcome,
+} from './attempt-outcomes.js';
+import {
+  extendTimeoutForBatch,
+  hasAttemptTimedOut,
+  nextCheckMs,
+  timeoutForAttempt,
+  serverTimeoutMs,
+} from './attempt-timeout.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
-import { answer, fail, metricsOf, Observers, type ObserverDeps, type ObserverOptions } from './observers.js';
+import {
+  deliverReply,
+  deliverError,
+  metricsOf,
+  Observers,
+  type ObserverDeps,
+  type ObserverOptions,
+} from './observers.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
 import { recordRefusal, Retries, type FailureReason } from './retries.js';
 import { SlowTransfers } from './slow-transfers.js';
@@ -45,7 +65,7 @@ export interface EngineOptions extends NodesSettings, AdmissionOptions, Observer
 
 export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | 'linger'> & ObserverDeps;
 
-export class Engine implements AttemptSink, AdmissionHandler {
+export class Engine implements AttemptListener, AdmissionHandler {
   readonly nodes: NodePool;
   readonly events: Events;
   readonly transfers: SlowTransfers;
@@ -53,27 +73,27 @@ export class Engine implements AttemptSink, AdmissionHandler {
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
   readonly #attemptTimeoutMs: number;
-  readonly #time: ClusterClock;
+  readonly #clusterClock: ClusterClock;
   readonly #deadlines: TimerWheel<Call | Straggler>;
   readonly #admission: AdmissionQueue;
   readonly #clock: CachedClock;
   readonly #observers: Observers;
-  readonly #aborts = new Aborts((call, reason) => this.#aborted(call, reason));
+  readonly #aborts = new Aborts((call, reason) => this.#handleAbort(call, reason));
   readonly #retries: Retries;
   readonly #hedging: Hedging;
-  readonly #linger: FrameBatcher;
+  readonly #frameBatcher: FrameBatcher;
   readonly #stragglers = new Stragglers();
-  #closed: Promise<void> | undefined;
-  #drained: (() => void) | undefined;
+  #closePromise: Promise<void> | undefined;
+  #resolveClose: (() => void) | undefined;
   /** The last event loop iteration in which a reply was used to mark replicas as alive. */
-  #livenessTurn = -1;
+  #lastLivenessIteration = -1;
 
   constructor(options: EngineOptions, deps: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     this.events = new Events(deps.clock);
     this.#clock = new CachedClock(deps.clock);
     this.#observers = new Observers(options, deps, () => this.nodes.clusterName);
-    this.#time = new ClusterClock(deps.client, () => deps.random.hex64());
+    this.#clusterClock = new ClusterClock(deps.client, () => deps.random.hex64());
     this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry) =>
       entry instanceof Straggler ? this.#stragglerTimedOut(entry) : this.#timerFired(entry),
     );
@@ -82,16 +102,16 @@ export class Engine implements AttemptSink, AdmissionHandler {
       deadlines: this.#deadlines,
       otherReplica: (call) => this.nodes.routeHedge(call, this.now()),
       retried: (call, reason, pauseMs) => this.#observers.retried(this.events, call, reason, pauseMs),
-      send: (call, channel) => this.#attempt(call, this.exactNow(), channel),
-      fail: (call, error) => this.#reject(call, failures.outcomeOf(call, error)),
+      send: (call, channel) => this.#startAttempt(call, this.exactNow(), channel),
+      fail: (call, error) => this.#reject(call, failures.finalCallError(call, error)),
     });
     this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.pacing.waits);
     this.#admission = new AdmissionQueue(options, deps.clock, this.events, this);
     this.#retries = new Retries(options.retryBudget, deps.random);
     this.#hedging = new Hedging(options.hedge);
-    this.#linger = new FrameBatcher(options.lingerMs, deps.clock);
-    const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#linger };
-    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#time);
+    this.#frameBatcher = new FrameBatcher(options.lingerMs, deps.clock);
+    const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#frameBatcher };
+    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#clusterClock);
   }
 
   /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */
@@ -106,7 +126,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   /** Gives later writes a timestamp above `time`, unless `time` is beyond the allowed clock skew. */
   advancePast(time: Micros): void {
-    this.#time.advancePast(time, this.now());
+    this.#clusterClock.advancePast(time, this.now());
   }
 
   /** @param isExtendable - whether the call is a bulk call with the default timeout, which a slow transfer extends */
@@ -122,7 +142,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
       if (signal.aborted) return this.rejectUnsent(call, failures.aborted(call, signal.reason));
       this.#aborts.watch(call, signal);
     }
-    if (now >= call.deadlineMs) this.rejectUnsent(call, failures.outOfTime(call));
+    if (now >= call.deadlineMs) this.rejectUnsent(call, failures.queueTimeoutError(call));
     else this.#admission.enter(call);
   }
 
@@ -132,17 +152,17 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   /** Refuses new calls, waits for pending calls, then closes the connections. */
   close(): Promise<void> {
-    this.#closed ??= new Promise<void>((resolve) => {
-      this.#drained = resolve;
+    this.#closePromise ??= new Promise<void>((resolve) => {
+      this.#resolveClose = resolve;
       this.#admission.close();
       this.pacing.close();
       this.#checkDrained();
     });
-    return this.#closed;
+    return this.#closePromise;
   }
 
   begin(call: Call): void {
-    this.#attempt(call);
+    this.#startAttempt(call);
   }
 
   wait(call: Call): void {
@@ -158,14 +178,14 @@ export class Engine implements AttemptSink, AdmissionHandler {
     call.phase = 'ended';
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#deadlines.cancel(call);
-    fail(call, error);
+    deliverError(call, error);
     this.#observers.ended(call, error, this.now());
     if (wasQueued) this.#admission.admit();
     this.#checkDrained();
   }
 
   sent(attempt: CallAttempt, calls: number): void {
-    allowForBurst(attempt, this.#attemptTimeoutMs, calls);
+    extendTimeoutForBatch(attempt, this.#attemptTimeoutMs, calls);
     attempt.call.unresolved += 1;
     this.#scheduleTimer(attempt.call);
   }
@@ -173,37 +193,39 @@ export class Engine implements AttemptSink, AdmissionHandler {
   replied(attempt: CallAttempt, reply: Reply): void {
     const { call } = attempt;
     attempt.hasEnded = true;
-    const wasInFlight = this.#report(attempt, classifyReply(reply));
+    const wasInFlight = this.#recordOutcome(attempt, classifyReply(reply));
     this.pacing.replied(attempt, reply, this.now());
     this.transfers.replied(attempt, reply, this.now());
     if (call.phase === 'ended') return;
-    if (reply.kind === 'error') return this.#refused(attempt, reply, wasInFlight);
-    this.#time.advancePast(call.newestTimeIn(reply), this.now());
-    if (this.#livenessTurn !== this.#clock.turn) this.#recordLiveReplicas(reply);
-    if (answer(call, reply)) {
+    if (reply.kind === 'error') return this.#handleErrorReply(attempt, reply, wasInFlight);
+    this.#clusterClock.advancePast(call.newestTimeIn(reply), this.now());
+    if (this.#lastLivenessIteration !== this.#clock.turn) this.#recordLiveReplicas(reply);
+    if (deliverReply(call, reply)) {
       if (attempt.isHedge) this.#observers.meters.hedgesWon += 1;
       this.#retries.succeeded();
       this.#finish(call);
-    } else if (wasInFlight) this.#attemptFailed(call, failures.wrongAnswer(call, attempt.channel.name, reply.kind));
+    } else if (wasInFlight)
+      this.#attemptFailed(call, failures.unexpectedReplyError(call, attempt.channel.name, reply.kind));
   }
 
   lost(attempt: CallAttempt, sent: boolean, reason: Error, wasStale: boolean): void {
     const { call } = attempt;
     attempt.hasEnded = true;
-    // All connections can go stale in one pause, which says nothing about their nodes and must not use up the attempts.
+    // A long pause of this process can break all connections at once. The nodes are not at fault, so such a loss counts
+    // against neither their circuit breakers nor the call's attempt limit.
     const counts = sent && !wasStale;
-    if (!this.#report(attempt, counts ? 'lost' : 'nothing') || call.phase === 'ended') return;
+    if (!this.#recordOutcome(attempt, counts ? 'lost' : 'nothing') || call.phase === 'ended') return;
     if (!counts && !(sent && attempt.isHedge)) call.tries -= 1;
     const failure = failures.connectionLost(call, attempt.channel.name, sent, reason);
     this.#attemptFailed(call, failure, counts ? 'connectionLost' : 'unsent');
   }
 
   expired({ call }: CallAttempt): void {
-    if (call.phase !== 'ended') this.#reject(call, failures.outcomeOf(call, failures.outOfTime(call)));
+    if (call.phase !== 'ended') this.#reject(call, failures.finalCallError(call, failures.queueTimeoutError(call)));
   }
 
   /** @param granted - the node at which the call's turn has come, after a wait for its rate limit */
-  #attempt(call: Call, now = this.now(), granted?: AttemptChannel): void {
+  #startAttempt(call: Call, now = this.now(), granted?: AttemptChannel): void {
     const channel = granted ?? this.nodes.route(call, now);
     if (granted === undefined && channel !== undefined && this.pacing.holds(call, channel, now)) return;
     call.tries += 1;
@@ -222,26 +244,27 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #send(call: Call, channel: AttemptChannel, now: number): CallAttempt {
     const leftMs = call.deadlineMs - now;
     const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
-    const attempt = beginAttempt(call, channel, waitLimitMs, now, this.#time);
+    const attempt = beginAttempt(call, channel, waitLimitMs, now, this.#clusterClock);
     this.#observers.meters.attempts += 1;
-    this.#linger.began(attempt);
+    this.#frameBatcher.began(attempt);
     channel.send(attempt);
     return attempt;
   }
 
-  #refused(attempt: CallAttempt, reply: ErrorReply, wasInFlight: boolean): void {
+  #handleErrorReply(attempt: CallAttempt, reply: ErrorReply, wasInFlight: boolean): void {
     const { call } = attempt;
     const { error } = reply;
-    savePushback(attempt, error, this.now());
+    recordRetryAfter(attempt, error, this.now());
     const isCutOff = this.nodes.recordCutOff(attempt, error, this.now());
     if (error.definite) call.unresolved -= 1;
     call.hasCountedError = error.code !== 'THROTTLED' && error.reason !== 'stopping';
     if (isRateLimit(error) && !hasPendingAttempt(call)) this.#retries.ended(call);
-    if (failures.isAnswer(error.code)) {
+    if (failures.isFinalErrorCode(error.code)) {
       this.#retries.succeeded();
-      return this.#reject(call, toAnswerError(reply, call.failedKey(reply), call.expectsAbsent));
+      return this.#reject(call, errorFromReply(reply, call.failedKey(reply), call.expectsAbsent));
     }
-    // A call that got TOO_OLD was waiting for this late reply, which may allow it to restart.
+    // Another attempt of this call was rejected with TOO_OLD. If this late reply confirms that nothing was applied, the
+    // call can now restart with a new operation ID.
     if (call.phase === 'backingOff' && call.failure?.code === 'TOO_OLD')
       return this.#restartWithNewId(call, call.failure);
     // An attempt that timed out has been handled already, and a pending one may still succeed.
@@ -257,14 +280,14 @@ export class Engine implements AttemptSink, AdmissionHandler {
    * the late reply to an earlier attempt can still tell the outcome.
    */
   #restartWithNewId(call: Call, failure: FulcrumError): void {
-    const isAbove = failure.floor === undefined || this.#time.advancePast(failure.floor, this.now());
+    const isAbove = failure.floor === undefined || this.#clusterClock.advancePast(failure.floor, this.now());
     const mayTry = call.unresolved === 0 && isAbove && this.now() < call.deadlineMs;
-    if (mayTry && call.restartWithNewId()) this.#attempt(call);
-    else if (mayAnswerLate(call)) this.#pause(call, failure, call.deadlineMs);
-    else this.#reject(call, failures.outcomeOf(call, failure));
+    if (mayTry && call.restartWithNewId()) this.#startAttempt(call);
+    else if (mayAnswerLate(call)) this.#startBackoff(call, failure, call.deadlineMs);
+    else this.#reject(call, failures.finalCallError(call, failure));
   }
 
-  #pause(call: Call, failure: FulcrumError, untilMs: number): void {
+  #startBackoff(call: Call, failure: FulcrumError, untilMs: number): void {
     call.phase = 'backingOff';
     call.failure = failure;
     this.#deadlines.schedule(call, untilMs);
@@ -277,15 +300,15 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
     const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
-    if (pauseMs === undefined) return this.#reject(call, failures.outcomeOf(call, failure));
+    if (pauseMs === undefined) return this.#reject(call, failures.finalCallError(call, failure));
     if (!call.awaitsRetryBudget && why !== 'noNode') this.#observers.retried(this.events, call, failure, pauseMs);
-    if (pauseMs === 0) return this.#attempt(call);
-    this.#pause(call, failure, this.now() + pauseMs);
+    if (pauseMs === 0) return this.#startAttempt(call);
+    this.#startBackoff(call, failure, this.now() + pauseMs);
   }
 
   #stragglerTimedOut(straggler: Straggler): void {
     this.#stragglers.drop(straggler);
-    this.#report(straggler.attempt, 'failed');
+    this.#recordOutcome(straggler.attempt, 'failed');
     straggler.attempt.channel.forget(straggler.attempt);
   }
 
@@ -294,13 +317,13 @@ export class Engine implements AttemptSink, AdmissionHandler {
     switch (call.phase) {
       case 'queued':
         if (this.pacing.extendIfPaced(call)) return this.wait(call);
-        return this.rejectUnsent(call, failures.outOfTime(call));
+        return this.rejectUnsent(call, failures.queueTimeoutError(call));
       case 'paced':
         return this.pacing.expire(call);
       case 'inFlight':
-        return this.#overdue(call);
+        return this.#handleInFlightTimer(call);
       case 'backingOff':
-        if (this.#retries.isDue(call, this.now())) return this.#attempt(call);
+        if (this.#retries.isDue(call, this.now())) return this.#startAttempt(call);
         return this.#retryOrFail(call, call.failure!, 'awaitingBudget');
       case 'new':
       case 'throttled':
@@ -311,18 +334,18 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   /** Handles the timer of a call in flight, which fires for an attempt timeout, the call's deadline, or a hedge. */
-  #overdue(call: Call): void {
+  #handleInFlightTimer(call: Call): void {
     const now = this.now();
-    if (this.transfers.keepWaiting(call, now)) return this.#deadlines.schedule(call, now + PIPE_BEAT_MS);
+    if (this.transfers.keepWaiting(call, now)) return this.#deadlines.schedule(call, now + PIPE_HEARTBEAT_MS);
     let late = call.last!;
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
       // An attempt that is still queued cannot time out.
       if (!isPending(attempt) || attempt.sentMs === 0) continue;
       late = attempt;
-      if (isLate(attempt, this.#attemptTimeoutMs, now)) this.#report(attempt, 'failed');
+      if (hasAttemptTimedOut(attempt, this.#attemptTimeoutMs, now)) this.#recordOutcome(attempt, 'failed');
     }
-    const failure = (): FulcrumError => failures.unanswered(call, late.channel.name, now - late.sentMs);
-    if (now >= call.deadlineMs) return this.#reject(call, failures.outcomeOf(call, failure()));
+    const failure = (): FulcrumError => failures.attemptTimeoutError(call, late.channel.name, now - late.sentMs);
+    if (now >= call.deadlineMs) return this.#reject(call, failures.finalCallError(call, failure()));
     if (!hasPendingAttempt(call)) return this.#retryOrFail(call, failure(), 'timedOut');
     this.#hedge(call, now);
     this.#scheduleTimer(call);
@@ -348,7 +371,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#deadlines.schedule(call, Math.min(nextCheckMs(call, this.#attemptTimeoutMs, now), hedgeMs, call.deadlineMs));
   }
 
-  #aborted(call: Call, reason: unknown): void {
+  #handleAbort(call: Call, reason: unknown): void {
     switch (call.phase) {
       case 'new':
       case 'throttled':
@@ -358,7 +381,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
       case 'inFlight':
       case 'backingOff': {
         const error = failures.aborted(call, reason);
-        for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#report(attempt, 'nothing');
+        for (let attempt = call.last; attempt !== null; attempt = attempt.previous)
+          this.#recordOutcome(attempt, 'nothing');
         return this.#reject(call, error);
       }
       case 'shed':
@@ -368,7 +392,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #reject(call: Call, error: FulcrumError): void {
-    fail(call, error);
+    deliverError(call, error);
     this.#finish(call, error);
   }
 
@@ -389,29 +413,29 @@ export class Engine implements AttemptSink, AdmissionHandler {
   #releaseAttempt(attempt: CallAttempt): void {
     const straggler = isPending(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
     if (straggler !== undefined) return this.#deadlines.schedule(straggler, attempt.sentMs + attempt.waitLimitMs);
-    this.#report(attempt, 'nothing');
+    this.#recordOutcome(attempt, 'nothing');
     attempt.channel.forget(attempt);
   }
 
-  #report(attempt: CallAttempt, verdict: AttemptOutcome): boolean {
+  #recordOutcome(attempt: CallAttempt, verdict: AttemptOutcome): boolean {
     if (!isPending(attempt)) return false;
     const now = this.now();
-    this.#linger.ended(attempt, now);
-    return report(attempt, verdict, now, this.#hedging);
+    this.#frameBatcher.ended(attempt, now);
+    return recordAttemptOutcome(attempt, verdict, now, this.#hedging);
   }
 
   /** Marks the replicas that took part in this reply as alive. Runs at most once per event loop iteration. */
   #recordLiveReplicas(reply: Reply): void {
-    this.#livenessTurn = this.#clock.turn;
+    this.#lastLivenessIteration = this.#clock.turn;
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());
   }
 
   #checkDrained(): void {
-    if (this.#drained === undefined || !this.#admission.isEmpty) return;
+    if (this.#resolveClose === undefined || !this.#admission.isEmpty) return;
     this.#deadlines.stop();
     this.nodes.stop(new Error('the client was closed'));
-    this.#drained();
-    this.#drained = undefined;
+    this.#resolveClose();
+    this.#resolveClose = undefined;
   }
 }
 
@@ -423,7 +447,7 @@ function beginAttempt(
   now: number,
   clock: ClusterClock,
 ): CallAttempt {
-  const timeoutMs = timeForNode(Math.min(waitLimitMs, call.deadlineMs - now));
+  const timeoutMs = serverTimeoutMs(Math.min(waitLimitMs, call.deadlineMs - now));
   const attempt = new CallAttempt(call, channel, call.request(timeoutMs, now, clock), waitLimitMs, call.last);
   if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
   if (!channel.validatesByReading) attempt.request = withoutValidation(attempt.request);

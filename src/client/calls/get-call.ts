@@ -10,12 +10,16 @@ import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { Call, type AttemptChannel, type CallClass, type Waiter } from '../call.js';
 import { toGetResult, type GetResult } from '../results.js';
-import { newestTime } from './newest-time.js';
+import { newestTime } from './reply-timestamp.js';
 
-const READ_CLASSES: Readonly<Record<Level, CallClass>> = { ONE: 'get ONE', QUORUM: 'get QUORUM', ALL: 'get ALL' };
+const CALL_CLASS_BY_LEVEL: Readonly<Record<Level, CallClass>> = {
+  ONE: 'get ONE',
+  QUORUM: 'get QUORUM',
+  ALL: 'get ALL',
+};
 
 /** The parameters of a read, excluding the key. */
-interface Read {
+interface ReadParams {
   readonly reservation?: Reservation | undefined;
   readonly level: Level;
   readonly allowStale: boolean;
@@ -33,11 +37,11 @@ export class GetCall extends Call {
   constructor(
     key: string,
     deadlineMs: number,
-    private readonly read: Read,
+    private readonly read: ReadParams,
     private readonly codec: ValueCodec,
     private readonly waiter: Waiter<GetResult>,
   ) {
-    super(key, deadlineMs, key.length, read.target, READ_CLASSES[read.level]);
+    super(key, deadlineMs, key.length, read.target, CALL_CLASS_BY_LEVEL[read.level]);
   }
 
   get level(): Level {

@@ -8,21 +8,21 @@ export interface HedgeSettings extends HedgeDelayOptions {
 }
 
 export class Hedging {
-  readonly #classes: readonly HedgeDelay[];
+  readonly #delaysByCallClass: readonly HedgeDelay[];
   readonly #isHedged: (call: Call) => boolean;
 
   constructor({ reads, writes, ...options }: HedgeSettings) {
-    this.#classes = CALL_CLASSES.map(() => new HedgeDelay(options));
+    this.#delaysByCallClass = CALL_CLASSES.map(() => new HedgeDelay(options));
     this.#isHedged = (call) => call.target === null && !call.waitsAtPrimary && (call.mutates ? writes : reads);
   }
 
   /** Records how long a call's first attempt took to be answered or to time out. */
   observe(call: Call, latencyMs: number, nowMs: number): void {
-    this.#classes[call.classIndex]!.observe(latencyMs, nowMs);
+    this.#delaysByCallClass[call.classIndex]!.observe(latencyMs, nowMs);
   }
 
   /** Returns the delay before the call is hedged, or undefined if it should not be hedged. */
   delayMs(call: Call, nowMs: number): number | undefined {
-    return this.#isHedged(call) ? this.#classes[call.classIndex]!.delayMs(call.hedges, nowMs) : undefined;
+    return this.#isHedged(call) ? this.#delaysByCallClass[call.classIndex]!.delayMs(call.hedges, nowMs) : undefined;
   }
 }

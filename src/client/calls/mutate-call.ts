@@ -1,6 +1,6 @@
 /** The call that puts, deletes or increments one key. */
 import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
-import { attemptsAfter } from '../../core/register/assigned-id.js';
+import { operationsAfterRestarts } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import { majority, requiredReplicas, type Level } from '../../core/level.js';
@@ -11,10 +11,10 @@ import type { Reply, Request } from '../../core/requests/request.js';
 import { Call, type AttemptChannel, type CallClass, type Waiter } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { toMutateResult, type MutateResult } from '../results.js';
-import { titleOf, type Write } from './writes.js';
-import { newestTime } from './newest-time.js';
+import { mutationName, type Write } from './writes.js';
+import { newestTime } from './reply-timestamp.js';
 
-const WRITE_CLASSES: Readonly<Record<Level, CallClass>> = {
+const CALL_CLASS_BY_LEVEL: Readonly<Record<Level, CallClass>> = {
   ONE: 'write ONE',
   QUORUM: 'write QUORUM',
   ALL: 'write ALL',
@@ -33,7 +33,7 @@ export class MutateCall extends Call {
   ) {
     const { mutation, level } = write;
     const bytes = key.length + (mutation.kind === 'put' ? mutation.value.length : 0);
-    super(key, deadlineMs, bytes, null, WRITE_CLASSES[level]);
+    super(key, deadlineMs, bytes, null, CALL_CLASS_BY_LEVEL[level]);
   }
 
   override get isSafeToRepeat(): boolean {
@@ -45,7 +45,7 @@ export class MutateCall extends Call {
   }
 
   get operation(): string {
-    return titleOf(this.write.mutation);
+    return mutationName(this.write.mutation);
   }
 
   get level(): Level {
@@ -59,13 +59,13 @@ export class MutateCall extends Call {
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { level, form, mutation, idempotencyKey, above, reservation } = this.write;
-    const operation = this.#operation ?? this.#begin(makeOperation(clock.mint(nowMs), form, mutation));
+    const operation = this.#operation ?? this.#startOperation(makeOperation(clock.mint(nowMs), form, mutation));
     return { kind: 'mutate', key: this.key, level, operation, idempotencyKey, above, reservation, timeoutMs };
   }
 
-  /** Keeps a new operation for retries, and returns its first attempt. */
-  #begin(operation: Operation): Operation {
-    const { first, later } = attemptsAfter(this.isSafeToRepeat ? 0 : this.#restarts, operation);
+  /** Saves a new operation for later retries, and returns the operation to send in the first attempt. */
+  #startOperation(operation: Operation): Operation {
+    const { first, later } = operationsAfterRestarts(this.isSafeToRepeat ? 0 : this.#restarts, operation);
     this.#operation = later;
     return first;
   }

@@ -9,11 +9,11 @@ import type { ErrorDetails } from '../../core/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { AttemptChannel, Call } from '../call.js';
-import { FairEntry, FairQueue } from '../resilience/fair-queue.js';
+import { FairQueueEntry, FairQueue } from '../resilience/fair-queue.js';
 
 const CREDIT_PER_REPLY = 1.25;
 /** One call is sent this often without credit, so that slow or lost replies cannot block the queue. */
-const PROBE_MS = 50;
+const PROBE_INTERVAL_MS = 50;
 /** Keeps clients that share a limit from retrying in step. */
 const JITTER_MS = 20;
 /** Pacing ends when the queue is empty this long after the last pause. */
@@ -26,7 +26,7 @@ export interface PacerDeps {
   readonly release: (call: Call, pacer: NodePacer) => void;
 }
 
-class PacedCall extends FairEntry {
+class PacedCall extends FairQueueEntry {
   constructor(readonly call: Call) {
     super(call.mutates && call.unresolved > 0 && call.traffic !== 'lease' ? 'outcome' : call.traffic, 1);
   }
@@ -36,12 +36,18 @@ export class NodePacer {
   pausedUntilMs = -Infinity;
   readonly #entries = new Map<Call, PacedCall>();
   readonly #queue = new FairQueue<PacedCall>();
-  /** The call whose refusal started the pause. It goes first, or cheaper calls would always take its tokens. */
-  #next: Call | undefined;
-  #credit = 0;
-  #probeMs = -Infinity;
-  /** When the first pause since the last accepted call ended. */
-  #expectedMs = Infinity;
+  /**
+   * The call whose THROTTLED reply paused the queue. This call is sent first after the pause, so that cheaper calls
+   * cannot starve it of rate limit tokens.
+   */
+  #firstRefusedCall: Call | undefined;
+  #sendCredit = 0;
+  #nextProbeAtMs = -Infinity;
+  /**
+   * When the node should have started to accept calls again, according to its `retryAfterMs`. Reset to Infinity
+   * whenever the node accepts a call.
+   */
+  #expectedResumeAtMs = Infinity;
   #timer: Timer | undefined;
 
   /** @param refusal - the node's latest refusal, which is the error of the calls that cannot wait */
@@ -70,29 +76,29 @@ export class NodePacer {
 
   /** Whether the node has refused everything for so long that even calls without a deadline should fail. */
   isStalled(nowMs: number): boolean {
-    return nowMs - this.#expectedMs > OPERATION_LIFETIME_MS;
+    return nowMs - this.#expectedResumeAtMs > OPERATION_LIFETIME_MS;
   }
 
   accepted(): void {
-    this.#credit += CREDIT_PER_REPLY;
-    this.#expectedMs = Infinity;
+    this.#sendCredit += CREDIT_PER_REPLY;
+    this.#expectedResumeAtMs = Infinity;
     this.#schedule();
   }
 
   refused(call: Call, refusal: ErrorDetails, nowMs: number): void {
     this.refusal = refusal;
-    const untilMs = nowMs + (refusal.retryAfterMs ?? PROBE_MS);
+    const untilMs = nowMs + (refusal.retryAfterMs ?? PROBE_INTERVAL_MS);
     if (nowMs >= this.pausedUntilMs) {
-      this.#next = call;
+      this.#firstRefusedCall = call;
       this.pausedUntilMs = untilMs + this.deps.random.unit() * JITTER_MS;
     }
     if (call.traffic === 'lease') this.pausedUntilMs = Math.min(this.pausedUntilMs, untilMs);
-    this.#probeMs = this.pausedUntilMs;
-    this.#expectedMs = Math.min(this.#expectedMs, untilMs);
+    this.#nextProbeAtMs = this.pausedUntilMs;
+    this.#expectedResumeAtMs = Math.min(this.#expectedResumeAtMs, untilMs);
     this.#schedule();
   }
 
-  /** Queues a call. One that has already had its turn returns to the front of its class. */
+  /** Queues a call. A call that was queued before goes to the front of its traffic class. */
   add(call: Call): void {
     const entry = new PacedCall(call);
     this.#entries.set(call, entry);
@@ -111,37 +117,37 @@ export class NodePacer {
     return true;
   }
 
-  #dueMs(): number {
-    return this.#credit >= 1 ? this.pausedUntilMs : this.#probeMs;
+  #nextSendAtMs(): number {
+    return this.#sendCredit >= 1 ? this.pausedUntilMs : this.#nextProbeAtMs;
   }
 
   #schedule(): void {
     this.#timer?.cancel();
     if (this.size === 0) return;
     const { clock } = this.deps;
-    const waitMs = this.#dueMs() - clock.monotonicMs();
-    // A long pause is interrupted to notice a failed node.
-    if (waitMs > 0) this.#timer = clock.setTimer(Math.min(waitMs, PROBE_MS), this.#serve);
-    else clock.defer(this.#serve);
+    const waitMs = this.#nextSendAtMs() - clock.monotonicMs();
+    // Wake up periodically during a long wait, to check whether the node has failed.
+    if (waitMs > 0) this.#timer = clock.setTimer(Math.min(waitMs, PROBE_INTERVAL_MS), this.#releaseDueCalls);
+    else clock.defer(this.#releaseDueCalls);
   }
 
-  readonly #serve = (): void => {
+  readonly #releaseDueCalls = (): void => {
     const nowMs = this.deps.clock.monotonicMs();
     for (let left = this.size; left > 0 && this.size > 0; left -= 1) {
-      if (nowMs < this.#dueMs() && this.isUsable(nowMs)) break;
-      const call = this.#shift();
+      if (nowMs < this.#nextSendAtMs() && this.isUsable(nowMs)) break;
+      const call = this.#dequeueCall();
       this.deps.release(call, this);
       if (call.phase === 'ended') continue;
-      this.#credit = Math.max(0, this.#credit - 1);
-      this.#probeMs = nowMs + PROBE_MS;
+      this.#sendCredit = Math.max(0, this.#sendCredit - 1);
+      this.#nextProbeAtMs = nowMs + PROBE_INTERVAL_MS;
     }
     this.#schedule();
   };
 
-  #shift(): Call {
-    const next = this.#next;
+  #dequeueCall(): Call {
+    const next = this.#firstRefusedCall;
     if (next !== undefined && this.#queue.first!.traffic !== 'lease') {
-      this.#next = undefined;
+      this.#firstRefusedCall = undefined;
       if (this.delete(next)) return next;
     }
     const { call } = this.#queue.shift()!;

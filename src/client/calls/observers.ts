@@ -23,18 +23,18 @@ export interface ObserverDeps {
 }
 
 export class Observers {
-  readonly meters = new Meters();
-  readonly #counts: boolean;
+  readonly meters = new ClientCounters();
+  readonly #isMetricsEnabled: boolean;
   readonly #hook: CallHook | undefined;
   /** A cache with one entry per combination of operation and level. */
-  readonly #kinds: Kind[] = [];
+  readonly #spanTemplates: SpanTemplate[] = [];
 
   constructor(
     { metrics, onCall }: ObserverOptions,
     private readonly deps: ObserverDeps,
     private readonly clusterName: () => string | undefined,
   ) {
-    this.#counts = metrics;
+    this.#isMetricsEnabled = metrics;
     this.#hook = onCall;
   }
 
@@ -55,51 +55,56 @@ export class Observers {
     if (this.#hook === undefined) return;
     call.context = this.deps.contexts.current();
     try {
-      call.observer = this.#hook(this.#startOf(call)) ?? null;
+      call.observer = this.#hook(this.#buildStartEvent(call)) ?? null;
     } catch (error) {
-      this.#throwOutside(error);
+      this.#rethrowAsync(error);
     }
   }
 
   ended(call: Call, error: FulcrumError | undefined, nowMs: number): void {
-    if (this.#counts) this.meters.ended(call, error, nowMs);
+    if (this.#isMetricsEnabled) this.meters.ended(call, error, nowMs);
     const { observer } = call;
     if (observer === null) return;
     call.observer = null;
     try {
-      call.context!.run(() => observer(new Ended(call, error, nowMs - call.startedMs)));
+      call.context!.run(() => observer(new CallEndEvent(call, error, nowMs - call.startedMs)));
     } catch (thrown) {
-      this.#throwOutside(thrown);
+      this.#rethrowAsync(thrown);
     }
   }
 
-  #startOf({ operation, level, reportedKey: key }: Call): CallStart {
+  #buildStartEvent({ operation, level, reportedKey: key }: Call): CallStart {
     const cluster = this.clusterName();
-    let kind = this.#kinds.find((one) => one.operation === operation && one.level === level && one.cluster === cluster);
-    if (kind === undefined) this.#kinds.push((kind = new Kind(operation, level, cluster)));
+    let kind = this.#spanTemplates.find(
+      (one) => one.operation === operation && one.level === level && one.cluster === cluster,
+    );
+    if (kind === undefined) this.#spanTemplates.push((kind = new SpanTemplate(operation, level, cluster)));
     return { name: kind.name, key, attributes: kind.attributes };
   }
 
-  #throwOutside(error: unknown): void {
+  #rethrowAsync(error: unknown): void {
     this.deps.clock.defer(() => {
       throw error;
     });
   }
 }
 
-/** Passes a reply to the call in its caller's context, because the caller's next call, as in a batch, may start there. */
-export function answer(call: Call, reply: Reply): boolean {
+/**
+ * Delivers a reply in the caller's async context. The reply handler may start another call, as batches do, and that
+ * call must inherit the context.
+ */
+export function deliverReply(call: Call, reply: Reply): boolean {
   return call.context === null ? call.answer(reply) : call.context.run(call.answer.bind(call, reply));
 }
 
-/** Like {@link answer}, for an error. */
-export function fail(call: Call, error: FulcrumError): void {
+/** Like {@link deliverReply}, for an error. */
+export function deliverError(call: Call, error: FulcrumError): void {
   if (call.context === null) call.fail(error);
   else call.context.run(call.fail.bind(call, error));
 }
 
 /** The span name and attributes shared by all calls with the same operation and level. */
-class Kind {
+class SpanTemplate {
   readonly name: string;
   readonly attributes: Attributes;
 
@@ -120,7 +125,7 @@ class Kind {
  * The outcome of a call, as passed to the `onCall` hook. Its tracing attributes are expensive, so they are built
  * lazily.
  */
-class Ended implements CallEnd {
+class CallEndEvent implements CallEnd {
   constructor(
     private readonly call: Call,
     readonly error: FulcrumError | undefined,
@@ -141,7 +146,7 @@ class Ended implements CallEnd {
   }
 }
 
-class ClassMeter {
+class CallClassStats {
   readonly failed = new Map<ErrorCode, number>();
   readonly latency = new LatencyCounts();
   maxMs = 0;
@@ -153,21 +158,21 @@ class ClassMeter {
 }
 
 /** The client's counters. Recording a call takes a few additions and no allocation. */
-class Meters {
+class ClientCounters {
   attempts = 0;
   retries = 0;
   hedges = 0;
   hedgesWon = 0;
-  readonly #classes = CALL_CLASSES.map(() => new ClassMeter());
+  readonly #statsByCallClass = CALL_CLASSES.map(() => new CallClassStats());
 
   ended(call: Call, error: FulcrumError | undefined, nowMs: number): void {
-    const meter = this.#classes[call.classIndex]!;
+    const meter = this.#statsByCallClass[call.classIndex]!;
     if (error === undefined) meter.record(nowMs - call.startedMs);
     else meter.failed.set(error.code, (meter.failed.get(error.code) ?? 0) + 1);
   }
 
   calls(): CallMetrics[] {
-    return this.#classes.flatMap((meter, index) =>
+    return this.#statsByCallClass.flatMap((meter, index) =>
       meter.latency.count + meter.failed.size > 0 ? [callMetrics(CALL_CLASSES[index]!, meter)] : [],
     );
   }
@@ -175,7 +180,7 @@ class Meters {
 
 /** Builds the result of `client.metrics()`. `now` holds the admission queue's current counts. */
 export function metricsOf(
-  meters: Meters,
+  meters: ClientCounters,
   now: Pick<ClientMetrics, 'throttled' | 'inFlight' | 'waiting'>,
   nodes: readonly NodeMetrics[],
 ): ClientMetrics {
@@ -184,7 +189,7 @@ export function metricsOf(
   return { calls: meters.calls(), attempts, retries, hedges, hedgesWon, throttled, inFlight, waiting, nodes };
 }
 
-function callMetrics(callClass: CallClass, meter: ClassMeter): CallMetrics {
+function callMetrics(callClass: CallClass, meter: CallClassStats): CallMetrics {
   const [operation, level = null] = callClass.split(' ') as [CallMetrics['operation'], Level?];
   const { failed, latency } = meter;
   return {
@@ -196,7 +201,7 @@ function callMetrics(callClass: CallClass, meter: ClassMeter): CallMetrics {
   };
 }
 
-function summaryOf({ latency, maxMs }: ClassMeter): LatencySummary {
+function summaryOf({ latency, maxMs }: CallClassStats): LatencySummary {
   const quantile = (q: number): number => Math.min(maxMs, latency.quantileMs(q) ?? 0);
   const { belowMs, counts } = latency.latency();
   return {

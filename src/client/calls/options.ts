@@ -212,19 +212,23 @@ export interface UpdateOptions extends CallOptions {
   readonly ttlMs?: number | undefined;
 }
 
-export const CALL: OptionNames<CallOptions> = { level: true, timeoutMs: true, signal: true };
-export const GET: OptionNames<GetOptions> = { ...CALL, allowStale: true, knownVersion: true };
-export const RESOLVE: OptionNames<Omit<CallOptions, 'level'>> = { timeoutMs: true, signal: true };
-const MUTATE: OptionNames<MutateOptions> = { ...CALL, opId: true };
-export const PUT: OptionNames<PutOptions> = { ...MUTATE, ttlMs: true };
-export const PUT_MANY: OptionNames<PutManyOptions> = { ...CALL, ttlMs: true };
-export const COMPARE_AND_SET: OptionNames<CompareAndSetOptions> = { ...PUT, expect: true, keepExpiry: true };
-export const DELETE: OptionNames<DeleteOptions> = { ...MUTATE, expect: true };
-export const UPDATE: OptionNames<UpdateOptions> = { ...MUTATE, attempts: true, ttlMs: true };
-export const INCREMENT: OptionNames<IncrementOptions> = { ...PUT, min: true, max: true };
-export const SESSION: OptionNames<SessionOptions> = { token: true, keysMax: true };
+export const CALL_OPTION_NAMES: OptionNames<CallOptions> = { level: true, timeoutMs: true, signal: true };
+export const GET_OPTION_NAMES: OptionNames<GetOptions> = { ...CALL_OPTION_NAMES, allowStale: true, knownVersion: true };
+export const RESOLVE_OPTION_NAMES: OptionNames<Omit<CallOptions, 'level'>> = { timeoutMs: true, signal: true };
+const MUTATE_OPTION_NAMES: OptionNames<MutateOptions> = { ...CALL_OPTION_NAMES, opId: true };
+export const PUT_OPTION_NAMES: OptionNames<PutOptions> = { ...MUTATE_OPTION_NAMES, ttlMs: true };
+export const PUT_MANY_OPTION_NAMES: OptionNames<PutManyOptions> = { ...CALL_OPTION_NAMES, ttlMs: true };
+export const COMPARE_AND_SET_OPTION_NAMES: OptionNames<CompareAndSetOptions> = {
+  ...PUT_OPTION_NAMES,
+  expect: true,
+  keepExpiry: true,
+};
+export const DELETE_OPTION_NAMES: OptionNames<DeleteOptions> = { ...MUTATE_OPTION_NAMES, expect: true };
+export const UPDATE_OPTION_NAMES: OptionNames<UpdateOptions> = { ...MUTATE_OPTION_NAMES, attempts: true, ttlMs: true };
+export const INCREMENT_OPTION_NAMES: OptionNames<IncrementOptions> = { ...PUT_OPTION_NAMES, min: true, max: true };
+export const SESSION_OPTION_NAMES: OptionNames<SessionOptions> = { token: true, keysMax: true };
 
-export const NEAR_CACHE: OptionNames<NearCacheOptions> = {
+export const NEAR_CACHE_OPTION_NAMES: OptionNames<NearCacheOptions> = {
   maxEntries: true,
   maxBytes: true,
   maxAgeMs: true,
@@ -232,9 +236,9 @@ export const NEAR_CACHE: OptionNames<NearCacheOptions> = {
   fallbackMs: true,
   watch: true,
 };
-export const HEDGE: OptionNames<HedgeOption> = { ...HEDGE_DELAY_OPTIONS, reads: true, writes: true };
-export const THROTTLE: OptionNames<ThrottleOption> = { ...THROTTLE_OPTIONS, perByte: true };
-export const CLIENT: OptionNames<ClientOptions> = {
+export const HEDGE_OPTION_NAMES: OptionNames<HedgeOption> = { ...HEDGE_DELAY_OPTIONS, reads: true, writes: true };
+export const THROTTLE_OPTION_NAMES: OptionNames<ThrottleOption> = { ...THROTTLE_OPTIONS, perByte: true };
+export const CLIENT_OPTION_NAMES: OptionNames<ClientOptions> = {
   level: true,
   timeoutMs: true,
   attemptTimeoutMs: true,

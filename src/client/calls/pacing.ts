@@ -6,7 +6,7 @@ import type { Reply } from '../../core/requests/request.js';
 import type { TimerWheel } from '../timer-wheel.js';
 import { classifyReply } from './attempt-outcomes.js';
 import { NodePacer, type PacerDeps } from './node-pacer.js';
-import { RateWaits } from './rate-waits.js';
+import { RateLimitDeadlines } from './rate-limit-deadlines.js';
 
 export interface PacingOptions {
   readonly timeoutMs: number;
@@ -24,7 +24,7 @@ interface PacingDeps extends Omit<PacerDeps, 'release'> {
 }
 
 export class Pacing {
-  readonly waits = new RateWaits();
+  readonly waits = new RateLimitDeadlines();
   readonly #pacers = new Map<AttemptChannel, NodePacer>();
 
   constructor(
@@ -42,7 +42,10 @@ export class Pacing {
     call.restartedTimeoutMs = isShared ? timeoutMs : Math.min(call.deadlineMs - nowMs, OPERATION_LIFETIME_MS);
   }
 
-  /** Restarts the timeout of a call that may outwait a node's rate limit, if one applies. Returns whether it did. */
+  /**
+   * Restarts the call's timeout if a node is rate limiting this client and the call may wait beyond its timeout.
+   * Returns whether the timeout was restarted.
+   */
   extendIfPaced(call: Call): boolean {
     if (call.restartedTimeoutMs === 0) return false;
     const nowMs = this.deps.clock.monotonicMs();
@@ -59,17 +62,18 @@ export class Pacing {
     return false;
   }
 
-  /** Takes over a call whose node is limiting this client. Returns false if the call can be sent now. */
+  /** Queues or fails the call if its node is rate limiting this client. Returns false if the call can be sent now. */
   holds(call: Call, channel: AttemptChannel, nowMs: number): boolean {
-    // A lease renewal queues only once it is refused, because the pause may be for a far more expensive call.
+    // Send lease renewals without queueing first: the node may have throttled a far more expensive call and still
+    // accept a renewal.
     if (call.traffic === 'lease' || !this.limits(channel, nowMs)) return false;
-    this.#hold(call, channel, nowMs);
+    this.#enqueueOrFail(call, channel, nowMs);
     return true;
   }
 
   replied(attempt: CallAttempt, reply: Reply, nowMs: number): void {
     if (classifyReply(reply) === 'answered') this.waits.answered(attempt, nowMs);
-    if (reply.kind === 'error' && isRateLimit(reply.error)) this.#refused(attempt, reply.error, nowMs);
+    if (reply.kind === 'error' && isRateLimit(reply.error)) this.#recordRateLimitError(attempt, reply.error, nowMs);
     else this.#pacers.get(attempt.channel)?.accepted();
   }
 
@@ -82,10 +86,10 @@ export class Pacing {
     if (!attempt.isHedge) call.tries -= 1;
     if (call.last === attempt) call.last = attempt.previous;
     if (moves) this.#send(call, other);
-    else this.#hold(call, channel, nowMs);
+    else this.#enqueueOrFail(call, channel, nowMs);
   }
 
-  #refused({ call, channel }: CallAttempt, refusal: ErrorDetails, nowMs: number): void {
+  #recordRateLimitError({ call, channel }: CallAttempt, refusal: ErrorDetails, nowMs: number): void {
     const pacer =
       this.#pacers.get(channel) ?? new NodePacer(channel, refusal, { ...this.deps, release: this.#release });
     this.#pacers.set(channel, pacer);
@@ -93,7 +97,7 @@ export class Pacing {
   }
 
   /** Queues a call for a node that limits this client, or fails the call if it cannot wait for the pause to end. */
-  #hold(call: Call, channel: AttemptChannel, nowMs: number): void {
+  #enqueueOrFail(call: Call, channel: AttemptChannel, nowMs: number): void {
     const pacer = this.#pacers.get(channel)!;
     const latestMs = this.waits.latestMs(call);
     if (pacer.pausedUntilMs > latestMs || (call.wasPaced && pacer.isStalled(nowMs))) return this.#fail(call, pacer);

@@ -26,7 +26,7 @@ type Nullable<Fields> = { readonly [Name in keyof Fields]: Fields[Name] | null }
 /** What `putMany` accepts as a {@link PutEntry}. Entries are often database rows, so null counts as not set. */
 export interface PutRow<Value = unknown> extends Pick<PutEntry<Value>, 'key' | 'value'>, Nullable<EntryOptions> {}
 
-export const PUT_ENTRY: OptionNames<PutEntry> = {
+export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutEntry> = {
   key: true,
   value: true,
   ttlMs: true,
@@ -110,7 +110,7 @@ const KEEP_EXPIRY_ADVICE = 'the expiry is replaced. To keep it, set expect and o
 
 function warnOfUnknownFields({ warn }: Dispatch, entry: PutRow): void {
   for (const name in entry) {
-    if (Object.hasOwn(PUT_ENTRY, name) || Reflect.get(entry, name) === undefined) continue;
+    if (Object.hasOwn(PUT_ENTRY_FIELD_NAMES, name) || Reflect.get(entry, name) === undefined) continue;
     const valid = 'An entry takes key, value, ttlMs, opId, expect and keepExpiry';
     warn('FULCRUM_IGNORED_ENTRY_FIELD', `putMany ignores the field "${name}" of an entry. ${valid}.`);
   }

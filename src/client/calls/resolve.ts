@@ -1,9 +1,9 @@
 /** Determines the outcome of a write whose reply was lost (docs/protocol.md rules 20 and 21). */
 import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
-import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
+import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
-import { LOOK_UP, makeOperation } from '../../core/register/operation.js';
+import { OUTCOME_LOOKUP, makeOperation } from '../../core/register/operation.js';
 import { isHandle, parseHandle, type OperationIdentity } from '../../core/register/operation-id.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -82,7 +82,7 @@ export class ResolveCall extends Call {
       'idempotencyKey' in this.writeRef
         ? [clock.mint(nowMs), this.writeRef.idempotencyKey]
         : [this.writeRef.operation.id, null];
-    const operation = makeOperation(id, 'consensus', LOOK_UP);
+    const operation = makeOperation(id, 'consensus', OUTCOME_LOOKUP);
     return { kind: 'mutate', key: this.key, level: this.level, operation, idempotencyKey, timeoutMs };
   }
 
@@ -98,7 +98,7 @@ export class ResolveCall extends Call {
    */
   fail(error: FulcrumError): void {
     const reported = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
-    if (isOutcome(reported)) this.waiter.resolve(reported);
+    if (describesWriteOutcome(reported)) this.waiter.resolve(reported);
     else this.waiter.reject(reported);
   }
 
@@ -113,7 +113,7 @@ export class ResolveCall extends Call {
 
 const OUTCOME_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD', 'OUTCOME_UNKNOWN'];
 
-function isOutcome({ code }: FulcrumError): boolean {
+function describesWriteOutcome({ code }: FulcrumError): boolean {
   return OUTCOME_CODES.includes(code);
 }
 
@@ -129,7 +129,7 @@ export async function resolve(key: string, writeRef: WriteRef, deps: ResolveDeps
   if (!(first instanceof FulcrumError)) {
     return { key, outcome: 'applied', version: first.version, receipt: first.receipt, reason: undefined };
   }
-  if (first.code !== 'CONDITION_FAILED') return unknown(key, withoutNestedClaim(first.message));
+  if (first.code !== 'CONDITION_FAILED') return unknownResolution(key, removeNoEffectClaim(first.message));
   const isLww = 'operation' in writeRef && writeRef.operation.form !== 'consensus';
   if (!isLww) return { key, outcome: 'notApplied', version: undefined, receipt: first.receipt, reason: undefined };
   return resolveOnAllReplicas(key, writeRef, deps);
@@ -148,10 +148,10 @@ async function resolveOnAllReplicas(key: string, writeRef: WriteRef, deps: Resol
     throw error;
   });
   const receipt = last instanceof FulcrumError && last.code === 'CONDITION_FAILED' ? last.receipt : undefined;
-  if (receipt === undefined || receipt.acks < deps.replicas) return unknown(key, reason);
+  if (receipt === undefined || receipt.acks < deps.replicas) return unknownResolution(key, reason);
   return { key, outcome: 'notApplied', version: undefined, receipt, reason: undefined };
 }
 
-function unknown(key: string, reason: string): Resolution {
+function unknownResolution(key: string, reason: string): Resolution {
   return { key, outcome: 'unknown', version: undefined, receipt: undefined, reason };
 }

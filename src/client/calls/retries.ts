@@ -50,9 +50,10 @@ export class Retries {
    */
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
     const leftMs = call.deadlineMs - nowMs;
-    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < neededMs(call, failure)) return undefined;
+    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < minTimeForRetryMs(call, failure))
+      return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
-    const isWithinBudget = isFree(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
+    const isWithinBudget = isExemptFromBudget(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
     call.awaitsRetryBudget = !isWithinBudget;
     call.mayWaitForBudget &&= isWithinBudget;
@@ -108,7 +109,7 @@ export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: bo
   return isStopping ? 'noNode' : 'refused';
 }
 
-function neededMs({ unresolved, commitReserveMs }: Call, { code }: FulcrumError): number {
+function minTimeForRetryMs({ unresolved, commitReserveMs }: Call, { code }: FulcrumError): number {
   return Math.max(RETRY_MIN_TIME_MS / 2, unresolved === 0 && code === 'TIMEOUT' ? commitReserveMs : 0);
 }
 
@@ -127,7 +128,7 @@ function isImmediate(why: FailureReason): boolean {
  * the connection fail together and the budget would cover only a few.
  * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
-function isFree({ tries, traffic }: Call, why: FailureReason): boolean {
+function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boolean {
   if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'connectionLost') return tries === 1;
   return why === 'unsent' || why === 'noNode' || why === 'cutOff';

@@ -11,15 +11,15 @@ import { invalidArgument } from '../../core/errors.js';
 import { isLevel, LEVELS, type Level } from '../../core/level.js';
 import { keyProblem } from '../../core/limits/key-value-limits.js';
 import { checkOptions } from '../../core/options/option-names.js';
-import { BALANCES, type BalancerOptions } from '../nodes/balancer.js';
+import { BALANCE_STRATEGIES, type BalancerOptions } from '../nodes/balancer.js';
 import type { SeedNode } from '../nodes/node-pool.js';
 import type { EngineOptions } from './engine.js';
 import type { ThrottleSettings } from './admission-queue.js';
 import type { HedgeSettings } from './hedging.js';
 import {
-  HEDGE,
-  NEAR_CACHE,
-  THROTTLE,
+  HEDGE_OPTION_NAMES,
+  NEAR_CACHE_OPTION_NAMES,
+  THROTTLE_OPTION_NAMES,
   type CallOptions,
   type ClientOptions,
   type HedgeOption,
@@ -34,10 +34,10 @@ const MAX_IN_FLIGHT_BYTES = 128 * 1024 * 1024;
 /** The default limit on queued calls. Further calls fail with OVERLOADED. */
 const MAX_WAITING = 100_000;
 const SECRET_LENGTH_MAX = 1_024;
-const CACHE_ENTRIES = 10_000;
-const CACHE_BYTES = 32 * 1_024 * 1_024;
+const DEFAULT_CACHE_ENTRIES = 10_000;
+const DEFAULT_CACHE_BYTES = 32 * 1_024 * 1_024;
 const CACHE_BYTES_MIN = 1_024;
-const CACHE_AGE_MS = 1_000;
+const DEFAULT_CACHE_MAX_AGE_MS = 1_000;
 
 /** Settings of the near cache. */
 export interface CacheSettings {
@@ -79,13 +79,13 @@ export function settingsOf(options: ClientOptions, given: readonly SeedNode[]): 
     level: options.level === undefined ? undefined : checkLevel(options.level),
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS),
     hasDefaultTimeout: options.timeoutMs === undefined,
-    ...resilienceOf(options),
+    ...parseResilienceOptions(options),
     ...observerOptionsOf(options),
-    ...boundsOf(options),
+    ...parseLimitOptions(options),
   };
 }
 
-function boundsOf(
+function parseLimitOptions(
   options: ClientOptions,
 ): Pick<Settings, 'lingerMs' | 'maxInFlight' | 'maxInFlightBytes' | 'maxWaiting'> {
   return {
@@ -106,48 +106,49 @@ function observerOptionsOf({ metrics = true, onCall }: ClientOptions): ObserverO
  * Applies the defaults for load balancing, circuit breakers, retries, hedging and throttling. Most numeric ranges are
  * validated later, by the classes that use them.
  */
-function resilienceOf(options: ClientOptions): Resilience {
+function parseResilienceOptions(options: ClientOptions): ResilienceSettings {
   const attemptTimeoutMs = checkTimeout('attemptTimeoutMs', options.attemptTimeoutMs ?? ATTEMPT_TIMEOUT_MS);
   const { breaker = {}, retryBudget = {} } = options;
   return {
     attemptTimeoutMs,
-    ...balancingOf(options),
-    breaker: breaker === false ? NEVER_OPEN : { probeLeaseMs: 2 * attemptTimeoutMs, ...breaker },
-    retryBudget: retryBudget === false ? NO_BUDGET : retryBudget,
-    hedge: hedgeOf(options.hedge),
-    throttle: options.throttle === undefined ? undefined : throttleOf(options.throttle),
+    ...parseBalancerOptions(options),
+    breaker: breaker === false ? DISABLED_BREAKER_OPTIONS : { probeLeaseMs: 2 * attemptTimeoutMs, ...breaker },
+    retryBudget: retryBudget === false ? UNLIMITED_RETRY_BUDGET : retryBudget,
+    hedge: parseHedgeOption(options.hedge),
+    throttle: options.throttle === undefined ? undefined : parseThrottleOption(options.throttle),
   };
 }
 
-function balancingOf({ balance = 'primary', preferNodes = [], zone }: ClientOptions): BalancerOptions {
-  if (!BALANCES.includes(balance)) refuse(`balance must be one of ${BALANCES.join(', ')}, not ${balance as string}`);
-  if (!isNames(preferNodes)) refuse('preferNodes must be an array of node names');
+function parseBalancerOptions({ balance = 'primary', preferNodes = [], zone }: ClientOptions): BalancerOptions {
+  if (!BALANCE_STRATEGIES.includes(balance))
+    refuse(`balance must be one of ${BALANCE_STRATEGIES.join(', ')}, not ${balance as string}`);
+  if (!isStringArray(preferNodes)) refuse('preferNodes must be an array of node names');
   if (zone !== undefined && (typeof zone !== 'string' || zone === '')) refuse('zone must be the name of a zone');
   return { balance, preferNodes, zone };
 }
 
-function hedgeOf(hedge: false | HedgeOption = {}): HedgeSettings {
+function parseHedgeOption(hedge: false | HedgeOption = {}): HedgeSettings {
   if (hedge === false) return { reads: false, writes: false };
-  checkOptions('hedge', hedge, HEDGE);
+  checkOptions('hedge', hedge, HEDGE_OPTION_NAMES);
   return { ...hedge, reads: hedge.reads ?? true, writes: hedge.writes ?? false };
 }
 
-function throttleOf(throttle: ThrottleOption): ThrottleSettings {
-  checkOptions('throttle', throttle, THROTTLE);
+function parseThrottleOption(throttle: ThrottleOption): ThrottleSettings {
+  checkOptions('throttle', throttle, THROTTLE_OPTION_NAMES);
   const { perByte = 0 } = throttle;
   if (perByte >= 0 && perByte < Infinity) return { ...throttle, perByte };
   return refuse(`perByte must be a number of at least 0, not ${perByte}`);
 }
 
-type Resilience = Pick<
+type ResilienceSettings = Pick<
   Settings,
   'attemptTimeoutMs' | 'balance' | 'preferNodes' | 'zone' | 'breaker' | 'retryBudget' | 'hedge' | 'throttle'
 >;
 
-const NEVER_OPEN = { callsMin: Number.MAX_SAFE_INTEGER };
-const NO_BUDGET = { cost: 0, timeoutCost: 0, least: Number.MAX_SAFE_INTEGER };
+const DISABLED_BREAKER_OPTIONS = { callsMin: Number.MAX_SAFE_INTEGER };
+const UNLIMITED_RETRY_BUDGET = { cost: 0, timeoutCost: 0, least: Number.MAX_SAFE_INTEGER };
 
-function isNames(names: unknown): boolean {
+function isStringArray(names: unknown): boolean {
   return Array.isArray(names) && names.every((name) => typeof name === 'string');
 }
 
@@ -182,8 +183,13 @@ function checkAddress(address: unknown): void {
 }
 
 function cacheSettingsOf(options: NearCacheOptions): CacheSettings {
-  checkOptions('nearCache', options, NEAR_CACHE);
-  const { maxEntries = CACHE_ENTRIES, maxBytes = CACHE_BYTES, maxAgeMs = CACHE_AGE_MS, fallbackMs = 0 } = options;
+  checkOptions('nearCache', options, NEAR_CACHE_OPTION_NAMES);
+  const {
+    maxEntries = DEFAULT_CACHE_ENTRIES,
+    maxBytes = DEFAULT_CACHE_BYTES,
+    maxAgeMs = DEFAULT_CACHE_MAX_AGE_MS,
+    fallbackMs = 0,
+  } = options;
   const { staleWhileRevalidateMs = 0, watch = false } = options;
   if (typeof watch !== 'boolean') refuse('watch must be true or false');
   if (!Number.isSafeInteger(maxEntries) || maxEntries < 2) refuse('maxEntries must be a whole number of at least 2');

@@ -4,8 +4,14 @@ import type { Ballot } from '../../core/register/ballot.js';
 import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
 import type { Level } from '../../core/level.js';
 import { isTtl } from '../../core/limits/key-value-limits.js';
-import { KEEP_EXPIRY, readsState, type Expectation, type Form, type Mutation } from '../../core/register/operation.js';
-import { formOf, type Policy } from '../../core/policy.js';
+import {
+  KEEP_EXPIRY,
+  readsState,
+  type Expectation,
+  type ReplicationForm,
+  type Mutation,
+} from '../../core/register/operation.js';
+import { replicationFormOf, type Policy } from '../../core/policy.js';
 import { parseVersion, type Version } from '../../core/register/version.js';
 import { refuse } from './settings.js';
 import type { MutateOptions, PutOptions } from './options.js';
@@ -15,7 +21,7 @@ import type { Warn } from '../../core/options/warnings.js';
 export interface Write {
   readonly mutation: Mutation;
   readonly level: Level;
-  readonly form: Form;
+  readonly form: ReplicationForm;
   /** The idempotency key (docs/protocol.md rule 20), or null. */
   readonly idempotencyKey: string | null;
   /** For a session write, the highest ballot that the session has seen for the key. */
@@ -42,7 +48,7 @@ interface Defaults {
  * Builds a write from a call's options. A write with a condition or an idempotency key uses consensus under every
  * policy: it defaults to at least QUORUM and refuses ONE.
  */
-export function writeOf(
+export function buildWrite(
   mutation: Mutation,
   above: Ballot | undefined,
   { level, opId }: MutateOptions,
@@ -51,7 +57,7 @@ export function writeOf(
   const idempotencyKey = opId === undefined ? null : checkIdempotencyKey(opId);
   if (!readsState(mutation) && idempotencyKey === null) {
     const chosen = level ?? defaults.level;
-    return { mutation, level: chosen, form: formOf(defaults.policy, chosen), idempotencyKey, above };
+    return { mutation, level: chosen, form: replicationFormOf(defaults.policy, chosen), idempotencyKey, above };
   }
   return { mutation, level: majorityLevel(level, defaults.level), form: 'consensus', idempotencyKey, above };
 }
@@ -67,10 +73,11 @@ export function majorityLevel(asked: Level | undefined, usual: Level): Level {
 }
 
 /** Parses the `expect` option. Throws INVALID_ARGUMENT unless it is a version or `absent`. */
-export function expectationOf(expect: unknown): Expectation {
+export function parseExpectOption(expect: unknown): Expectation {
   if (expect === 'absent') return expect;
   return (
-    versionIn(expect) ?? refuse(`expect must be the version of an earlier result, or "absent", not ${String(expect)}`)
+    tryParseVersion(expect) ??
+    refuse(`expect must be the version of an earlier result, or "absent", not ${String(expect)}`)
   );
 }
 
@@ -83,7 +90,7 @@ export function optionalExpectation(
   options: { readonly expect?: unknown },
   warn: Warn,
 ): Expectation | null {
-  if (options.expect !== undefined) return expectationOf(options.expect);
+  if (options.expect !== undefined) return parseExpectOption(options.expect);
   if ('expect' in options) {
     const remedy = "Pass expect: version ?? 'absent' to set a condition, or omit expect";
     warn('FULCRUM_UNDEFINED_EXPECT', `${call} got an undefined expect, so the write is unconditional. ${remedy}.`);
@@ -93,10 +100,10 @@ export function optionalExpectation(
 
 /** Parses a version string. Throws INVALID_ARGUMENT if it is malformed. */
 export function checkVersion(name: string, text: unknown): Version {
-  return versionIn(text) ?? refuse(`${name} must be the version of an earlier result, not ${String(text)}`);
+  return tryParseVersion(text) ?? refuse(`${name} must be the version of an earlier result, not ${String(text)}`);
 }
 
-function versionIn(text: unknown): Version | undefined {
+function tryParseVersion(text: unknown): Version | undefined {
   return typeof text === 'string' ? parseVersion(text) : undefined;
 }
 
@@ -118,7 +125,7 @@ export function checkTtl(ttlMs: unknown): number {
 }
 
 /** Returns the name of the mutation for use in messages. */
-export function titleOf({ kind, expect }: Mutation): string {
+export function mutationName({ kind, expect }: Mutation): string {
   if (expect === null) return kind;
   if (kind === 'delete') return 'conditional delete';
   return expect === 'absent' ? 'create' : 'compare-and-set';

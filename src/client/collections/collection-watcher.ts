@@ -1,7 +1,7 @@
 import type { DeliveredChange, WatchedChange } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
 
-type Convert<T> = (change: WatchedChange) => Promise<WatchedChange<T>>;
+type ChangeConverter<T> = (change: WatchedChange) => Promise<WatchedChange<T>>;
 
 /** Like {@link Watcher}, with validated values and keys without the prefix. Created by `collection.watch`. */
 export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<WatchedChange<T>>, AsyncDisposable {
@@ -12,10 +12,10 @@ export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<Wat
   readonly #source: Watcher;
   readonly #changes: AsyncGenerator<WatchedChange<T>, undefined, undefined>;
   /** The cursor before a change that is being validated or was invalid. The source's cursor has already passed it. */
-  #heldCursor: string | undefined;
+  #lastValidatedCursor: string | undefined;
 
   /** Internal: use `collection.watch`. */
-  constructor(source: Watcher, convert: Convert<T>) {
+  constructor(source: Watcher, convert: ChangeConverter<T>) {
     this.#source = source;
     this.begun = source.begun;
     this.caughtUp = source.caughtUp;
@@ -24,7 +24,7 @@ export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<Wat
 
   /** See {@link Watcher.cursor}. It does not pass an invalid value. */
   get cursor(): string {
-    return this.#heldCursor ?? this.#source.cursor;
+    return this.#lastValidatedCursor ?? this.#source.cursor;
   }
 
   next(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
@@ -46,12 +46,12 @@ export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<Wat
     await this.return();
   }
 
-  async *#run(convert: Convert<T>): AsyncGenerator<WatchedChange<T>, undefined, undefined> {
+  async *#run(convert: ChangeConverter<T>): AsyncGenerator<WatchedChange<T>, undefined, undefined> {
     let { cursor } = this.#source;
     for await (const change of this.#source) {
-      this.#heldCursor = cursor;
+      this.#lastValidatedCursor = cursor;
       const converted = await convert(change);
-      this.#heldCursor = undefined;
+      this.#lastValidatedCursor = undefined;
       ({ cursor } = change);
       yield converted;
     }

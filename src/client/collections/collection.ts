@@ -1,9 +1,9 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isList, type Entry } from '../calls/batch.js';
-import { captureOptions, snapshot } from '../calls/copy-arguments.js';
+import { captureOptions, deepCopy } from '../calls/copy-arguments.js';
 import {
-  COMPARE_AND_SET,
+  COMPARE_AND_SET_OPTION_NAMES,
   type CallOptions,
   type CompareAndSetOptions,
   type CreateOptions,
@@ -16,11 +16,11 @@ import {
 } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { Change, UpdateResult } from '../update/types.js';
-import { checkChange } from '../update/updater.js';
+import { checkUpdateCallback } from '../update/updater.js';
 import type { GetResult, MutateResult, OrPlain, ReadResult } from '../results.js';
 import {
-  COUNT,
-  PAGE,
+  COUNT_OPTION_NAMES,
+  PAGE_OPTION_NAMES,
   type CountOptions,
   type KeysPage,
   type Page,
@@ -29,18 +29,18 @@ import {
   type ScanItem,
   type ScanArguments,
 } from '../scan/scan-options.js';
-import { readFrom } from './read-origins.js';
+import { tagWithStoredKey } from './prefixed-key-lookup.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
-import { PUT_ENTRY, type PutEntry, type PutRow } from '../calls/put-entry.js';
+import { PUT_ENTRY_FIELD_NAMES, type PutEntry, type PutRow } from '../calls/put-entry.js';
 import {
   deletePrefix,
   type DeletePrefixOptions,
   type DeletePrefixResult,
   type PrefixStore,
 } from '../scan/delete-prefix.js';
-import { WATCH, type WatchOptions } from '../watch/watch-options.js';
+import { WATCH_OPTION_NAMES, type WatchOptions } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
 import { CollectionWatcher } from './collection-watcher.js';
 
@@ -72,10 +72,15 @@ export interface CollectionEntry<Input = unknown> extends PutEntry<Input> {
   readonly key: string;
 }
 
-/** The smallest key suffix. Starting a range at `prefix + LEAST` excludes the key that equals the prefix. */
+/** The smallest key suffix. Starting a range at `prefix + MIN_SUFFIX` excludes the key that equals the prefix. */
 const MIN_SUFFIX = '\0';
 /** The options that are copied even if they are inherited or getters. */
-const CAPTURED = { ...COMPARE_AND_SET, ...PAGE, ...COUNT, ...WATCH };
+const COPIED_OPTION_NAMES = {
+  ...COMPARE_AND_SET_OPTION_NAMES,
+  ...PAGE_OPTION_NAMES,
+  ...COUNT_OPTION_NAMES,
+  ...WATCH_OPTION_NAMES,
+};
 
 /**
  * A typed view of the keys under a prefix, created by `client.collection()`.
@@ -89,7 +94,7 @@ export class Collection<Input = unknown, Output = Input> {
   /** The prefix of the stored keys. `client.get(users.prefix + key)` reads a value without validation. */
   readonly prefix: string;
   readonly #store: CollectionStore;
-  readonly #check: SchemaCheck<Output>;
+  readonly #validator: SchemaCheck<Output>;
 
   /** Internal: use `client.collection()`. Throws INVALID_ARGUMENT. */
   constructor(store: CollectionStore, prefix: string, schema: StandardSchema<Input, Output> | undefined) {
@@ -97,14 +102,14 @@ export class Collection<Input = unknown, Output = Input> {
     if (problem !== undefined) refuse(problem);
     this.prefix = prefix;
     this.#store = store;
-    this.#check = new SchemaCheck(schema);
+    this.#validator = new SchemaCheck(schema);
   }
 
   /** Internal: what a transaction needs to read and write a collection's keys. */
   static internalsOf<In, Out>(
     collection: Collection<In, Out>,
   ): { storedKey: (key: string) => string; check: SchemaCheck<Out> } {
-    return { storedKey: (key) => collection.#stored(key), check: collection.#check };
+    return { storedKey: (key) => collection.#prefixedKey(key), check: collection.#validator };
   }
 
   /** Like `client.get`, and validates the stored value. */
@@ -113,30 +118,30 @@ export class Collection<Input = unknown, Output = Input> {
     key: string,
     options?: ReadOptions<Known>,
   ): Promise<ReadResult<Output> | OrPlain<GetResult<Output>, Known>> {
-    return this.#read(key, await this.#store.get(this.#stored(key), options));
+    return this.#validateReadResult(key, await this.#store.get(this.#prefixedKey(key), options));
   }
 
   /** Like `client.put`, and validates the value first. */
   put(key: string, value: Input, options?: PutOptions): Promise<MutateResult> {
-    const captured = copyOf(options);
+    const captured = copyOptions(options);
     return this.#write(key, value, (stored, checked) => this.#store.put(stored, checked, captured));
   }
 
   /** Like `client.compareAndSet`, and validates the value first. */
   compareAndSet(key: string, value: Input, options: CompareAndSetOptions): Promise<MutateResult> {
-    const captured = copyOf(options);
+    const captured = copyOptions(options);
     return this.#write(key, value, (stored, checked) => this.#store.compareAndSet(stored, checked, captured));
   }
 
   /** Like `client.create`, and validates the value first. */
   create(key: string, value: Input, options?: CreateOptions): Promise<MutateResult> {
-    const captured = copyOf(options);
+    const captured = copyOptions(options);
     return this.#write(key, value, (stored, checked) => this.#store.create(stored, checked, captured));
   }
 
   /** Like `client.delete`. The stored value does not have to match the schema. */
   async delete(key: string, options?: DeleteOptions): Promise<MutateResult> {
-    return { ...(await this.#store.delete(this.#stored(key), options)), key };
+    return { ...(await this.#store.delete(this.#prefixedKey(key), options)), key };
   }
 
   /** Like `client.update`, and validates both the stored value and the function's result. */
@@ -145,14 +150,14 @@ export class Collection<Input = unknown, Output = Input> {
     change: CollectionChange<Input, Output>,
     options?: UpdateOptions,
   ): Promise<UpdateResult<Output>> {
-    checkChange(change);
-    const stored = this.#stored(key);
+    checkUpdateCallback(change);
+    const stored = this.#prefixedKey(key);
     let written: CheckedValue<Output> | undefined;
     const changeStored: Change<unknown> = async (_, found) => {
-      const read = await this.#read(key, found);
+      const read = await this.#validateReadResult(key, found);
       const next = await change(read.value, read);
       if (next === undefined) return undefined;
-      written = await this.#check.written(stored, next);
+      written = await this.#validator.written(stored, next);
       return written.stored;
     };
     const result = await this.#store.update(stored, changeStored, options);
@@ -160,7 +165,7 @@ export class Collection<Input = unknown, Output = Input> {
     if (result.value === written?.stored) return { ...result, key, value: written.value };
     // The value was left unchanged, or was written by an earlier call with the same opId.
     try {
-      return { ...result, key, value: await this.#check.read(stored, result.value, result.version) };
+      return { ...result, key, value: await this.#validator.read(stored, result.value, result.version) };
     } catch (error) {
       // The update was applied, so do not throw the schema error: the caller would conclude that nothing was written.
       if (result.changed) return { ...result, key, value: undefined };
@@ -175,13 +180,13 @@ export class Collection<Input = unknown, Output = Input> {
     options?: ReadOptions<Known>,
   ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>>[]> {
     const asked = isList(keys) ? [...keys] : keys;
-    const stored = isList(asked) ? asked.map((key) => this.#stored(key)) : asked;
+    const stored = isList(asked) ? asked.map((key) => this.#prefixedKey(key)) : asked;
     const entries = await this.#store.getMany(stored, options);
     return Promise.all(
       entries.map(async (entry, index) => {
         const key = asked[index]!;
         if (!entry.ok) return { ...entry, key };
-        return entryOf(key, () => this.#read(key, entry.result));
+        return toBatchEntry(key, () => this.#validateReadResult(key, entry.result));
       }),
     );
   }
@@ -190,10 +195,10 @@ export class Collection<Input = unknown, Output = Input> {
   async putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
-    const captured = copyOf(options);
+    const captured = copyOptions(options);
     const checks = Array.from(entries, (entry) => this.#entryToPut(entry));
     // If any validation is asynchronous, copy the entries, because the caller may modify their values during the wait.
-    const pending = allOf(checks.some((check) => check instanceof Promise) ? checks.map(snapshot) : checks);
+    const pending = allOf(checks.some((check) => check instanceof Promise) ? checks.map(deepCopy) : checks);
     const checked = pending instanceof Promise ? await pending : pending;
     const fit = checked.filter((entry): entry is PutRow => !(entry instanceof FulcrumError));
     const written = (await this.#store.putMany(fit, captured)).values();
@@ -208,7 +213,7 @@ export class Collection<Input = unknown, Output = Input> {
   async deleteMany(keys: readonly string[], options?: CallOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(keys)) return this.#store.deleteMany(keys, options);
     const asked = [...keys];
-    const stored = asked.map((key) => this.#stored(key));
+    const stored = asked.map((key) => this.#prefixedKey(key));
     return (await this.#store.deleteMany(stored, options)).map((entry, index) => withKey(entry, asked[index]!));
   }
 
@@ -219,51 +224,53 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */
   scan(options?: ScanArguments): AsyncGenerator<ScanItem<Output>, void, undefined> {
-    return this.#items(this.#store.scan(this.#range(options)));
+    return this.#validateScanItems(this.#store.scan(this.#prefixedRange(options)));
   }
 
   /** Like `client.page`, within the collection. Rejects if any value is invalid. */
   async page(options?: PageArguments): Promise<Page<Output>> {
-    const { items, pagination } = await this.#store.page(this.#range(options));
-    return { items: await Promise.all(items.map((item) => this.#item(item))), pagination };
+    const { items, pagination } = await this.#store.page(this.#prefixedRange(options));
+    return { items: await Promise.all(items.map((item) => this.#validateScanItem(item))), pagination };
   }
 
   /** Like `client.scanKeys`, within the collection. Values are not validated. */
   scanKeys(options?: ScanArguments): AsyncGenerator<string, void, undefined> {
-    return this.#keys(this.#store.scanKeys(this.#range(options)));
+    return this.#stripKeyPrefixes(this.#store.scanKeys(this.#prefixedRange(options)));
   }
 
   /** Like `client.pageKeys`, within the collection. Values are not validated. */
   async pageKeys(options?: PageArguments): Promise<KeysPage> {
-    const { keys, pagination } = await this.#store.pageKeys(this.#range(options));
+    const { keys, pagination } = await this.#store.pageKeys(this.#prefixedRange(options));
     return { keys: keys.map((key) => key.slice(this.prefix.length)), pagination };
   }
 
   /** Like `client.count`, within the collection. Values are not validated. */
   async count(options?: CountOptions): Promise<number> {
-    return this.#store.count(this.#range(options));
+    return this.#store.count(this.#prefixedRange(options));
   }
 
   /** Like `client.watch`, within the collection. An invalid value ends the watch with an error that names the key. */
   watch(options?: WatchOptions): CollectionWatcher<Output> {
     const within =
-      options?.key === undefined ? this.#range(options) : { ...copyOf(options), key: this.#stored(options.key) };
+      options?.key === undefined
+        ? this.#prefixedRange(options)
+        : { ...copyOptions(options), key: this.#prefixedKey(options.key) };
     return new CollectionWatcher(this.#store.watch(within), async (change) => {
-      const value = change.deleted ? undefined : await this.#check.read(change.key, change.value, change.version);
-      return readFrom(change.key, { ...change, key: change.key.slice(this.prefix.length), value });
+      const value = change.deleted ? undefined : await this.#validator.read(change.key, change.value, change.version);
+      return tagWithStoredKey(change.key, { ...change, key: change.key.slice(this.prefix.length), value });
     });
   }
 
   /** Adds the prefix. An empty or non-string key is passed through, so that the client rejects it. */
-  #stored(key: string): string {
+  #prefixedKey(key: string): string {
     return typeof key === 'string' && key !== '' ? this.prefix + key : key;
   }
 
-  async #read(key: string, result: GetResult): Promise<GetResult<Output>> {
-    const stored = this.#stored(key);
+  async #validateReadResult(key: string, result: GetResult): Promise<GetResult<Output>> {
+    const stored = this.#prefixedKey(key);
     const hasValue = result.found && !result.unchanged;
-    const value = hasValue ? await this.#check.read(stored, result.value, result.version) : undefined;
-    return readFrom(stored, { ...result, key, value });
+    const value = hasValue ? await this.#validator.read(stored, result.value, result.version) : undefined;
+    return tagWithStoredKey(stored, { ...result, key, value });
   }
 
   async #write(
@@ -271,46 +278,48 @@ export class Collection<Input = unknown, Output = Input> {
     value: Input,
     send: (stored: string, checked: unknown) => Promise<MutateResult>,
   ): Promise<MutateResult> {
-    const stored = this.#stored(key);
-    const sent = andThen(this.#check.written(stored, value), (checked) => send(stored, checked.stored));
+    const stored = this.#prefixedKey(key);
+    const sent = andThen(this.#validator.written(stored, value), (checked) => send(stored, checked.stored));
     return { ...(await sent), key };
   }
 
   /** Validates one `putMany` entry. A non-object is passed through, so that the client rejects it. */
   #entryToPut(entry: PutRow<Input>): MaybePromise<PutRow | FulcrumError> {
     if (!isObject(entry)) return entry;
-    const key = this.#stored(entry.key);
-    const captured = captureOptions(entry, PUT_ENTRY);
+    const key = this.#prefixedKey(entry.key);
+    const captured = captureOptions(entry, PUT_ENTRY_FIELD_NAMES);
     try {
-      const checked = this.#check.written(key, entry.value);
+      const checked = this.#validator.written(key, entry.value);
       const toPut = ({ stored }: CheckedValue<Output>): PutRow => ({ ...captured, key, value: stored });
-      return checked instanceof Promise ? checked.then(toPut, fulcrumError) : toPut(checked);
+      return checked instanceof Promise ? checked.then(toPut, rethrowUnlessFulcrumError) : toPut(checked);
     } catch (error) {
-      return fulcrumError(error);
+      return rethrowUnlessFulcrumError(error);
     }
   }
 
-  #range<Options extends RangeOptions>(options: Options | undefined): Options & RangeOptions {
+  #prefixedRange<Options extends RangeOptions>(options: Options | undefined): Options & RangeOptions {
     if (typeof options === 'string' && options !== '')
       refuse('the options must be an object such as { prefix }, not a string');
     const { prefix, from, to } = options ?? {};
     const within = { prefix: this.prefix, from: this.prefix + MIN_SUFFIX };
-    if (prefix !== undefined && prefix !== '') within.prefix = this.#stored(prefix);
-    if (from !== undefined && from !== '') within.from = this.#stored(from);
-    return { ...copyOf(options)!, ...within, to: to === undefined ? undefined : this.#stored(to) };
+    if (prefix !== undefined && prefix !== '') within.prefix = this.#prefixedKey(prefix);
+    if (from !== undefined && from !== '') within.from = this.#prefixedKey(from);
+    return { ...copyOptions(options)!, ...within, to: to === undefined ? undefined : this.#prefixedKey(to) };
   }
 
-  async *#keys(keys: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+  async *#stripKeyPrefixes(keys: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
     for await (const key of keys) yield key.slice(this.prefix.length);
   }
 
-  async *#items(items: AsyncGenerator<ScanItem, void, undefined>): AsyncGenerator<ScanItem<Output>, void, undefined> {
-    for await (const item of items) yield await this.#item(item);
+  async *#validateScanItems(
+    items: AsyncGenerator<ScanItem, void, undefined>,
+  ): AsyncGenerator<ScanItem<Output>, void, undefined> {
+    for await (const item of items) yield await this.#validateScanItem(item);
   }
 
-  async #item(item: ScanItem): Promise<ScanItem<Output>> {
-    const value = await this.#check.read(item.key, item.value, item.version);
-    return readFrom(item.key, { ...item, key: item.key.slice(this.prefix.length), value });
+  async #validateScanItem(item: ScanItem): Promise<ScanItem<Output>> {
+    const value = await this.#validator.read(item.key, item.value, item.version);
+    return tagWithStoredKey(item.key, { ...item, key: item.key.slice(this.prefix.length), value });
   }
 }
 
@@ -318,24 +327,26 @@ function withKey(entry: Entry<MutateResult>, key: string): Entry<MutateResult> {
   return entry.ok ? { ...entry, key, result: { ...entry.result, key } } : { ...entry, key };
 }
 
-async function entryOf<R>(key: string, read: () => Promise<R>): Promise<Entry<R>> {
+async function toBatchEntry<R>(key: string, read: () => Promise<R>): Promise<Entry<R>> {
   try {
     return { key, ok: true, result: await read(), error: undefined };
   } catch (error) {
-    return { key, ok: false, result: undefined, error: fulcrumError(error) };
+    return { key, ok: false, result: undefined, error: rethrowUnlessFulcrumError(error) };
   }
 }
 
 /** Copies an options object, because the caller may modify it while asynchronous validation delays the write. */
-function copyOf<Options>(options: Options): Options {
-  return isObject(options) && !Array.isArray(options) ? captureOptions(options as Options & object, CAPTURED) : options;
+function copyOptions<Options>(options: Options): Options {
+  return isObject(options) && !Array.isArray(options)
+    ? captureOptions(options as Options & object, COPIED_OPTION_NAMES)
+    : options;
 }
 
 function isObject(value: unknown): boolean {
   return typeof value === 'object' && value !== null;
 }
 
-function fulcrumError(error: unknown): FulcrumError {
+function rethrowUnlessFulcrumError(error: unknown): FulcrumError {
   if (error instanceof FulcrumError) return error;
   throw error;
 }

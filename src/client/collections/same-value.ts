@@ -5,10 +5,11 @@
 export function isSameValue(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false;
-  if (timeOf(one) !== undefined) return Object.is(timeOf(one), timeOf(other));
+  if (dateTimestamp(one) !== undefined) return Object.is(dateTimestamp(one), dateTimestamp(other));
   if (isMapOrSet(one) && isMapOrSet(other))
     return one[Symbol.toStringTag] === other[Symbol.toStringTag] && isSameValue([...one], [...other]);
-  if (Array.isArray(one) !== Array.isArray(other) || !hasFieldsAlone(one) || !hasFieldsAlone(other)) return false;
+  if (Array.isArray(one) !== Array.isArray(other) || !isArrayOrPlainObject(one) || !isArrayOrPlainObject(other))
+    return false;
   const names = Object.keys(one);
   if (names.length !== Object.keys(other).length) return false;
   const [fields, others] = [one, other] as Readonly<Record<string, unknown>>[];
@@ -16,7 +17,7 @@ export function isSameValue(one: unknown, other: unknown): boolean {
 }
 
 /** Returns the timestamp of a Date, or undefined for any other value. */
-function timeOf(value: object): number | undefined {
+function dateTimestamp(value: object): number | undefined {
   return 'getTime' in value && typeof value.getTime === 'function' ? Number(value.valueOf()) : undefined;
 }
 
@@ -27,7 +28,7 @@ function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown
 }
 
 /** Returns whether the value is an array or a plain object, from any realm. */
-function hasFieldsAlone(value: object): boolean {
+function isArrayOrPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
 }

@@ -1,6 +1,6 @@
 /** Validates a collection's values against its schema on reads and writes. */
 import { FulcrumError, messageOf, type ValueIssue } from '../../core/errors.js';
-import { snapshot } from '../calls/copy-arguments.js';
+import { deepCopy } from '../calls/copy-arguments.js';
 import { refuse } from '../calls/settings.js';
 import { isSameValue } from './same-value.js';
 import { andThen, type MaybePromise } from './maybe-promise.js';
@@ -32,8 +32,8 @@ export class SchemaCheck<Output> {
   /** Validates a stored value. `key` includes the prefix. Fails with INVALID_ARGUMENT, which includes the version. */
   read(key: string, stored: unknown, version: string | undefined): MaybePromise<Output> {
     if (this.#schema === undefined) return stored as Output;
-    return andThen(checked(this.#schema, stored), (result) =>
-      result.issues === undefined ? result.value : invalidStoredValue(key, result.issues, version),
+    return andThen(validateWithSchema(this.#schema, stored), (result) =>
+      result.issues === undefined ? result.value : throwInvalidStoredValue(key, result.issues, version),
     );
   }
 
@@ -44,24 +44,24 @@ export class SchemaCheck<Output> {
    */
   written(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
     if (!this.#isAsync) {
-      const result = this.#written(key, given);
+      const result = this.#validateForWrite(key, given);
       if (!(result instanceof Promise)) return result;
       // The schema turned out to be asynchronous. Discard this result and validate a copy, which the caller cannot
       // modify.
       result.catch(() => undefined);
       this.#isAsync = true;
     }
-    return this.#written(key, snapshot(given));
+    return this.#validateForWrite(key, deepCopy(given));
   }
 
-  #written(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
+  #validateForWrite(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
     const schema = this.#schema;
     if (schema === undefined) return { stored: given, value: given as Output };
-    return andThen(checked(schema, given), (result) => {
-      if (result.issues !== undefined) return invalidNewValue(key, result.issues);
+    return andThen(validateWithSchema(schema, given), (result) => {
+      if (result.issues !== undefined) return throwInvalidNewValue(key, result.issues);
       const { value } = result;
       if (isSameValue(value, given)) return { stored: value, value };
-      return andThen(checked(schema, value), (again) => {
+      return andThen(validateWithSchema(schema, value), (again) => {
         const isSettled = again.issues === undefined && isSameValue(again.value, value);
         return { stored: isSettled ? value : given, value };
       });
@@ -69,7 +69,10 @@ export class SchemaCheck<Output> {
   }
 }
 
-function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown): MaybePromise<SchemaResult<Output>> {
+function validateWithSchema<Output>(
+  schema: StandardSchema<unknown, Output>,
+  value: unknown,
+): MaybePromise<SchemaResult<Output>> {
   const failed = (cause: unknown): never =>
     refuse(`the schema itself failed while it checked a value: ${messageOf(cause)}`, cause);
   try {
@@ -81,13 +84,13 @@ function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown
   }
 }
 
-function invalidNewValue(key: string, found: readonly SchemaIssue[]): never {
+function throwInvalidNewValue(key: string, found: readonly SchemaIssue[]): never {
   const issues = found.map(issueOf);
   const message = `the value for ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. Nothing was sent`;
   throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, issues });
 }
 
-function invalidStoredValue(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
+function throwInvalidStoredValue(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
   const issues = found.map(issueOf);
   const message =
     `the value stored under ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. It is unchanged; to fix it, ` +

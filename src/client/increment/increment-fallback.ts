@@ -7,7 +7,7 @@
 import { FulcrumError } from '../../core/errors.js';
 import { keyProblem } from '../../core/limits/key-value-limits.js';
 import { counterError, timeout } from '../../core/requests/refusals.js';
-import { addTo, type Increment } from '../../core/register/counter.js';
+import { addToStoredValue, type Increment } from '../../core/register/counter.js';
 import { fingerprintOf } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
@@ -49,7 +49,7 @@ export class IncrementFallback {
 
   /** Reserves the `opId` for the fallback. Returns false if a native increment or another write has it. */
   async #bindIdempotencyKey(): Promise<boolean> {
-    const outcome = await this.#probe(markerKey(this.key)).catch((error: unknown) => {
+    const outcome = await this.#sendNoOpWrite(markerKey(this.key)).catch((error: unknown) => {
       if (hasCode(error, 'CONDITION_FAILED', 'OP_MISMATCH')) return error;
       throw error;
     });
@@ -57,7 +57,7 @@ export class IncrementFallback {
   }
 
   /** Sends a no-op with the increment's `opId` and fingerprint. */
-  #probe(key: string): Promise<MutateResult> {
+  #sendNoOpWrite(key: string): Promise<MutateResult> {
     const mutation = {
       kind: 'delete',
       expect: IMPOSSIBLE_VERSION,
@@ -68,13 +68,16 @@ export class IncrementFallback {
     });
   }
 
-  /** The lookup completes the idempotency record, and the probe checks that the record is this increment's. */
+  /**
+   * Returns the result of an earlier server-side increment with this idempotency key. Looks up the outcome to finalize
+   * it, then sends a no-op write to check that the idempotency key belongs to the same increment.
+   */
   async #replayNative(idempotencyKey: string): Promise<IncrementResult> {
     const { key, deadlineMs } = this;
     const { dispatch } = this.deps;
     const { signal } = this.options;
     await dispatch.lookUp(key, { idempotencyKey }, 'QUORUM', { signal }, deadlineMs);
-    const { version, receipt } = await this.#probe(key);
+    const { version, receipt } = await this.#sendNoOpWrite(key);
     return this.recoverValue({ version, receipt: { ...receipt, operation: 'put' } });
   }
 
@@ -85,12 +88,15 @@ export class IncrementFallback {
     const read = await new Promise<GetResult | FulcrumError>((resolve) => {
       this.deps.dispatch.get(key, { level: 'QUORUM', signal }, deadlineMs, { resolve, reject: resolve });
     });
-    if (read instanceof FulcrumError) throw valueUnknown(key, opId, read);
-    if (read.version !== version) throw valueUnknown(key, opId);
+    if (read instanceof FulcrumError) throw valueUnknownError(key, opId, read);
+    if (read.version !== version) throw valueUnknownError(key, opId);
     return { key, value: Number(read.value), version, receipt };
   }
 
-  /** The TTL of an update is fixed, so a call with a TTL starts again if `creates` turns out to be wrong. */
+  /**
+   * Runs the increment as an `update`. The TTL applies only to a new counter but must be chosen before the read, so
+   * `creates` guesses whether the counter is new. A wrong guess restarts the update.
+   */
   async #update(creates: boolean): Promise<IncrementResult> {
     const { key } = this;
     const { ttlMs } = this.increment;
@@ -109,14 +115,20 @@ export class IncrementFallback {
   #add(current: unknown): unknown {
     const { codec } = this.deps;
     const encoded = current === undefined ? undefined : codec.encode(current);
-    const result = addTo({ value: encoded?.bytes ?? null, encoding: encoded?.encoding ?? 'bytes' }, this.increment);
+    const result = addToStoredValue(
+      { value: encoded?.bytes ?? null, encoding: encoded?.encoding ?? 'bytes' },
+      this.increment,
+    );
     if (typeof result === 'string') throw new FulcrumError(counterError(result));
     return codec.decode(result.stored.value, result.stored.encoding);
   }
 }
 
-/** The error is not definite, so that no caller repeats the increment under another `opId`. */
-function valueUnknown(key: string, operation: string | undefined, cause?: FulcrumError): FulcrumError {
+/**
+ * Returns the error for an applied increment whose resulting value is unknown. It has `definite: false`, so that
+ * callers do not repeat the increment under another `opId`.
+ */
+function valueUnknownError(key: string, operation: string | undefined, cause?: FulcrumError): FulcrumError {
   const why = cause === undefined ? 'the key has changed since' : `reading the key failed (${cause.code})`;
   const message =
     `the increment of ${JSON.stringify(key)} was applied once, but its value is unknown: a node older than 0.3.0 ` +

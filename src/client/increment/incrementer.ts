@@ -4,7 +4,7 @@ import { checkOptions } from '../../core/options/option-names.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { incrementProblem, makeIncrement } from '../../core/register/counter.js';
 import type { MutateReply, Reply } from '../../core/requests/request.js';
-import { INCREMENT, type IncrementOptions } from '../calls/options.js';
+import { INCREMENT_OPTION_NAMES, type IncrementOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import { checkTtl } from '../calls/writes.js';
 import type { IncrementResult, MutateResult } from '../results.js';
@@ -23,7 +23,7 @@ export class Incrementer {
   run(key: string, by: number, options: IncrementOptions, session?: SessionHooks): Promise<IncrementResult> {
     return new Promise((resolve, reject) => {
       const { dispatch } = this.deps;
-      checkOptions('increment', options, INCREMENT, dispatch.warn);
+      checkOptions('increment', options, INCREMENT_OPTION_NAMES, dispatch.warn);
       const increment = makeIncrement(by, options, checkTtl(options.ttlMs));
       const problem = incrementProblem(increment);
       if (problem !== undefined) refuse(problem);

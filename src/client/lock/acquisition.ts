@@ -4,12 +4,12 @@ import { pause } from '../calls/aborts.js';
 import type { GetResult } from '../results.js';
 import { ChangeWaiter, POLL_MS } from './change-waiter.js';
 import { Lease, type OpenLeases } from './lease.js';
-import { freed, recordIn, type LockRecord } from './lock-record.js';
+import { toReleasedRecord, parseLockRecord, type LockRecord } from './lock-record.js';
 import {
   CLEANUP_TIMEOUT_MS,
   isConflict,
   SKEW_MARGIN_MS,
-  timedOut,
+  lockTimeoutError,
   type LockContext,
   type LockRequest,
 } from './lock.js';
@@ -21,14 +21,14 @@ const CONFLICT_BACKOFF_MS = 50;
 /**
  * Fencing tokens are based on the time in microseconds, so adding 1 per acquisition never puts them ahead of the clock.
  */
-const TOKENS_PER_MS = 1_000;
+const FENCING_TOKENS_PER_MS = 1_000;
 /**
  * Write errors after which acquisition continues, because the next read of the lock shows whether the write succeeded.
  */
-const RESOLVED_BY_READ: ReadonlySet<string> = new Set(['OUTCOME_UNKNOWN', 'TOO_OLD']);
+const AMBIGUOUS_WRITE_CODES: ReadonlySet<string> = new Set(['OUTCOME_UNKNOWN', 'TOO_OLD']);
 
 /** A version of the lock record, and when this call first read it (monotonic clock). */
-interface Observation {
+interface ObservedLockVersion {
   readonly version: string | undefined;
   readonly atMs: number;
   readonly isFirst: boolean;
@@ -37,9 +37,9 @@ interface Observation {
 export class Acquisition {
   /** The error of the last attempt, unless that attempt only lost to another contender. */
   failure: FulcrumError | undefined;
-  readonly #id: string;
+  readonly #holderId: string;
   readonly #queue: WaitQueue;
-  #seen: Observation | undefined;
+  #observedVersion: ObservedLockVersion | undefined;
   #mayHaveClaimed = false;
 
   constructor(
@@ -47,8 +47,8 @@ export class Acquisition {
     private readonly request: LockRequest,
     private readonly leases: OpenLeases,
   ) {
-    this.#id = context.random.hex64();
-    this.#queue = new WaitQueue(context, request.key, this.#id);
+    this.#holderId = context.random.hex64();
+    this.#queue = new WaitQueue(context, request.key, this.#holderId);
   }
 
   async run(): Promise<Lease> {
@@ -58,10 +58,10 @@ export class Acquisition {
       for (;;) {
         signal?.throwIfAborted();
         const isLast = this.#nowMs >= deadlineMs;
-        const outcome = await this.#attempt().catch((error: unknown) => this.#retryDelay(error));
+        const outcome = await this.#tryAcquire().catch((error: unknown) => this.#retryDelay(error));
         if (outcome instanceof Lease) return outcome;
         const leftMs = deadlineMs - this.#nowMs;
-        if (isLast || (leftMs <= 0 && this.failure !== undefined)) throw timedOut(key, this.failure);
+        if (isLast || (leftMs <= 0 && this.failure !== undefined)) throw lockTimeoutError(key, this.failure);
         if (leftMs > 0) await changes.wait(Math.min(outcome, leftMs, SLEEP_MAX_MS), signal);
       }
     } catch (error) {
@@ -77,20 +77,24 @@ export class Acquisition {
   }
 
   /** Tries once to acquire the lock. Returns the lease, or the milliseconds to wait before the next attempt. */
-  async #attempt(): Promise<Lease | number> {
+  async #tryAcquire(): Promise<Lease | number> {
     const { calls, clusterClock } = this.context;
     const { key, signal, deadlineMs } = this.request;
     const [read] = await Promise.all([calls.get(key, { level: 'QUORUM', signal }), this.#queue.read({ signal })]);
     this.failure = undefined;
-    const record = recordIn(read);
-    if (this.#seen === undefined || this.#seen.version !== read.version)
-      this.#seen = { version: read.version, atMs: this.#nowMs, isFirst: this.#seen === undefined };
-    const heldMs = record?.holder == null ? 0 : this.#remainingMs(record, this.#seen);
-    if (record?.holder === this.#id || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
+    const record = parseLockRecord(read);
+    if (this.#observedVersion === undefined || this.#observedVersion.version !== read.version)
+      this.#observedVersion = {
+        version: read.version,
+        atMs: this.#nowMs,
+        isFirst: this.#observedVersion === undefined,
+      };
+    const heldMs = record?.holder == null ? 0 : this.#remainingMs(record, this.#observedVersion);
+    if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
     if (this.#nowMs < deadlineMs) {
       await this.#queue.join();
     } else if (record?.holder != null && record.expiresAtMs === undefined) {
-      const expiresAtMs = clusterClock.latestMs(this.#seen.atMs) + record.ttlMs;
+      const expiresAtMs = clusterClock.latestMs(this.#observedVersion.atMs) + record.ttlMs;
       await this.#queue.infer({ version: read.version!, expiresAtMs });
     }
     return heldMs > 0 ? heldMs : POLL_MS;
@@ -101,7 +105,7 @@ export class Acquisition {
    * saw the lock record, which is immune to clock skew. The stored expiry time is used only if the caller cannot wait
    * that long and the record has not changed.
    */
-  #remainingMs(record: LockRecord, seen: Observation): number {
+  #remainingMs(record: LockRecord, seen: ObservedLockVersion): number {
     const nowMs = this.#nowMs;
     const endMs = seen.atMs + record.ttlMs;
     if (endMs <= this.request.deadlineMs || !seen.isFirst) return endMs - nowMs;
@@ -124,13 +128,18 @@ export class Acquisition {
     // The lock's key was deleted, so its last time-based fencing token is unknown. Wait out the maximum clock skew to
     // make sure that the new token is higher.
     if (!read.found && read.version !== undefined)
-      await pause(clock, Math.max(0, this.#seen!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
+      await pause(clock, Math.max(0, this.#observedVersion!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
     signal?.throwIfAborted();
     const sinceMs = this.#nowMs;
     // Base the fencing token on the clock, so that it keeps increasing even if the lock is deleted or restored from a
     // backup.
-    const token = Math.max((previous?.token ?? 0) + 1, clusterClock.estimateMs(sinceMs) * TOKENS_PER_MS);
-    const record: LockRecord = { holder: this.#id, token, ttlMs, expiresAtMs: clusterClock.latestMs(sinceMs) + ttlMs };
+    const token = Math.max((previous?.token ?? 0) + 1, clusterClock.estimateMs(sinceMs) * FENCING_TOKENS_PER_MS);
+    const record: LockRecord = {
+      holder: this.#holderId,
+      token,
+      ttlMs,
+      expiresAtMs: clusterClock.latestMs(sinceMs) + ttlMs,
+    };
     const expect = read.found ? read.version! : 'absent';
     this.#mayHaveClaimed = true;
     // The write takes no signal: cancelling it would leave its outcome unknown.
@@ -145,7 +154,7 @@ export class Acquisition {
   /** Returns the delay before trying to acquire the lock again. Rethrows an error that waiting cannot fix. */
   #retryDelay(error: unknown): number {
     if (isConflict(error)) return this.context.random.unit() * CONFLICT_BACKOFF_MS;
-    if (!(error instanceof FulcrumError) || !(error.retryable || RESOLVED_BY_READ.has(error.code))) throw error;
+    if (!(error instanceof FulcrumError) || !(error.retryable || AMBIGUOUS_WRITE_CODES.has(error.code))) throw error;
     this.failure = error;
     return POLL_MS;
   }
@@ -160,9 +169,9 @@ export class Acquisition {
     const timeoutMs = CLEANUP_TIMEOUT_MS;
     try {
       const read = await calls.get(this.request.key, { level: 'QUORUM', timeoutMs });
-      const record = recordIn(read);
-      if (record?.holder === this.#id)
-        await calls.compareAndSet(read.key, freed(record), { expect: read.version!, timeoutMs });
+      const record = parseLockRecord(read);
+      if (record?.holder === this.#holderId)
+        await calls.compareAndSet(read.key, toReleasedRecord(record), { expect: read.version!, timeoutMs });
     } catch {
       // Ignore cleanup errors, so that the caller receives the original error of the `lock` call.
     }

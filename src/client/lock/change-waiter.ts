@@ -20,7 +20,7 @@ export class ChangeWaiter {
 
   /** Waits up to `maxMs` for the key to change. Returns immediately if it has changed since the previous call. */
   async wait(maxMs: number, signal: AbortSignal | undefined): Promise<void> {
-    if (!this.#hasStarted) void this.#follow();
+    if (!this.#hasStarted) void this.#watchKey();
     this.#hasStarted = true;
     if (!this.#hasChanged) {
       const changed = new Promise<void>((resolve) => (this.#wake = resolve));
@@ -33,7 +33,7 @@ export class ChangeWaiter {
     void this.#watch?.return();
   }
 
-  async #follow(): Promise<void> {
+  async #watchKey(): Promise<void> {
     try {
       this.#watch = this.context.calls.watch({ from: this.key, to: keyAfter(this.key) });
       await this.#watch.begun;

@@ -1,10 +1,10 @@
 /** A held lock, which renews itself until it is released or lost. */
 import type { Timer } from '../../ports/clock.js';
-import { freed, replaceOwn, type LockRecord } from './lock-record.js';
+import { toReleasedRecord, replaceRecordIfHeld, type LockRecord } from './lock-record.js';
 import type { LockContext } from './lock.js';
 
 /** The share of the TTL after which a lease is renewed. */
-const RENEWED_AFTER = 1 / 3;
+const RENEW_AT_TTL_FRACTION = 1 / 3;
 const RETRY_MS = 100;
 const WRITE_TIMEOUT_MS = 5_000;
 
@@ -23,14 +23,14 @@ export class Lease implements AsyncDisposable {
   /** The fencing token, which rises with every holder. A resource should refuse tokens below the highest it has seen. */
   readonly token: number;
   readonly #context: LockContext;
-  readonly #open: OpenLeases;
-  readonly #lost = new AbortController();
+  readonly #openLeases: OpenLeases;
+  readonly #lockLostController = new AbortController();
   #grant: Grant;
   #renewalTimer: Timer | undefined;
   #expiryTimer: Timer | undefined;
   #renewing: Promise<void> = Promise.resolve();
   #renewalError: unknown;
-  #released: Promise<void> | undefined;
+  #releasePromise: Promise<void> | undefined;
   #releaseError: Error | undefined;
   #isHeld = true;
 
@@ -43,7 +43,7 @@ export class Lease implements AsyncDisposable {
   ) {
     this.#context = context;
     this.#grant = grant;
-    this.#open = open;
+    this.#openLeases = open;
     this.token = grant.record.token;
     open.set(this, () => this.#close());
     this.#schedule();
@@ -52,8 +52,8 @@ export class Lease implements AsyncDisposable {
   /** Aborted when the lock is lost or the client is closed, but not by `release`. */
   get signal(): AbortSignal {
     // Check the lease's expiry here too, because its timer fires late if the process was blocked or suspended.
-    if (this.#leftMs <= 0) this.#expire();
-    return this.#lost.signal;
+    if (this.#remainingTtlMs <= 0) this.#expire();
+    return this.#lockLostController.signal;
   }
 
   /** The reason why `release` could not free the lock, which then expires after `ttlMs`. Otherwise undefined. */
@@ -63,22 +63,22 @@ export class Lease implements AsyncDisposable {
 
   /** Frees the lock. Never rejects, so that it cannot hide the result of the protected work: see `releaseError`. */
   release(): Promise<void> {
-    this.#released ??= this.signal.aborted ? Promise.resolve() : this.#free();
-    return this.#released;
+    this.#releasePromise ??= this.signal.aborted ? Promise.resolve() : this.#free();
+    return this.#releasePromise;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
 
-  get #leftMs(): number {
+  get #remainingTtlMs(): number {
     return this.#grant.sinceMs + this.#grant.record.ttlMs - this.#context.clock.monotonicMs();
   }
 
   #schedule(): void {
     this.#expiryTimer?.cancel();
-    this.#expiryTimer = this.#context.clock.setTimer(Math.max(0, this.#leftMs), () => this.#expire());
-    this.#renewAfter(this.#leftMs - this.#grant.record.ttlMs * (1 - RENEWED_AFTER));
+    this.#expiryTimer = this.#context.clock.setTimer(Math.max(0, this.#remainingTtlMs), () => this.#expire());
+    this.#renewAfter(this.#remainingTtlMs - this.#grant.record.ttlMs * (1 - RENEW_AT_TTL_FRACTION));
   }
 
   #renewAfter(delayMs: number): void {
@@ -93,8 +93,8 @@ export class Lease implements AsyncDisposable {
     const sinceMs = clock.monotonicMs();
     const record = { ...this.#grant.record, expiresAtMs: clusterClock.latestMs(sinceMs) + this.#grant.record.ttlMs };
     try {
-      const version = await this.#write(record, Math.min(Math.max(1, this.#leftMs), WRITE_TIMEOUT_MS));
-      if (version === undefined) return this.#lose('another client has taken it, or its key was changed');
+      const version = await this.#write(record, Math.min(Math.max(1, this.#remainingTtlMs), WRITE_TIMEOUT_MS));
+      if (version === undefined) return this.#markLost('another client has taken it, or its key was changed');
       this.#grant = { record, version, sinceMs };
       this.#renewalError = undefined;
       if (this.#isHeld) this.#schedule();
@@ -108,16 +108,16 @@ export class Lease implements AsyncDisposable {
     this.#stop();
     await this.#renewing;
     try {
-      await this.#write(freed(this.#grant.record), WRITE_TIMEOUT_MS);
+      await this.#write(toReleasedRecord(this.#grant.record), WRITE_TIMEOUT_MS);
     } catch (error) {
       this.#releaseError = error as Error;
     }
-    this.#open.delete(this);
+    this.#openLeases.delete(this);
   }
 
   #write(next: LockRecord, timeoutMs: number): Promise<string | undefined> {
     const { record: own, version } = this.#grant;
-    return replaceOwn(this.#context, { key: this.key, own, version, next, timeoutMs });
+    return replaceRecordIfHeld(this.#context, { key: this.key, own, version, next, timeoutMs });
   }
 
   #close(): Promise<void> {
@@ -130,18 +130,18 @@ export class Lease implements AsyncDisposable {
   }
 
   #expire(): void {
-    this.#lose('it could not be renewed in time', this.#renewalError);
+    this.#markLost('it could not be renewed in time', this.#renewalError);
   }
 
-  #lose(reason: string, cause?: unknown): void {
+  #markLost(reason: string, cause?: unknown): void {
     if (!this.#isHeld) return;
     this.#stop();
-    this.#open.delete(this);
+    this.#openLeases.delete(this);
     this.#abort(reason, cause);
   }
 
   #abort(reason: string, cause?: unknown): void {
-    this.#lost.abort(new Error(`the lock ${JSON.stringify(this.key)} is lost: ${reason}`, { cause }));
+    this.#lockLostController.abort(new Error(`the lock ${JSON.stringify(this.key)} is lost: ${reason}`, { cause }));
   }
 
   #stop(): void {

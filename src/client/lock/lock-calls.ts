@@ -2,7 +2,7 @@
 import type { Waiter } from '../call.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { DeleteOptions, GetOptions, CompareAndSetOptions } from '../calls/options.js';
-import { expectationOf } from '../calls/writes.js';
+import { parseExpectOption } from '../calls/writes.js';
 import type { GetResult, MutateResult } from '../results.js';
 
 export interface LockCalls {
@@ -19,12 +19,12 @@ export function lockCalls(dispatch: Dispatch, traffic: 'lock' | 'lease'): LockCa
       }),
     compareAndSet: (key, value, options) =>
       new Promise((resolve, reject) => {
-        const terms = { expect: expectationOf(options.expect) };
+        const terms = { expect: parseExpectOption(options.expect) };
         dispatch.put(key, value, terms, options, dispatch.deadline(options), { resolve, reject, traffic });
       }),
     delete: (key, options) =>
       new Promise((resolve, reject) => {
-        const mutation = { kind: 'delete', expect: expectationOf(options.expect) } as const;
+        const mutation = { kind: 'delete', expect: parseExpectOption(options.expect) } as const;
         dispatch.mutate(key, mutation, options, dispatch.deadline(options), { resolve, reject, traffic });
       }),
   };

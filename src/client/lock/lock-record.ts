@@ -13,7 +13,7 @@ export interface LockRecord {
 }
 
 /** Returns undefined if the key has no value. Throws INVALID_ARGUMENT if the value is not a lock. */
-export function recordIn({ key, found, value }: GetResult): LockRecord | undefined {
+export function parseLockRecord({ key, found, value }: GetResult): LockRecord | undefined {
   if (!found) return undefined;
   const { holder, token, ttlMs } = (value ?? {}) as Partial<LockRecord>;
   const isRecord = (holder === null || typeof holder === 'string') && Number.isSafeInteger(token) && ttlMs! > 0;
@@ -22,11 +22,11 @@ export function recordIn({ key, found, value }: GetResult): LockRecord | undefin
     : refuse(`${JSON.stringify(key)} holds a value that is not a lock: use another key`);
 }
 
-export function freed({ token, ttlMs }: LockRecord): LockRecord {
+export function toReleasedRecord({ token, ttlMs }: LockRecord): LockRecord {
   return { holder: null, token, ttlMs };
 }
 
-interface Replacement {
+interface LockRecordUpdate {
   readonly key: string;
   readonly own: LockRecord;
   /** The last known version. A write whose reply was lost may have changed it. */
@@ -36,9 +36,9 @@ interface Replacement {
 }
 
 /** Replaces a holder's own record. Returns the new version, or undefined if the record is no longer the holder's. */
-export async function replaceOwn(
+export async function replaceRecordIfHeld(
   { leaseCalls: calls }: LockContext,
-  { key, own, version, next, timeoutMs }: Replacement,
+  { key, own, version, next, timeoutMs }: LockRecordUpdate,
 ): Promise<string | undefined> {
   try {
     return (await calls.compareAndSet(key, next, { expect: version, timeoutMs })).version;

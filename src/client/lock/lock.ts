@@ -43,17 +43,17 @@ export const SKEW_MARGIN_MS = 2 * CLOCK_BOUND_MS;
 /** The timeout for best-effort removal of an abandoned lock or wait queue entry. Both expire anyway. */
 export const CLEANUP_TIMEOUT_MS = 2_000;
 
-const LOCK: OptionNames<LockOptions> = { ttlMs: true, waitMs: true, signal: true };
-const TTL_MS = 10_000;
+const LOCK_OPTION_NAMES: OptionNames<LockOptions> = { ttlMs: true, waitMs: true, signal: true };
+const DEFAULT_TTL_MS = 10_000;
 /** The shortest allowed lock TTL. It leaves time for three lease renewals, each of which may be retried. */
 const TTL_MIN_MS = 1_000;
 const TTL_MAX_MS = 24 * 3_600_000;
 
 /** Validates the arguments of `lock`. Throws INVALID_ARGUMENT. */
 export function lockRequest(key: string, options: LockOptions, nowMs: number, warn?: Warn): LockRequest {
-  checkOptions('lock', options, LOCK, warn);
+  checkOptions('lock', options, LOCK_OPTION_NAMES, warn);
   checkKey(key);
-  const ttlMs = checkMs('ttlMs', options.ttlMs ?? TTL_MS, TTL_MIN_MS, TTL_MAX_MS);
+  const ttlMs = checkMs('ttlMs', options.ttlMs ?? DEFAULT_TTL_MS, TTL_MIN_MS, TTL_MAX_MS);
   const waitMs = options.waitMs === undefined ? Infinity : checkMs('waitMs', options.waitMs, 0, TTL_MAX_MS);
   return { key, ttlMs, deadlineMs: nowMs + waitMs, signal: signalOf(options) };
 }
@@ -63,7 +63,7 @@ function checkMs(name: string, value: unknown, min: number, max: number): number
   return refuse(`${name} must be a number of milliseconds from ${min} to ${max}, not ${String(value)}`);
 }
 
-export function notAcquired(
+export function lockNotAcquiredError(
   code: 'ABORTED' | 'TIMEOUT' | 'UNAVAILABLE',
   key: string,
   reason: string,
@@ -77,12 +77,12 @@ export function notAcquired(
  * Returns the error for a lock wait that timed out. `failure` is the last request's error, or undefined if the lock was
  * just busy.
  */
-export function timedOut(key: string, failure: FulcrumError | undefined): FulcrumError {
+export function lockTimeoutError(key: string, failure: FulcrumError | undefined): FulcrumError {
   const reason =
     failure === undefined
       ? 'it is still held by another caller, or an earlier waiter is next'
       : `the last request failed with ${failure.code}, so the lock may be free. Check the cluster and try again`;
-  return notAcquired('TIMEOUT', key, reason, failure);
+  return lockNotAcquiredError('TIMEOUT', key, reason, failure);
 }
 
 /** Returns whether a compare-and-set lost to another writer. */

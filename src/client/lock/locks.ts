@@ -2,9 +2,16 @@
 import { onAbort, pause } from '../calls/aborts.js';
 import { Acquisition } from './acquisition.js';
 import type { Lease, OpenLeases } from './lease.js';
-import { lockRequest, notAcquired, timedOut, type LockContext, type LockOptions, type LockRequest } from './lock.js';
+import {
+  lockRequest,
+  lockNotAcquiredError,
+  lockTimeoutError,
+  type LockContext,
+  type LockOptions,
+  type LockRequest,
+} from './lock.js';
 
-const CLOSED = 'this client is closed';
+const CLIENT_CLOSED_MESSAGE = 'this client is closed';
 /** Timers cannot be infinite, so an unlimited wait is made of pauses of this length. */
 const PAUSE_MAX_MS = 3_600_000;
 
@@ -16,20 +23,23 @@ interface LocalWaiter {
 export class Locks {
   readonly #leases: OpenLeases = new Map();
   readonly #queues = new Map<string, Set<LocalWaiter>>();
-  readonly #pending = new Map<Promise<Lease>, () => void>();
+  readonly #pendingAcquisitions = new Map<Promise<Lease>, () => void>();
   #isClosed = false;
 
   constructor(private readonly context: LockContext) {}
 
   async acquire(key: string, options: LockOptions): Promise<Lease> {
     const request = lockRequest(key, options, this.context.clock.monotonicMs(), this.context.warn);
-    if (this.#isClosed) throw notAcquired('UNAVAILABLE', key, CLOSED);
+    if (this.#isClosed) throw lockNotAcquiredError('UNAVAILABLE', key, CLIENT_CLOSED_MESSAGE);
     const cancel = new AbortController();
-    const abort = (): void => cancel.abort(notAcquired('ABORTED', key, 'the caller aborted', request.signal?.reason));
+    const abort = (): void =>
+      cancel.abort(lockNotAcquiredError('ABORTED', key, 'the caller aborted', request.signal?.reason));
     if (request.signal?.aborted === true) abort();
     const stopListening = onAbort(request.signal, abort);
     const acquiring = this.#acquireInOrder({ ...request, signal: cancel.signal });
-    this.#pending.set(acquiring, () => cancel.abort(notAcquired('UNAVAILABLE', key, CLOSED)));
+    this.#pendingAcquisitions.set(acquiring, () =>
+      cancel.abort(lockNotAcquiredError('UNAVAILABLE', key, CLIENT_CLOSED_MESSAGE)),
+    );
     try {
       return await acquiring;
     } catch (error) {
@@ -37,15 +47,15 @@ export class Locks {
       throw error;
     } finally {
       stopListening();
-      this.#pending.delete(acquiring);
+      this.#pendingAcquisitions.delete(acquiring);
     }
   }
 
   /** Rejects waiting calls and ends leases. Returns the cleanup that must settle before the connections close. */
   close(): Promise<unknown>[] {
     this.#isClosed = true;
-    for (const cancel of this.#pending.values()) cancel();
-    return [...this.#pending.keys(), ...[...this.#leases.values()].map((end) => end())];
+    for (const cancel of this.#pendingAcquisitions.values()) cancel();
+    return [...this.#pendingAcquisitions.keys(), ...[...this.#leases.values()].map((end) => end())];
   }
 
   async #acquireInOrder(request: LockRequest): Promise<Lease> {
@@ -72,7 +82,7 @@ export class Locks {
     for (let [first] = queue; first !== waiter; [first] = queue) {
       request.signal?.throwIfAborted();
       const leftMs = request.deadlineMs - clock.monotonicMs();
-      if (leftMs <= 0) throw timedOut(request.key, first?.acquisition.failure);
+      if (leftMs <= 0) throw lockTimeoutError(request.key, first?.acquisition.failure);
       const woken = new Promise<void>((wake) => Object.assign(waiter, { wake }));
       await pause(clock, Math.min(leftMs, PAUSE_MAX_MS), request.signal, woken);
     }

@@ -36,7 +36,7 @@ interface QueueRecord {
   readonly inferred: InferredExpiry | null;
 }
 
-const EMPTY: QueueRecord = { waiters: [], inferred: null };
+const EMPTY_QUEUE: QueueRecord = { waiters: [], inferred: null };
 
 export class WaitQueue {
   readonly #key: string;
@@ -45,7 +45,7 @@ export class WaitQueue {
    * queue.
    */
   readonly #isEnabled: boolean;
-  #record = EMPTY;
+  #record = EMPTY_QUEUE;
   #version = 'absent';
   #ticket: number | undefined;
   #refreshAtMs = 0;
@@ -61,7 +61,7 @@ export class WaitQueue {
 
   /** Whether no live waiter is ahead of this contender. */
   get isNext(): boolean {
-    return this.#others().every(({ ticket }) => ticket >= (this.#ticket ?? Infinity));
+    return this.#otherLiveWaiters().every(({ ticket }) => ticket >= (this.#ticket ?? Infinity));
   }
 
   get inferred(): InferredExpiry | null {
@@ -73,15 +73,15 @@ export class WaitQueue {
     const { found, value, version } = await this.context.calls.get(this.#key, { level: 'QUORUM', ...options });
     if (found && !isQueue(value))
       refuse(`${JSON.stringify(this.#key)} holds a value that is not a lock queue: use another key for the lock`);
-    this.#record = found ? (value as QueueRecord) : EMPTY;
+    this.#record = found ? (value as QueueRecord) : EMPTY_QUEUE;
     this.#version = found ? version! : 'absent';
   }
 
   /** Adds this caller to the lock's wait queue, or extends the TTL of its entry if a refresh is due. */
   async join(): Promise<void> {
     const nowMs = this.context.clock.monotonicMs();
-    if (this.#isListed && nowMs < this.#refreshAtMs) return;
-    const others = this.#others();
+    if (this.#isInQueue && nowMs < this.#refreshAtMs) return;
+    const others = this.#otherLiveWaiters();
     const clusterMs = this.context.clusterClock.estimateMs(nowMs);
     const ttlMs = Math.min(ENTRY_TTL_MS + others.length * ENTRY_TTL_PER_WAITER_MS, ENTRY_TTL_MAX_MS);
     this.#ticket ??= Math.max(clusterMs, ...others.map(({ ticket }) => ticket + 1));
@@ -106,8 +106,8 @@ export class WaitQueue {
     while (clock.monotonicMs() < deadlineMs) {
       try {
         await this.read({ timeoutMs: CLEANUP_TIMEOUT_MS });
-        if (!this.#isListed && !hasObsoleteExpiry()) return;
-        return await this.#write({ waiters: this.#others(), inferred: hasLock ? null : this.inferred });
+        if (!this.#isInQueue && !hasObsoleteExpiry()) return;
+        return await this.#write({ waiters: this.#otherLiveWaiters(), inferred: hasLock ? null : this.inferred });
       } catch (error) {
         if (!isConflict(error)) return;
         await pause(clock, random.unit() * CONFLICT_BACKOFF_MS, undefined);
@@ -115,7 +115,7 @@ export class WaitQueue {
     }
   }
 
-  get #isListed(): boolean {
+  get #isInQueue(): boolean {
     return this.#record.waiters.some(({ id }) => id === this.id);
   }
 
@@ -123,7 +123,7 @@ export class WaitQueue {
    * Returns the other unexpired waiters. Ignores entries with an impossibly late expiry, written before a clock was set
    * back.
    */
-  #others(): Waiter[] {
+  #otherLiveWaiters(): Waiter[] {
     const nowMs = this.context.clusterClock.estimateMs(this.context.clock.monotonicMs());
     const limitMs = nowMs + ENTRY_TTL_MAX_MS + SKEW_MARGIN_MS;
     return this.#record.waiters.filter(

@@ -10,7 +10,7 @@ import type { CallAttempt, Call } from '../call.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/picker.js';
 import { nodesIn, type Zones } from '../../core/placement/zones.js';
 
-export const BALANCES = ['primary', 'leastLoaded', 'roundRobin'] as const;
+export const BALANCE_STRATEGIES = ['primary', 'leastLoaded', 'roundRobin'] as const;
 /**
  * How reads at ONE are spread over a key's replicas.
  * - `primary`: the first replica, which receives writes first, so a client usually reads its own writes. If it is
@@ -20,7 +20,7 @@ export const BALANCES = ['primary', 'leastLoaded', 'roundRobin'] as const;
  * frame.
  * - `roundRobin`: each replica in turn.
  */
-export type Balance = (typeof BALANCES)[number];
+export type Balance = (typeof BALANCE_STRATEGIES)[number];
 
 export interface BalancerOptions {
   readonly balance: Balance;
@@ -43,11 +43,11 @@ export class Balancer {
   readonly #preferred: ReadonlySet<string>;
   readonly #zone: string | undefined;
   /** The nodes in the client's zone. */
-  #local: ReadonlySet<string> = new Set();
-  readonly #spread: Picker | undefined;
-  readonly #better: Picker;
-  readonly #balance: Balance;
-  readonly #written = new RecentWrites();
+  #sameZoneNodes: ReadonlySet<string> = new Set();
+  readonly #levelOneReadPicker: Picker | undefined;
+  readonly #leastLoadedPicker: Picker;
+  readonly #strategy: Balance;
+  readonly #recentWrites = new RecentWrites();
   readonly #localNodeId: string | undefined;
 
   constructor(
@@ -58,15 +58,15 @@ export class Balancer {
     this.#localNodeId = localNodeId;
     this.#zone = zone;
     this.#preferred = new Set(preferNodes);
-    this.#balance = balance;
-    this.#better = new PowerOfTwo(random);
-    if (balance === 'leastLoaded') this.#spread = this.#better;
-    else if (balance === 'roundRobin') this.#spread = new RoundRobin();
+    this.#strategy = balance;
+    this.#leastLoadedPicker = new PowerOfTwo(random);
+    if (balance === 'leastLoaded') this.#levelOneReadPicker = this.#leastLoadedPicker;
+    else if (balance === 'roundRobin') this.#levelOneReadPicker = new RoundRobin();
   }
 
   /** Called whenever the cluster describes its nodes. */
   setZones(zones: Zones = {}): void {
-    this.#local = new Set(nodesIn(this.#zone, Object.keys(zones), zones));
+    this.#sameZoneNodes = new Set(nodesIn(this.#zone, Object.keys(zones), zones));
   }
 
   /**
@@ -78,7 +78,7 @@ export class Balancer {
     all: readonly NodeChannel[],
     nowMs: number,
   ): NodeChannel | undefined {
-    if (call.mutates) this.#written.add(call.key, nowMs);
+    if (call.mutates) this.#recentWrites.add(call.key, nowMs);
     const picked = this.#pickUsable(call, replicas, all, nowMs);
     if (picked === undefined || !call.mutates || call.isSupportedBy(picked)) return picked;
     // During a rolling upgrade, another node may understand the write.
@@ -97,7 +97,7 @@ export class Balancer {
     let asked: NodeChannel | undefined;
     for (const pipe of all) {
       if (!isHealthy(pipe, nowMs)) continue;
-      if (!wasAsked(call, pipe)) return pipe;
+      if (!hasTriedNode(call, pipe)) return pipe;
       asked ??= pipe;
     }
     return (
@@ -110,17 +110,18 @@ export class Balancer {
 
   /** Returns a healthy replica that the call has not tried, if any. */
   pickReplica(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    if (call.waitsAtPrimary) return firstOf(call, replicas, nowMs);
+    if (call.waitsAtPrimary) return firstUntriedReplica(call, replicas, nowMs);
     if (!call.mutates) {
       const picked =
-        this.#pickAmong(this.#preferred, call, replicas, nowMs) ?? this.#pickAmong(this.#local, call, replicas, nowMs);
+        this.#pickAmong(this.#preferred, call, replicas, nowMs) ??
+        this.#pickAmong(this.#sameZoneNodes, call, replicas, nowMs);
       if (picked !== undefined) return picked;
     }
     if (this.#localNodeId !== undefined && call.level === 'ONE') {
       const own = replicas.find(({ name }) => name === this.#localNodeId);
-      if (own !== undefined && isFree(call, own, nowMs)) return own;
+      if (own !== undefined && isEligible(call, own, nowMs)) return own;
     }
-    return this.#pickWarm(call, replicas, nowMs) ?? this.#pickOf(call, replicas, nowMs);
+    return this.#pickOutsideSlowStart(call, replicas, nowMs) ?? this.#pickByStrategy(call, replicas, nowMs);
   }
 
   #pickAmong(
@@ -131,45 +132,49 @@ export class Balancer {
   ): NodeChannel | undefined {
     if (names.size === 0) return undefined;
     const named = replicas.filter(({ name }) => names.has(name));
-    return this.#pickOf(call, named, nowMs);
+    return this.#pickByStrategy(call, named, nowMs);
   }
 
   /**
    * Picks a replica while avoiding recently restarted nodes, whose traffic is still being ramped up. Skips calls at
    * level ONE, which are cheap and must go to the key's primary to see recent writes.
    */
-  #pickWarm(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  #pickOutsideSlowStart(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { slowStart, linger } = this;
     if (!slowStart.isActive(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
     const warm = replicas.filter(({ name }) => !slowStart.shouldAvoid(name, call.key, nowMs));
-    return this.#pickOf(call, warm, nowMs);
+    return this.#pickByStrategy(call, warm, nowMs);
   }
 
-  #pickOf(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    if (call.mutates) return firstOf(call, replicas, nowMs);
+  #pickByStrategy(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+    if (call.mutates) return firstUntriedReplica(call, replicas, nowMs);
     const isAtOne = call.callClass === 'get ONE';
-    const joined = isAtOne && !this.#mayJoinAtOne(call, nowMs) ? undefined : this.#filling(call, replicas, nowMs);
+    const joined =
+      isAtOne && !this.#mayBatchLevelOneRead(call, nowMs) ? undefined : this.#pickByFullestBatch(call, replicas, nowMs);
     if (joined !== undefined) return joined;
-    const spread = isAtOne ? this.#spread : undefined;
+    const spread = isAtOne ? this.#levelOneReadPicker : undefined;
     const [primary] = replicas;
-    if (spread === undefined && primary !== undefined && isFree(call, primary, nowMs)) return primary;
-    const free = replicas.filter((pipe) => isFree(call, pipe, nowMs));
-    return (spread ?? this.#better).pick<NodeChannel & Scored>(free, nowMs) ?? firstOf(call, replicas, nowMs);
+    if (spread === undefined && primary !== undefined && isEligible(call, primary, nowMs)) return primary;
+    const free = replicas.filter((pipe) => isEligible(call, pipe, nowMs));
+    return (
+      (spread ?? this.#leastLoadedPicker).pick<NodeChannel & Scored>(free, nowMs) ??
+      firstUntriedReplica(call, replicas, nowMs)
+    );
   }
 
-  #mayJoinAtOne({ key }: Call, nowMs: number): boolean {
-    if (this.#balance !== 'primary') return this.#balance === 'leastLoaded';
-    return this.linger.isTriggeredByReply && !this.#written.has(key, nowMs);
+  #mayBatchLevelOneRead({ key }: Call, nowMs: number): boolean {
+    if (this.#strategy !== 'primary') return this.#strategy === 'leastLoaded';
+    return this.linger.isTriggeredByReply && !this.#recentWrites.has(key, nowMs);
   }
 
   /** Returns the replica with the largest unsent batch of requests that still has room for this call. */
-  #filling(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  #pickByFullestBatch(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { frameCalls } = this.linger;
     let fullest: NodeChannel | undefined;
     let max = 0;
     for (const pipe of replicas) {
       const { queued } = pipe;
-      if (queued <= max || queued >= frameCalls || !isFree(call, pipe, nowMs)) continue;
+      if (queued <= max || queued >= frameCalls || !isEligible(call, pipe, nowMs)) continue;
       fullest = pipe;
       max = queued;
     }
@@ -178,20 +183,20 @@ export class Balancer {
 }
 
 /** Returns whether the node is healthy, has no pending `retryAfterMs`, and has not been tried by this call. */
-function isFree(call: Call, pipe: NodeChannel, nowMs: number): boolean {
-  return nowMs >= pipe.heldUntilMs && isHealthy(pipe, nowMs) && !wasAsked(call, pipe);
+function isEligible(call: Call, pipe: NodeChannel, nowMs: number): boolean {
+  return nowMs >= pipe.heldUntilMs && isHealthy(pipe, nowMs) && !hasTriedNode(call, pipe);
 }
 
 function firstMatching(is: typeof isHealthy, pipes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
   return pipes.find((pipe) => is(pipe, nowMs));
 }
 
-function firstOf(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-  for (const pipe of replicas) if (isHealthy(pipe, nowMs) && !wasAsked(call, pipe)) return pipe;
+function firstUntriedReplica(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  for (const pipe of replicas) if (isHealthy(pipe, nowMs) && !hasTriedNode(call, pipe)) return pipe;
   return undefined;
 }
 
-function wasAsked(call: Call, pipe: NodeChannel): boolean {
+function hasTriedNode(call: Call, pipe: NodeChannel): boolean {
   for (let attempt: CallAttempt | null = call.last; attempt !== null; attempt = attempt.previous) {
     if (attempt.channel === pipe) return true;
   }

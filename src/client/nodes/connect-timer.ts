@@ -1,4 +1,4 @@
-import { PIPE_BEAT_MS } from '../../core/defaults.js';
+import { PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
 /**
@@ -8,7 +8,7 @@ import type { Clock, Timer } from '../../ports/clock.js';
 export function setConnectTimer(clock: Clock, timeoutMs: number, run: () => void): Timer {
   let timer: Timer;
   const wait = (leftMs: number): void => {
-    const stepMs = Math.min(leftMs, PIPE_BEAT_MS);
+    const stepMs = Math.min(leftMs, PIPE_HEARTBEAT_MS);
     timer = clock.setTimer(stepMs, stepMs === leftMs ? run : () => wait(leftMs - stepMs));
   };
   wait(timeoutMs);

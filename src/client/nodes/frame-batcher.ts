@@ -15,14 +15,14 @@ import type { CallAttempt, Call } from '../call.js';
 /** A batch is sent once it holds this many times as many calls as are still awaiting replies. */
 const QUEUED_TO_PENDING_RATIO = 8;
 /** A frame with this fraction of all pending calls is sent immediately, so that node and client work in parallel. */
-const FRAME_SHARE = 1 / 3;
+const FLUSH_THRESHOLD_FRACTION = 1 / 3;
 /** The largest fraction of an attempt's timeout that may be spent waiting for a batch. */
-const TIME_SHARE = 0.1;
+const MAX_WAIT_TIMEOUT_FRACTION = 0.1;
 /** The resolution of timers. Shorter waits are skipped. */
 const TIMER_RESOLUTION_MS = 1;
 
 /** The attempts at one consistency level. Levels are separate so that fast calls never wait for slower ones. */
-interface Lane {
+interface LevelCounters {
   /** The number of attempts that are queued or awaiting a reply. */
   open: number;
   queued: number;
@@ -31,15 +31,15 @@ interface Lane {
 }
 
 export class FrameBatcher {
-  readonly #lanes = perLevel((): Lane => ({ open: 0, queued: 0, latencyMs: 0 }));
+  readonly #countersByLevel = perLevel((): LevelCounters => ({ open: 0, queued: 0, latencyMs: 0 }));
   /** The counters of each consistency level that has requests queued for sending. */
-  #waiting: Lane[] = [];
+  #levelsWithQueuedCalls: LevelCounters[] = [];
   /** One callback per connection with queued attempts. Each sends one frame. */
-  #flushes: (() => void)[] = [];
-  #queued = 0;
-  #open = 0;
+  #flushCallbacks: (() => void)[] = [];
+  #queuedCount = 0;
+  #outstandingCount = 0;
   /** Attempts that ended minus attempts that started in this event loop iteration. */
-  #answered = 0;
+  #endedMinusStarted = 0;
   #isUrgent = false;
   #isCheckScheduled = false;
   #timer: Timer | undefined;
@@ -52,7 +52,7 @@ export class FrameBatcher {
 
   /** The target number of calls per batch sent to one node, or 0 if there is too little traffic for batching. */
   get frameCalls(): number {
-    const callers = this.#open + Math.max(0, this.#answered);
+    const callers = this.#outstandingCount + Math.max(0, this.#endedMinusStarted);
     return this.maxMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
   }
 
@@ -61,39 +61,39 @@ export class FrameBatcher {
    * call.
    */
   get isTriggeredByReply(): boolean {
-    return this.#answered > 0;
+    return this.#endedMinusStarted > 0;
   }
 
   /** Records an attempt that is about to be queued. The caller must call `ended` later. */
   began({ call, previous, request }: CallAttempt): void {
-    const lane = this.#laneOf(call);
-    if (lane.queued === 0) this.#waiting.push(lane);
+    const lane = this.#countersFor(call);
+    if (lane.queued === 0) this.#levelsWithQueuedCalls.push(lane);
     lane.open += 1;
     lane.queued += 1;
-    this.#open += 1;
-    this.#queued += 1;
-    this.#answered -= 1;
+    this.#outstandingCount += 1;
+    this.#queuedCount += 1;
+    this.#endedMinusStarted -= 1;
     this.#isUrgent ||=
-      this.#answered < 0 ||
+      this.#endedMinusStarted < 0 ||
       previous !== null ||
       call.payloadBytes > LARGE_VALUE_BYTES ||
-      request.timeoutMs * TIME_SHARE < this.maxMs;
+      request.timeoutMs * MAX_WAIT_TIMEOUT_FRACTION < this.maxMs;
     this.#scheduleCheck();
   }
 
   /** Records that an attempt was answered, lost or abandoned. */
   ended({ call, sentMs }: CallAttempt, nowMs: number): void {
-    const lane = this.#laneOf(call);
+    const lane = this.#countersFor(call);
     lane.open -= 1;
-    this.#open -= 1;
+    this.#outstandingCount -= 1;
     if (sentMs > 0) lane.latencyMs = nowMs - sentMs;
-    this.#answered += 1;
+    this.#endedMinusStarted += 1;
     this.#scheduleCheck();
   }
 
   /** Calls `flush` once, when the queued attempts should be sent. */
   whenDue(flush: () => void): void {
-    this.#flushes.push(flush);
+    this.#flushCallbacks.push(flush);
   }
 
   /**
@@ -101,41 +101,44 @@ export class FrameBatcher {
    * Waiting for the end of the event loop iteration would leave the nodes idle while the client reads more replies.
    */
   joined(): void {
-    if (this.#answered !== 0 || this.#isUrgent || this.#open < LINGER_FROM_CALLS) return;
-    if (this.#framesAverageAtLeast(this.#open * FRAME_SHARE)) this.#flush();
+    if (this.#endedMinusStarted !== 0 || this.#isUrgent || this.#outstandingCount < LINGER_FROM_CALLS) return;
+    if (this.#framesAverageAtLeast(this.#outstandingCount * FLUSH_THRESHOLD_FRACTION)) this.#flush();
   }
 
   /** Returns whether the pending frames hold at least this many calls on average. */
   #framesAverageAtLeast(calls: number): boolean {
-    return this.#queued >= this.#flushes.length * calls;
+    return this.#queuedCount >= this.#flushCallbacks.length * calls;
   }
 
   /** Returns the batching counters for the call's consistency level. Key listings have no level and count as ONE. */
-  #laneOf({ level }: Call): Lane {
-    const lanes = this.#lanes;
+  #countersFor({ level }: Call): LevelCounters {
+    const lanes = this.#countersByLevel;
     return level === 'QUORUM' ? lanes.QUORUM : level === 'ALL' ? lanes.ALL : lanes.ONE;
   }
 
   #scheduleCheck(): void {
     if (this.#isCheckScheduled) return;
     this.#isCheckScheduled = true;
-    this.clock.defer(this.#check);
+    this.clock.defer(this.#flushOrWait);
   }
 
-  readonly #check = (): void => {
+  readonly #flushOrWait = (): void => {
     this.#isCheckScheduled = false;
-    this.#answered = 0;
-    if (this.#queued === 0) return;
+    this.#endedMinusStarted = 0;
+    if (this.#queuedCount === 0) return;
     const waitMs = this.#waitMs();
     if (waitMs < TIMER_RESOLUTION_MS) this.#flush();
     else this.#timer ??= this.clock.setTimer(waitMs, this.#flush);
   };
 
   #waitMs(): number {
-    if (this.#isUrgent || this.#framesAverageAtLeast(Math.min(FULL_FRAME_CALLS * 2, this.#open * FRAME_SHARE)))
+    if (
+      this.#isUrgent ||
+      this.#framesAverageAtLeast(Math.min(FULL_FRAME_CALLS * 2, this.#outstandingCount * FLUSH_THRESHOLD_FRACTION))
+    )
       return 0;
     let waitMs = this.maxMs;
-    for (const { open, queued, latencyMs } of this.#waiting) {
+    for (const { open, queued, latencyMs } of this.#levelsWithQueuedCalls) {
       if (open < LINGER_FROM_CALLS || queued >= (open - queued) * QUEUED_TO_PENDING_RATIO) return 0;
       waitMs = Math.min(waitMs, latencyMs);
     }
@@ -143,13 +146,13 @@ export class FrameBatcher {
   }
 
   readonly #flush = (): void => {
-    const flushes = this.#flushes;
+    const flushes = this.#flushCallbacks;
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const lane of this.#waiting) lane.queued = 0;
-    this.#waiting = [];
-    this.#flushes = [];
-    this.#queued = 0;
+    for (const lane of this.#levelsWithQueuedCalls) lane.queued = 0;
+    this.#levelsWithQueuedCalls = [];
+    this.#flushCallbacks = [];
+    this.#queuedCount = 0;
     this.#isUrgent = false;
     for (const flush of flushes) flush();
   };

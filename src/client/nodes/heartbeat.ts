@@ -2,7 +2,7 @@
  * Pings idle connections to detect unresponsive nodes. A TCP connection can look open long after the remote machine has
  * frozen or lost its network.
  */
-import { PIPE_LOST_AFTER_MS, SUSPECT_AFTER_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
+import { PIPE_LOST_AFTER_MS, SUSPECT_AFTER_MS, PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
 import { PauseAwareClock } from '../../core/peers/pause-aware-clock.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
@@ -15,7 +15,7 @@ export class PipeHeartbeat {
   /**
    * A clock that stops while this process is paused, so that a local pause is not mistaken for an unresponsive node.
    */
-  readonly #awake = new PauseAwareClock(2 * PIPE_BEAT_MS);
+  readonly #pauseAwareClock = new PauseAwareClock(2 * PIPE_HEARTBEAT_MS);
   #timer: Timer | undefined;
 
   constructor(
@@ -24,7 +24,7 @@ export class PipeHeartbeat {
   ) {}
 
   start(): void {
-    this.#timer = this.clock.setTimer(PIPE_BEAT_MS, () => {
+    this.#timer = this.clock.setTimer(PIPE_HEARTBEAT_MS, () => {
       // Defer the liveness check, so that replies that have already arrived are processed first.
       this.clock.defer(this.#beat);
     });
@@ -38,14 +38,14 @@ export class PipeHeartbeat {
   readonly #beat = (): void => {
     if (this.#timer === undefined) return;
     const nowMs = this.clock.monotonicMs();
-    this.#awake.tick(nowMs);
-    const awakeMs = this.#awake.at(nowMs);
+    this.#pauseAwareClock.tick(nowMs);
+    const awakeMs = this.#pauseAwareClock.at(nowMs);
     for (const pipe of [...this.pipes()]) pipe.beat(awakeMs);
     this.start();
   };
 }
 
-/** From this length, a pause of the process may have outlasted the connection's entry in a firewall or NAT table. */
+/** If this process pauses for this long, a firewall or NAT may have dropped its connections. */
 const LONG_PAUSE_MS = PIPE_LOST_AFTER_MS;
 
 /**
@@ -53,14 +53,14 @@ const LONG_PAUSE_MS = PIPE_LOST_AFTER_MS;
  * frozen. Such a connection is stale until the node answers a ping that was sent after the pause. Other traffic proves
  * nothing, because it may have arrived earlier.
  */
-export class StaleCheck {
-  #monotonicMs: number;
-  #wallMs: number;
+export class StaleConnectionDetector {
+  #lastCheckMonotonicMs: number;
+  #lastCheckWallMs: number;
   #isStale = false;
 
   constructor(private readonly clock: Clock) {
-    this.#monotonicMs = clock.monotonicMs();
-    this.#wallMs = clock.physicalMicros() / 1_000;
+    this.#lastCheckMonotonicMs = clock.monotonicMs();
+    this.#lastCheckWallMs = clock.physicalMicros() / 1_000;
   }
 
   get isStale(): boolean {
@@ -71,8 +71,9 @@ export class StaleCheck {
   detectPause(): boolean {
     const [monotonicMs, wallMs] = [this.clock.monotonicMs(), this.clock.physicalMicros() / 1_000];
     // The monotonic clock stops while the machine is suspended.
-    const wasPaused = Math.max(monotonicMs - this.#monotonicMs, wallMs - this.#wallMs) >= LONG_PAUSE_MS;
-    [this.#monotonicMs, this.#wallMs] = [monotonicMs, wallMs];
+    const wasPaused =
+      Math.max(monotonicMs - this.#lastCheckMonotonicMs, wallMs - this.#lastCheckWallMs) >= LONG_PAUSE_MS;
+    [this.#lastCheckMonotonicMs, this.#lastCheckWallMs] = [monotonicMs, wallMs];
     this.#isStale ||= wasPaused;
     return wasPaused;
   }
@@ -94,8 +95,8 @@ type Liveness = 'heard' | 'quiet' | 'silent' | 'lost';
 
 /** Tracks how long a connection has had no traffic from its node. */
 export class LivenessTracker {
-  #sinceMs: number | undefined;
-  #isHeard = true;
+  #lastTrafficAtMs: number | undefined;
+  #hasNewTraffic = true;
   #queuedBytes = 0;
   #isSilent = false;
 
@@ -106,12 +107,12 @@ export class LivenessTracker {
 
   /** Returns how long there has been no traffic, as of the last heartbeat. */
   quietMs(awakeMs: number): number {
-    return awakeMs - (this.#sinceMs ?? awakeMs);
+    return awakeMs - (this.#lastTrafficAtMs ?? awakeMs);
   }
 
   /** Records a frame from the node. Returns true if the node had been considered unresponsive. */
   heard(): boolean {
-    this.#isHeard = true;
+    this.#hasNewTraffic = true;
     const wasSilent = this.#isSilent;
     this.#isSilent = false;
     return wasSilent;
@@ -121,11 +122,11 @@ export class LivenessTracker {
    * Returns the current liveness. A shrinking send queue counts as traffic, because the ping may be queued behind data.
    */
   beat(awakeMs: number, queuedBytes: number): Liveness {
-    const isHeard = this.#isHeard || queuedBytes < this.#queuedBytes;
-    this.#isHeard = false;
+    const isHeard = this.#hasNewTraffic || queuedBytes < this.#queuedBytes;
+    this.#hasNewTraffic = false;
     this.#queuedBytes = queuedBytes;
-    if (isHeard) this.#sinceMs = awakeMs;
-    const silentMs = awakeMs - (this.#sinceMs ??= awakeMs);
+    if (isHeard) this.#lastTrafficAtMs = awakeMs;
+    const silentMs = awakeMs - (this.#lastTrafficAtMs ??= awakeMs);
     this.#isSilent = silentMs >= SUSPECT_AFTER_MS;
     if (isHeard) return 'heard';
     if (silentMs >= PIPE_LOST_AFTER_MS) return 'lost';

@@ -4,15 +4,15 @@
  * A Map is unsuitable here. A long-lived Map with high churn leaves obsolete hash tables in V8's old generation, and
  * each of them retains its entries. Under load, that keeps most finished requests in memory.
  */
-const SLOTS_MIN = 256;
+const INITIAL_CAPACITY = 256;
 
-interface Numbered<T> {
+interface TableEntry<T> {
   readonly id: number;
   readonly value: T;
 }
 
 export class IdTable<T> {
-  #slots: (Numbered<T> | undefined)[] = new Array<Numbered<T> | undefined>(SLOTS_MIN).fill(undefined);
+  #buckets: (TableEntry<T> | undefined)[] = new Array<TableEntry<T> | undefined>(INITIAL_CAPACITY).fill(undefined);
   #size = 0;
 
   get size(): number {
@@ -20,49 +20,49 @@ export class IdTable<T> {
   }
 
   get(id: number): T | undefined {
-    const slot = this.#slots[id & (this.#slots.length - 1)];
+    const slot = this.#buckets[id & (this.#buckets.length - 1)];
     return slot?.id === id ? slot.value : undefined;
   }
 
   /** `id` must not be in the table. */
   add(id: number, value: T): void {
-    while (this.#slots[id & (this.#slots.length - 1)] !== undefined) this.#grow();
-    this.#slots[id & (this.#slots.length - 1)] = { id, value };
+    while (this.#buckets[id & (this.#buckets.length - 1)] !== undefined) this.#grow();
+    this.#buckets[id & (this.#buckets.length - 1)] = { id, value };
     this.#size += 1;
   }
 
   delete(id: number): void {
-    const at = id & (this.#slots.length - 1);
-    if (this.#slots[at]?.id !== id) return;
-    this.#slots[at] = undefined;
+    const at = id & (this.#buckets.length - 1);
+    if (this.#buckets[at]?.id !== id) return;
+    this.#buckets[at] = undefined;
     this.#size -= 1;
   }
 
   /** Returns the entries sorted by ID. */
   entries(): [id: number, value: T][] {
-    const found = this.#slots.filter((slot) => slot !== undefined).map(({ id, value }): [number, T] => [id, value]);
+    const found = this.#buckets.filter((slot) => slot !== undefined).map(({ id, value }): [number, T] => [id, value]);
     return found.sort(([a], [b]) => a - b);
   }
 
   clear(): void {
-    this.#slots.fill(undefined);
+    this.#buckets.fill(undefined);
     this.#size = 0;
   }
 
   /** Doubles the array until no two IDs share a slot, which takes few steps for sequential IDs. */
   #grow(): void {
-    const before = this.#slots;
+    const before = this.#buckets;
     let length = before.length;
     for (let placed = false; !placed;) {
       length *= 2;
-      const slots = new Array<Numbered<T> | undefined>(length).fill(undefined);
+      const slots = new Array<TableEntry<T> | undefined>(length).fill(undefined);
       placed = before.every((slot) => {
         if (slot === undefined) return true;
         if (slots[slot.id & (length - 1)] !== undefined) return false;
         slots[slot.id & (length - 1)] = slot;
         return true;
       });
-      this.#slots = slots;
+      this.#buckets = slots;
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Decides when `connect` resolves or fails, based on the first connection attempt to each node. */
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { unreached } from '../failures.js';
+import { unreachableError } from '../failures.js';
 import { setConnectTimer } from './connect-timer.js';
 import { describeProblems } from './node-health.js';
 import type { NodeChannel } from './node-channel.js';
@@ -21,8 +21,9 @@ export class InitialConnection {
   wait(): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setConnectTimer(this.clock, CONNECT_TIMEOUT_MS, () => {
-        // An attempt that DNS has delayed ends by its own time limits, and then calls `check`.
-        if (!this.pipes().some((pipe) => pipe.isDelayedByLookup)) this.#giveUp();
+        // Keep waiting if a DNS lookup has delayed a connection attempt. That attempt has its own timeout, and calls
+        // `check` when it ends.
+        if (!this.pipes().some((pipe) => pipe.isDelayedByLookup)) this.#rejectConnect();
       });
       this.#waiter = { timer, resolve, reject };
     });
@@ -33,26 +34,26 @@ export class InitialConnection {
     if (this.#waiter === undefined) return;
     const open = this.pipes().some((pipe) => pipe.open);
     if (this.pipes().every((pipe) => pipe.tried)) {
-      if (open) this.#end();
-      else this.#giveUp();
+      if (open) this.#resolveConnect();
+      else this.#rejectConnect();
     } else if (open) {
       this.#waiter.timer.cancel();
-      this.#waiter.timer = this.clock.setTimer(CONNECT_GRACE_MS, () => this.#end());
+      this.#waiter.timer = this.clock.setTimer(CONNECT_GRACE_MS, () => this.#resolveConnect());
     }
   }
 
-  #end(): void {
+  #resolveConnect(): void {
     this.#waiter?.timer.cancel();
     this.#waiter?.resolve();
     this.#waiter = undefined;
   }
 
-  #giveUp(): void {
+  #rejectConnect(): void {
     const pipes = this.pipes();
     const message = `no node of the cluster could be reached. Start it with "fulcrum up", or check these addresses: ${describeProblems(pipes)}`;
     const cause = pipes.find((pipe) => pipe.problem !== undefined)?.problem;
     this.#waiter?.timer.cancel();
-    this.#waiter?.reject(unreached(message, cause));
+    this.#waiter?.reject(unreachableError(message, cause));
     this.#waiter = undefined;
   }
 }

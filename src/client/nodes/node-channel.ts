@@ -13,13 +13,18 @@ import type { Timer } from '../../ports/clock.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
 import type { CallAttempt, AttemptChannel } from '../call.js';
-import type { ClockExchange } from '../cluster-clock.js';
+import type { ClockRoundTrip } from '../cluster-clock.js';
 import type { Events } from '../events.js';
 import { isAuthFailure } from '../failures.js';
 import { CircuitBreaker, type BreakerChange, type CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
 import { LoadScore } from '../resilience/load-score.js';
 import type { Scored } from '../resilience/picker.js';
-import { NO_OWNER, PipeConnection, type ConnectionOwner, type ConnectionDeps } from './pipe-connection.js';
+import {
+  NO_OP_CONNECTION_OWNER,
+  PipeConnection,
+  type ConnectionOwner,
+  type ConnectionDeps,
+} from './pipe-connection.js';
 
 export interface NodeChannelDeps extends ConnectionDeps {
   readonly random: Random;
@@ -34,7 +39,7 @@ export interface NodeEndpoint {
 }
 
 export interface NodeChannelOwner {
-  opened(pipe: NodeChannel, hello: Hello, exchange: ClockExchange): void;
+  opened(pipe: NodeChannel, hello: Hello, exchange: ClockRoundTrip): void;
   changed(pipe: NodeChannel, hello: Hello): void;
   /** `wasOpen` is false if a connection attempt failed. */
   failed(pipe: NodeChannel, wasOpen: boolean): void;
@@ -42,7 +47,7 @@ export interface NodeChannelOwner {
   livenessChanged(pipe: NodeChannel): void;
   /** The node's breaker opened, closed, or became half-open. */
   breakerChanged(pipe: NodeChannel): void;
-  timed(pipe: NodeChannel, exchange: ClockExchange): void;
+  timed(pipe: NodeChannel, exchange: ClockRoundTrip): void;
 }
 
 export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
@@ -74,20 +79,20 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /** The state reported in the last `connection` event. */
   lastReportedConnected: boolean | undefined;
   /** When the connection was last lost. */
-  #lostMs = -Infinity;
-  #openedMs = -Infinity;
-  #seenMs = -Infinity;
+  #disconnectedAtMs = -Infinity;
+  #breakerOpenedAtMs = -Infinity;
+  #seenAsReplicaAtMs = -Infinity;
   readonly #deps: NodeChannelDeps;
   readonly #owner: NodeChannelOwner;
   #connection: PipeConnection | undefined;
   /** The connection that is being opened to replace a draining one. */
-  #successor: PipeConnection | undefined;
+  #replacementConnection: PipeConnection | undefined;
   /** Replaced connections that still have calls in flight. */
-  readonly #retired = new Set<PipeConnection>();
-  #open = false;
-  #failures = 0;
-  #startedMs = 0;
-  #reopening: Timer | undefined;
+  readonly #drainingConnections = new Set<PipeConnection>();
+  #isConnected = false;
+  #connectFailureCount = 0;
+  #connectStartedAtMs = 0;
+  #reconnectTimer: Timer | undefined;
   #stopped = false;
   /** Whether the circuit breaker is open or half-open. */
   #isBreakerTripped = false;
@@ -113,12 +118,12 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   get open(): boolean {
-    return this.#open;
+    return this.#isConnected;
   }
 
   /** Whether the connection is closed and the next connection attempt may succeed. */
   get isReconnecting(): boolean {
-    return !this.#open && !this.#stopped && !isAuthFailure(this.problem);
+    return !this.#isConnected && !this.#stopped && !isAuthFailure(this.problem);
   }
 
   /** Whether the first connection attempt is still running and has had to wait for a DNS look-up. */
@@ -127,7 +132,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   get ready(): boolean {
-    return this.#open && this.#connection!.ready;
+    return this.#isConnected && this.#connection!.ready;
   }
 
   /** The number of attempts queued for the next frame. */
@@ -137,19 +142,19 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   /** True if the connection is open but unresponsive. The node is then used only as a last resort. */
   get isSilent(): boolean {
-    return this.#open && this.#connection!.isSilent;
+    return this.#isConnected && this.#connection!.isSilent;
   }
 
   /**
    * Returns whether the node may soon be usable: it is only congested, or disconnected recently and may be restarting.
    */
   mayRecoverSoon(nowMs: number): boolean {
-    return this.#open || (!isAuthFailure(this.problem) && nowMs - this.#lostMs < TOTAL_TIMEOUT_MS);
+    return this.#isConnected || (!isAuthFailure(this.problem) && nowMs - this.#disconnectedAtMs < TOTAL_TIMEOUT_MS);
   }
 
   beat(awakeMs: number): void {
     this.#connection?.beat(awakeMs);
-    for (const connection of this.#retired) connection.beat(awakeMs);
+    for (const connection of this.#drainingConnections) connection.beat(awakeMs);
   }
 
   score(nowMs: number): number {
@@ -160,7 +165,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
    * Records that another node got a reply from this one, so it works as a replica even if this client cannot reach it.
    */
   seenAsReplica(nowMs: number): void {
-    this.#seenMs = nowMs;
+    this.#seenAsReplicaAtMs = nowMs;
   }
 
   /**
@@ -170,35 +175,39 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
    */
   isBroken(nowMs: number): boolean {
     const state = this.breaker.stateAt(nowMs);
-    if (state.kind !== 'open' || nowMs >= state.untilMs || this.#seenMs >= this.#openedMs) return false;
-    return this.#seenMs < this.#openedMs - SUSPECT_AFTER_MS || nowMs >= this.#openedMs + SUSPECT_AFTER_MS;
+    if (state.kind !== 'open' || nowMs >= state.untilMs || this.#seenAsReplicaAtMs >= this.#breakerOpenedAtMs)
+      return false;
+    return (
+      this.#seenAsReplicaAtMs < this.#breakerOpenedAtMs - SUSPECT_AFTER_MS ||
+      nowMs >= this.#breakerOpenedAtMs + SUSPECT_AFTER_MS
+    );
   }
 
   start(): void {
-    this.#reopening = undefined;
+    this.#reconnectTimer = undefined;
     if (this.#stopped) return;
     this.#connection = new PipeConnection(this.#deps, this);
-    this.#startedMs = this.#deps.clock.monotonicMs();
+    this.#connectStartedAtMs = this.#deps.clock.monotonicMs();
     this.#connection.start(this.address, this.tried ? PIPE_RECONNECT_MAX_MS : CONNECT_TIMEOUT_MS);
   }
 
   /** Ends the wait before the next connection attempt, if there is one. */
   skipBackoff(): void {
-    if (this.#reopening === undefined || !this.isReconnecting) return;
-    this.#reopening.cancel();
+    if (this.#reconnectTimer === undefined || !this.isReconnecting) return;
+    this.#reconnectTimer.cancel();
     this.start();
   }
 
   /** Closes all connections and stops reconnecting. */
   stop(reason: Error): void {
     this.leave(reason);
-    for (const connection of this.#retired) connection.close(reason);
+    for (const connection of this.#drainingConnections) connection.close(reason);
   }
 
   /** Like `stop`, but lets the calls on replaced connections finish. */
   leave(reason: Error): void {
     this.#stopped = true;
-    this.#reopening?.cancel();
+    this.#reconnectTimer?.cancel();
     this.#connection?.close(reason);
   }
 
@@ -213,7 +222,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   forget(attempt: CallAttempt): void {
     this.#connection?.forget(attempt);
-    if (this.#retired.size > 0) for (const connection of this.#retired) connection.forget(attempt);
+    if (this.#drainingConnections.size > 0)
+      for (const connection of this.#drainingConnections) connection.forget(attempt);
   }
 
   /**
@@ -222,7 +232,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
    */
   draining(): void {
     const successor = new PipeConnection(this.#deps, {
-      ...NO_OWNER,
+      ...NO_OP_CONNECTION_OWNER,
       opened: (hello, exchange) => {
         this.#replaceWith(successor);
         this.opened(hello, exchange);
@@ -232,11 +242,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
         this.closed(reason);
       },
     });
-    this.#successor = successor;
+    this.#replacementConnection = successor;
     successor.start(this.address, CONNECT_TIMEOUT_MS);
   }
 
-  opened(hello: Hello, exchange: ClockExchange): void {
+  opened(hello: Hello, exchange: ClockRoundTrip): void {
     this.tried = true;
     this.problem = undefined;
     this.validatesByReading = supportsFeature('validation', hello.wireVersion ?? 0);
@@ -247,11 +257,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.supportsTransactions = supportsFeature('transactions', hello.wireVersion ?? Infinity);
     this.supportsComputedWrites = supportsFeature('computedWrites', hello.wireVersion ?? Infinity);
     this.supportsIncrements = supportsFeature('increments', hello.wireVersion ?? Infinity);
-    this.#open = true;
-    this.#failures = 0;
+    this.#isConnected = true;
+    this.#connectFailureCount = 0;
     this.breaker.heard(exchange.receivedMs);
     if (this.#isBreakerTripped && hello.process.incarnation !== this.#incarnation) {
-      // The failures were those of an earlier process.
+      // The node has restarted since the failures that opened its circuit breaker.
       this.hasRecovered = true;
       this.seenAsReplica(exchange.receivedMs);
     }
@@ -277,13 +287,14 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   closed(reason: Error): void {
     this.tried = true;
     this.problem = reason;
-    this.#successor?.transferTo(NO_OWNER);
-    this.#successor?.close(reason);
-    this.#successor = undefined;
-    const wasOpen = this.#open;
-    if (wasOpen) this.#startedMs = this.#lostMs = this.#deps.clock.monotonicMs();
-    this.#open = false;
-    if (!this.#stopped) this.#reopening = this.#deps.clock.setTimer(this.#pauseMs(), () => this.start());
+    this.#replacementConnection?.transferTo(NO_OP_CONNECTION_OWNER);
+    this.#replacementConnection?.close(reason);
+    this.#replacementConnection = undefined;
+    const wasOpen = this.#isConnected;
+    if (wasOpen) this.#connectStartedAtMs = this.#disconnectedAtMs = this.#deps.clock.monotonicMs();
+    this.#isConnected = false;
+    if (!this.#stopped)
+      this.#reconnectTimer = this.#deps.clock.setTimer(this.#nextReconnectDelayMs(), () => this.start());
     this.#owner.failed(this, wasOpen);
   }
 
@@ -300,24 +311,24 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#owner.livenessChanged(this);
   }
 
-  timed(exchange: ClockExchange): void {
+  timed(exchange: ClockRoundTrip): void {
     this.#owner.timed(this, exchange);
   }
 
   #replaceWith(successor: PipeConnection): void {
     const old = this.#connection!;
     this.#connection = successor;
-    this.#successor = undefined;
+    this.#replacementConnection = undefined;
     successor.transferTo(this);
-    this.#retired.add(old);
-    old.transferTo({ ...NO_OWNER, closed: () => void this.#retired.delete(old) });
+    this.#drainingConnections.add(old);
+    old.transferTo({ ...NO_OP_CONNECTION_OWNER, closed: () => void this.#drainingConnections.delete(old) });
     old.closeWhenIdle();
   }
 
   #onBreakerChange({ from, to, atMs }: BreakerChange): void {
     this.#isBreakerTripped = to.kind !== 'closed';
     if (to.kind === 'open') {
-      this.#openedMs = atMs;
+      this.#breakerOpenedAtMs = atMs;
       this.hasRecovered = false;
     }
     const { events } = this.#deps;
@@ -329,11 +340,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
    * Returns the reconnect delay: exponential backoff with 50% jitter, so that clients do not reconnect in step. The
    * duration of the failed connection attempt is subtracted.
    */
-  #pauseMs(): number {
-    const bound = exponentialBackoffMs(this.#failures, RECONNECT_BACKOFF_MIN_MS, PIPE_RECONNECT_MAX_MS);
-    this.#failures = Math.min(this.#failures + 1, 16);
+  #nextReconnectDelayMs(): number {
+    const bound = exponentialBackoffMs(this.#connectFailureCount, RECONNECT_BACKOFF_MIN_MS, PIPE_RECONNECT_MAX_MS);
+    this.#connectFailureCount = Math.min(this.#connectFailureCount + 1, 16);
     const jitter = 0.5 + this.#deps.random.unit() / 2;
-    const tookMs = this.#deps.clock.monotonicMs() - this.#startedMs;
+    const tookMs = this.#deps.clock.monotonicMs() - this.#connectStartedAtMs;
     return Math.max(bound * jitter - tookMs, Math.min(bound, RECONNECT_BACKOFF_MIN_MS) * jitter);
   }
 }

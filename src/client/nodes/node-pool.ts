@@ -1,12 +1,12 @@
 /** The client's pool of node connections. Discovers nodes, tracks membership and policy, and routes calls. */
-import { CUT_OFF_RETRY_MS } from '../../core/defaults.js';
+import { ISOLATED_NODE_RETRY_MS } from '../../core/defaults.js';
 import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import { Ring } from '../../core/placement/ring.js';
 import type { Policy } from '../../core/policy.js';
 import type { Hello } from '../../ports/pipe.js';
 import type { CallAttempt, Call, AttemptChannel } from '../call.js';
-import type { ClusterClock, ClockExchange } from '../cluster-clock.js';
+import type { ClusterClock, ClockRoundTrip } from '../cluster-clock.js';
 import type { NodeMetrics } from '../metrics.js';
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
 import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
@@ -43,9 +43,9 @@ export interface NodeBreaker {
 export class NodePool implements NodeChannelOwner {
   readonly #options: NodesSettings;
   readonly #deps: NodeChannelDeps;
-  readonly #time: ClusterClock;
-  readonly #pipes: NodeChannel[] = [];
-  readonly #byId = new Map<string, NodeChannel>();
+  readonly #clusterClock: ClusterClock;
+  readonly #channels: NodeChannel[] = [];
+  readonly #channelsByNodeId = new Map<string, NodeChannel>();
   readonly #balancer: Balancer;
   readonly #heartbeat: PipeHeartbeat;
   readonly #initialConnection: InitialConnection;
@@ -54,61 +54,64 @@ export class NodePool implements NodeChannelOwner {
   /** True if any node's circuit breaker is open or half-open. */
   #isBreakerTripped = false;
   /** The newest cluster description, or undefined until a node has responded. */
-  #hello: Hello | undefined;
+  #clusterInfo: Hello | undefined;
   #ring = new Ring({ nodes: [], replicas: 0 });
 
   constructor(options: NodesSettings, deps: NodeChannelDeps, time: ClusterClock) {
     this.#options = options;
     this.#deps = deps;
-    this.#time = time;
+    this.#clusterClock = time;
     this.#balancer = new Balancer(options, deps.random, deps.linger);
-    this.#initialConnection = new InitialConnection(deps.clock, () => this.#pipes);
-    this.#heartbeat = new PipeHeartbeat(deps.clock, () => this.#pipes);
+    this.#initialConnection = new InitialConnection(deps.clock, () => this.#channels);
+    this.#heartbeat = new PipeHeartbeat(deps.clock, () => this.#channels);
     for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });
   }
 
   /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
   connect(): Promise<void> {
     const contact = this.#initialConnection.wait();
-    for (const pipe of [...this.#pipes]) pipe.start();
+    for (const pipe of [...this.#channels]) pipe.start();
     this.#heartbeat.start();
     return contact;
   }
 
   stop(reason: Error): void {
     this.#heartbeat.stop();
-    for (const pipe of this.#pipes) pipe.stop(reason);
+    for (const pipe of this.#channels) pipe.stop(reason);
   }
 
   get clusterClock(): ClusterClock {
-    return this.#time;
+    return this.#clusterClock;
   }
 
   /** The current view of the cluster. Available after `connect` has resolved. */
   get view(): ClusterView {
-    return viewOf(this.#known(), (id) => this.#byId.get(id));
+    return viewOf(this.#requireClusterInfo(), (id) => this.#channelsByNodeId.get(id));
   }
 
   /** Undefined until a node has responded. */
   get clusterName(): string | undefined {
-    return this.#hello?.cluster;
+    return this.#clusterInfo?.cluster;
   }
 
   get policy(): Policy {
-    return this.#known().policy;
+    return this.#requireClusterInfo().policy;
   }
 
   /** Every cluster member, with its connection if this client has one. */
   get members(): readonly { readonly id: string; readonly pipe: NodeChannel | undefined }[] {
-    return this.#known().nodes.map(({ id }) => ({ id, pipe: this.#byId.get(id) }));
+    return this.#requireClusterInfo().nodes.map(({ id }) => ({ id, pipe: this.#channelsByNodeId.get(id) }));
   }
 
-  /** Whether every connected node can coordinate a scan. Without a connection, the nodes last seen decide. */
+  /**
+   * Whether every connected node can coordinate a scan. If none is connected, whether any node could when last
+   * connected.
+   */
   get coordinatesScans(): boolean {
-    const open = this.#pipes.filter((pipe) => pipe.open);
+    const open = this.#channels.filter((pipe) => pipe.open);
     return open.length > 0
       ? open.every((pipe) => pipe.coordinatesScans)
-      : this.#pipes.some((pipe) => pipe.coordinatesScans);
+      : this.#channels.some((pipe) => pipe.coordinatesScans);
   }
 
   /** The hash ring that maps keys to replicas. */
@@ -118,15 +121,15 @@ export class NodePool implements NodeChannelOwner {
 
   /** A counter that increases with every membership change. */
   get membersEpoch(): number {
-    return this.#known().membersEpoch;
+    return this.#requireClusterInfo().membersEpoch;
   }
 
   /** Returns the node for the call's next attempt, or undefined if none is usable (see `refusal`). */
   route(call: Call, nowMs: number): AttemptChannel | undefined {
     if (call.target !== null) return isUsable(call.target, nowMs) ? call.target : undefined;
     const replicas = this.#replicasOf(call);
-    if (this.#isBreakerTripped && this.#tooFew(call, nowMs) !== undefined) return undefined;
-    const picked = this.#balancer.pick(call, replicas, this.#pipes, nowMs);
+    if (this.#isBreakerTripped && this.#findReplicaShortage(call, nowMs) !== undefined) return undefined;
+    const picked = this.#balancer.pick(call, replicas, this.#channels, nowMs);
     if (call.last === null && picked !== undefined) reportFailover(this.#deps.events, replicas[0], picked, nowMs);
     return picked;
   }
@@ -140,20 +143,20 @@ export class NodePool implements NodeChannelOwner {
    * Returns the error for a call that `route` could not place: CIRCUIT_OPEN if breakers are the cause, or UNAVAILABLE.
    */
   refusal(call: Call, nowMs: number): FulcrumError {
-    const broken = this.#tooFew(call, nowMs) ?? this.#blockedByBreakers(call, nowMs);
+    const broken = this.#findReplicaShortage(call, nowMs) ?? this.#blockedByBreakers(call, nowMs);
     if (broken !== undefined) return failures.circuitOpen(call, broken);
-    const unready = this.#pipes.filter((pipe) => (call.target === null ? !pipe.ready : pipe === call.target));
-    return failures.noNodeAvailable(call, describeProblems(unready), this.#lastProblem);
+    const unready = this.#channels.filter((pipe) => (call.target === null ? !pipe.ready : pipe === call.target));
+    return failures.noNodeAvailable(call, describeProblems(unready), this.#connectionError);
   }
 
   /** Returns whether a node may soon be available for the call. After a long outage, calls fail fast instead. */
   mayRecoverSoon({ target }: Call, nowMs: number): boolean {
-    return target === null && this.#pipes.some((pipe) => pipe.mayRecoverSoon(nowMs));
+    return target === null && this.#channels.some((pipe) => pipe.mayRecoverSoon(nowMs));
   }
 
   /** The state of each node's circuit breaker. */
   breakers(nowMs: number): NodeBreaker[] {
-    return this.#pipes.map((pipe) => ({
+    return this.#channels.map((pipe) => ({
       node: pipe.name,
       state: pipe.breaker.stateAt(nowMs),
       retryAfterMs: retryAfterMs(pipe, nowMs),
@@ -161,7 +164,7 @@ export class NodePool implements NodeChannelOwner {
   }
 
   metrics(nowMs: number): NodeMetrics[] {
-    return this.#pipes.map((pipe) => ({
+    return this.#channels.map((pipe) => ({
       node: pipe.name,
       connected: pipe.open && !pipe.isSilent,
       silent: pipe.isSilent,
@@ -178,41 +181,43 @@ export class NodePool implements NodeChannelOwner {
     // Older nodes (wire version 8) omit the count of responding replicas while shutting down. Treat that as 0.
     const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
     const needed = majority(this.#ring.replicasOf(call.key).length);
-    if (failures.isAnswer(code) || received === undefined || received >= needed) return false;
-    channel.cutOffUntilMs = nowMs + CUT_OFF_RETRY_MS;
+    if (failures.isFinalErrorCode(code) || received === undefined || received >= needed) return false;
+    channel.cutOffUntilMs = nowMs + ISOLATED_NODE_RETRY_MS;
     this.#balancer.slowStart.refused(channel.name, nowMs);
     return call.target === null && this.routeHedge(call, nowMs) !== undefined;
   }
 
   /** Marks the replicas that took part in a successful request as alive. */
   answeredBy(replicas: readonly string[], nowMs: number): void {
-    for (const id of replicas) this.#byId.get(id)?.seenAsReplica(nowMs);
+    for (const id of replicas) this.#channelsByNodeId.get(id)?.seenAsReplica(nowMs);
   }
 
-  opened(pipe: NodeChannel, hello: Hello, exchange: ClockExchange): void {
-    if (this.#hello !== undefined && hello.cluster !== this.#hello.cluster) {
-      pipe.refuse(new Error(`the node belongs to cluster ${hello.cluster}, not to ${this.#hello.cluster}`));
+  opened(pipe: NodeChannel, hello: Hello, exchange: ClockRoundTrip): void {
+    if (this.#clusterInfo !== undefined && hello.cluster !== this.#clusterInfo.cluster) {
+      pipe.refuse(new Error(`the node belongs to cluster ${hello.cluster}, not to ${this.#clusterInfo.cluster}`));
       return;
     }
-    if (!this.#claim(pipe, hello.process.node)) return;
-    this.#time.learn(hello.process.node, exchange);
+    if (!this.#registerChannel(pipe, hello.process.node)) return;
+    this.#clusterClock.learn(hello.process.node, exchange);
     this.#balancer.slowStart.recordHello(hello.process, this.#deps.clock.monotonicMs());
-    this.#adopt(hello);
+    this.#applyClusterInfo(hello);
     this.#emitConnection(pipe, true);
     this.#onConnectionChange();
   }
 
   changed(pipe: NodeChannel, hello: Hello): void {
-    if (hello.cluster !== this.#hello?.cluster || hello.process.node !== pipe.id) return;
-    this.#adopt(hello);
+    if (hello.cluster !== this.#clusterInfo?.cluster || hello.process.node !== pipe.id) return;
+    this.#applyClusterInfo(hello);
     this.#onConnectionChange();
   }
 
   failed(pipe: NodeChannel, wasOpen: boolean): void {
     this.#emitConnection(pipe, false);
-    // In a rolling restart, the previous node is back when this one stops.
-    if (wasOpen && pipe.isReconnecting) for (const other of [...this.#pipes]) if (other !== pipe) other.skipBackoff();
-    if (this.#isGone(pipe)) this.#remove(pipe, 'the node is no longer a member of the cluster');
+    // Reconnect to the other nodes now. In a rolling restart, one node stops only after the previous one is running
+    // again.
+    if (wasOpen && pipe.isReconnecting)
+      for (const other of [...this.#channels]) if (other !== pipe) other.skipBackoff();
+    if (this.#hasLeftCluster(pipe)) this.#remove(pipe, 'the node is no longer a member of the cluster');
     const { problem: reason, name: node } = pipe;
     const { events } = this.#deps;
     if (events.isHeard && failures.isAuthFailure(reason)) events.emit({ kind: 'unauthenticated', node, reason });
@@ -224,39 +229,40 @@ export class NodePool implements NodeChannelOwner {
   }
 
   breakerChanged(): void {
-    this.#isBreakerTripped = this.#pipes.some((pipe) => pipe.isBreakerTripped);
+    this.#isBreakerTripped = this.#channels.some((pipe) => pipe.isBreakerTripped);
   }
 
-  timed(pipe: NodeChannel, exchange: ClockExchange): void {
-    if (pipe.id !== undefined) this.#time.learn(pipe.id, exchange);
+  timed(pipe: NodeChannel, exchange: ClockRoundTrip): void {
+    if (pipe.id !== undefined) this.#clusterClock.learn(pipe.id, exchange);
   }
 
   /**
    * Registers a connection under its node's ID. If the node is already connected, closes the new one and returns false.
    */
-  #claim(pipe: NodeChannel, id: string): boolean {
-    const holder = this.#byId.get(id);
+  #registerChannel(pipe: NodeChannel, id: string): boolean {
+    const holder = this.#channelsByNodeId.get(id);
     if (holder !== undefined && holder !== pipe) {
       const spare = holder.open ? pipe : holder;
       this.#remove(spare, `this client is already connected to node ${id} at another address`);
       if (spare === pipe) return false;
     }
-    if (pipe.id !== undefined && pipe.id !== id) this.#byId.delete(pipe.id);
+    if (pipe.id !== undefined && pipe.id !== id) this.#channelsByNodeId.delete(pipe.id);
     pipe.id = id;
-    this.#byId.set(id, pipe);
+    this.#channelsByNodeId.set(id, pipe);
     this.#channelsByReplicaSet.clear();
     return true;
   }
 
-  #adopt(hello: Hello): void {
-    const latest = mergeHello(hello, this.#hello);
+  #applyClusterInfo(hello: Hello): void {
+    const latest = mergeHello(hello, this.#clusterInfo);
     const nodes = latest.nodes.map(({ id }) => id);
-    const known = this.#hello?.nodes.map(({ id }) => id).join(' ');
-    if (latest.membersEpoch !== this.#hello?.membersEpoch)
+    const known = this.#clusterInfo?.nodes.map(({ id }) => id).join(' ');
+    if (latest.membersEpoch !== this.#clusterInfo?.membersEpoch)
       this.#ring = new Ring({ ...latest, nodes, lost: latest.lost ?? [] });
     this.#balancer.setZones(latest.zones);
-    const hasChanged = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
-    this.#hello = latest;
+    const hasChanged =
+      this.#clusterInfo !== undefined && (this.#clusterInfo.policy !== latest.policy || known !== nodes.join(' '));
+    this.#clusterInfo = latest;
     this.#channelsByReplicaSet.clear();
     const { events } = this.#deps;
     if (hasChanged && events.isHeard) events.emit({ kind: 'cluster', policy: latest.policy, nodes });
@@ -271,10 +277,10 @@ export class NodePool implements NodeChannelOwner {
   /** Connects to advertised nodes. Waits until every given address has been tried, to avoid duplicate connections. */
   #discover(): void {
     const { discover } = this.#options;
-    if (!discover || this.#hello === undefined) return;
-    if (this.#pipes.some((pipe) => pipe.id === undefined && !pipe.tried)) return;
-    for (const { id, address } of this.#hello.nodes) {
-      const known = this.#byId.get(id) ?? this.#pipes.find((pipe) => pipe.address === address);
+    if (!discover || this.#clusterInfo === undefined) return;
+    if (this.#channels.some((pipe) => pipe.id === undefined && !pipe.tried)) return;
+    for (const { id, address } of this.#clusterInfo.nodes) {
+      const known = this.#channelsByNodeId.get(id) ?? this.#channels.find((pipe) => pipe.address === address);
       if (known === undefined) this.#add({ id, address, fixed: false }).start();
       else if (!known.fixed) known.address = address;
     }
@@ -282,28 +288,28 @@ export class NodePool implements NodeChannelOwner {
 
   #add(place: NodeEndpoint): NodeChannel {
     const pipe = new NodeChannel(place, this.#deps, this);
-    this.#pipes.push(pipe);
-    if (place.id !== undefined) this.#byId.set(place.id, pipe);
+    this.#channels.push(pipe);
+    if (place.id !== undefined) this.#channelsByNodeId.set(place.id, pipe);
     this.#channelsByReplicaSet.clear();
     return pipe;
   }
 
   /** Returns whether the node has left the cluster. Always false if discovery is off. */
-  #isGone({ id }: NodeChannel): boolean {
+  #hasLeftCluster({ id }: NodeChannel): boolean {
     if (id === undefined || !this.#options.discover) return false;
-    return this.#hello?.nodes.every((node) => node.id !== id) === true;
+    return this.#clusterInfo?.nodes.every((node) => node.id !== id) === true;
   }
 
   #remove(pipe: NodeChannel, reason: string): void {
-    this.#pipes.splice(this.#pipes.indexOf(pipe), 1);
-    if (pipe.id !== undefined && this.#byId.get(pipe.id) === pipe) this.#byId.delete(pipe.id);
+    this.#channels.splice(this.#channels.indexOf(pipe), 1);
+    if (pipe.id !== undefined && this.#channelsByNodeId.get(pipe.id) === pipe) this.#channelsByNodeId.delete(pipe.id);
     pipe.leave(new Error(reason));
     this.#channelsByReplicaSet.clear();
     this.breakerChanged();
   }
 
-  get #lastProblem(): Error | undefined {
-    return this.#pipes.find((pipe) => pipe.problem !== undefined)?.problem;
+  get #connectionError(): Error | undefined {
+    return this.#channels.find((pipe) => pipe.problem !== undefined)?.problem;
   }
 
   /** Returns the connections to the replicas of the call's key, in ring order. */
@@ -311,14 +317,14 @@ export class NodePool implements NodeChannelOwner {
     const ids = this.#ring.replicasOf(call.key);
     let replicas = this.#channelsByReplicaSet.get(ids);
     if (replicas === undefined) {
-      replicas = ids.map((id) => this.#byId.get(id)).filter((pipe) => pipe !== undefined);
+      replicas = ids.map((id) => this.#channelsByNodeId.get(id)).filter((pipe) => pipe !== undefined);
       this.#channelsByReplicaSet.set(ids, replicas);
     }
     return replicas;
   }
 
   /** Returns the failed replicas if the remaining ones are too few for the call, otherwise undefined. */
-  #tooFew(call: Call, nowMs: number): failures.OpenBreakers | undefined {
+  #findReplicaShortage(call: Call, nowMs: number): failures.OpenBreakers | undefined {
     if (call.target !== null) return undefined;
     const broken = this.#replicasOf(call).filter((pipe) => pipe.isBroken(nowMs));
     const replicas = this.#ring.replicasOf(call.key).length;
@@ -330,7 +336,7 @@ export class NodePool implements NodeChannelOwner {
 
   /** For a call that could not be routed, returns the nodes that are connected but blocked by open circuit breakers. */
   #blockedByBreakers(call: Call, nowMs: number): failures.OpenBreakers | undefined {
-    const ready = this.#pipes.filter((pipe) => pipe.ready && (call.target === null || pipe === call.target));
+    const ready = this.#channels.filter((pipe) => pipe.ready && (call.target === null || pipe === call.target));
     return ready.length === 0 ? undefined : openBreakersOf(ready, 1, 0, nowMs);
   }
 
@@ -345,9 +351,10 @@ export class NodePool implements NodeChannelOwner {
       events.emit({ kind: 'connection', node, connected, reason: problem ?? new Error('the node is not responding') });
   }
 
-  #known(): Hello {
-    if (this.#hello === undefined) throw new Error('the cluster view is not available until a node has responded');
-    return this.#hello;
+  #requireClusterInfo(): Hello {
+    if (this.#clusterInfo === undefined)
+      throw new Error('the cluster view is not available until a node has responded');
+    return this.#clusterInfo;
   }
 }
 

@@ -1,31 +1,31 @@
 /** One multiplexed stream to a node, from open to close. Tracks its queued and unanswered attempts. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { LINK_QUEUE_BYTES_MAX, PIPE_BEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
+import { LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
-import type { CallAttempt, AttemptSink } from '../call.js';
-import type { ClockExchange } from '../cluster-clock.js';
+import type { CallAttempt, AttemptListener } from '../call.js';
+import type { ClockRoundTrip } from '../cluster-clock.js';
 import { setConnectTimer } from './connect-timer.js';
-import { LivenessTracker, StaleCheck } from './heartbeat.js';
+import { LivenessTracker, StaleConnectionDetector } from './heartbeat.js';
 import type { FrameBatcher } from './frame-batcher.js';
 
 /** The heartbeat ping: the smallest possible echo request. */
 const PING = [{ id: 0, key: '', value: new Uint8Array(0) }];
 
-/** The least time that a stale connection gets to answer. A distant node gets two handshakes' time. */
-const STALE_TIMEOUT_MIN_MS = 2 * PIPE_BEAT_MS;
+/** The minimum ping timeout after a long pause of this process. Twice the handshake time is used if that is longer. */
+const STALE_TIMEOUT_MIN_MS = 2 * PIPE_HEARTBEAT_MS;
 
 export interface ConnectionDeps {
   readonly transport: PipeTransport;
   readonly clock: Clock;
   readonly client: ProcessId;
-  readonly sink: AttemptSink;
+  readonly sink: AttemptListener;
   readonly linger: FrameBatcher;
 }
 
 export interface ConnectionOwner {
-  opened(hello: Hello, exchange: ClockExchange): void;
+  opened(hello: Hello, exchange: ClockRoundTrip): void;
   changed(hello: Hello): void;
   /** Called for every frame of replies, including replies to abandoned attempts. */
   heard(batch: readonly PipeReply[]): void;
@@ -37,13 +37,13 @@ export interface ConnectionOwner {
   /** Called repeatedly while a slow frame is moving, in either direction. */
   progressed(): void;
   /** Called with a sample of the node's clock, taken from a reply. */
-  timed(exchange: ClockExchange): void;
+  timed(exchange: ClockRoundTrip): void;
   /** Called when the open stream should be replaced, because the server or a proxy is draining it. */
   draining(): void;
 }
 
 /** An owner that ignores every event. */
-export const NO_OWNER: ConnectionOwner = {
+export const NO_OP_CONNECTION_OWNER: ConnectionOwner = {
   opened: ignore,
   changed: ignore,
   heard: ignore,
@@ -66,15 +66,15 @@ export class PipeConnection implements PipeEvents {
   #queue: CallAttempt[] = [];
   #congested = false;
   #nextId = 1;
-  readonly #silence = new LivenessTracker();
+  readonly #livenessTracker = new LivenessTracker();
   /** Undefined until the stream is open. */
-  #staleCheck: StaleCheck | undefined;
+  #staleCheck: StaleConnectionDetector | undefined;
   #staleTimeoutMs = STALE_TIMEOUT_MIN_MS;
   /** When the last long pause of this process ended, on the heartbeat's clock. */
-  #resumedMs = 0;
+  #processResumedAtMs = 0;
   #unansweredPings = 0;
   #timeoutMs = 0;
-  #neededLookup = false;
+  #neededDnsLookup = false;
   #wantsDrain = false;
   #closesWhenIdle = false;
 
@@ -98,7 +98,7 @@ export class PipeConnection implements PipeEvents {
 
   /** Whether opening the stream had to wait for a DNS look-up. */
   get neededLookup(): boolean {
-    return this.#neededLookup;
+    return this.#neededDnsLookup;
   }
 
   /** Reports all further events to another owner. */
@@ -121,17 +121,17 @@ export class PipeConnection implements PipeEvents {
 
   /** Whether the node has stopped responding to heartbeats. */
   get isSilent(): boolean {
-    return this.#silence.isSilent;
+    return this.#livenessTracker.isSilent;
   }
 
   beat(awakeMs: number): void {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
-    const wasSilent = this.#silence.isSilent;
-    const liveness = this.#silence.beat(awakeMs, this.#pipe.queuedBytes);
+    const wasSilent = this.#livenessTracker.isSilent;
+    const liveness = this.#livenessTracker.beat(awakeMs, this.#pipe.queuedBytes);
     const wasPaused = this.#staleCheck!.detectPause();
-    if (wasPaused) this.#resumedMs = awakeMs;
+    if (wasPaused) this.#processResumedAtMs = awakeMs;
     if (liveness === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
-    const quietMs = Math.min(this.#silence.quietMs(awakeMs), awakeMs - this.#resumedMs);
+    const quietMs = Math.min(this.#livenessTracker.quietMs(awakeMs), awakeMs - this.#processResumedAtMs);
     if (this.#staleCheck!.isStale && quietMs >= this.#staleTimeoutMs)
       return this.close(new Error('the connection has not responded since a pause of this process'));
     if (liveness === 'silent' && !wasSilent) this.owner.silent();
@@ -165,7 +165,7 @@ export class PipeConnection implements PipeEvents {
   }
 
   resolving(): void {
-    this.#neededLookup = true;
+    this.#neededDnsLookup = true;
     this.#connectTimer?.cancel();
   }
 
@@ -182,8 +182,8 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
     this.#connectTimer?.cancel();
-    const exchange = this.#exchange(this.#startedMs, hello.clock);
-    this.#staleCheck = new StaleCheck(this.deps.clock);
+    const exchange = this.#measureRoundTrip(this.#startedMs, hello.clock);
+    this.#staleCheck = new StaleConnectionDetector(this.deps.clock);
     this.#staleTimeoutMs = Math.max(STALE_TIMEOUT_MIN_MS, 2 * (exchange.receivedMs - exchange.sentMs));
     this.owner.opened(hello, exchange);
     if (this.#wantsDrain) this.draining();
@@ -223,7 +223,8 @@ export class PipeConnection implements PipeEvents {
     if (this.#hasEnded()) return;
     this.#phase = 'closed';
     this.#connectTimer?.cancel();
-    // A reset can arrive before the first heartbeat after a pause.
+    // Check for a pause of this process here too, because the connection may be reset before the next heartbeat detects
+    // the pause.
     this.#staleCheck?.detectPause();
     const wasStale = this.#staleCheck?.isStale === true;
     this.owner.closed(reason);
@@ -241,7 +242,7 @@ export class PipeConnection implements PipeEvents {
     this.#queue = [];
     const nowMs = this.deps.clock.monotonicMs();
     // Skip queued requests whose call has timed out, or was completed by a late reply to an earlier attempt.
-    const batch = queue.filter((attempt) => isWanted(attempt) && nowMs < attempt.call.deadlineMs);
+    const batch = queue.filter((attempt) => isCallInFlight(attempt) && nowMs < attempt.call.deadlineMs);
     if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
     if (batch.length === queue.length) return;
     for (const attempt of queue) if (nowMs >= attempt.call.deadlineMs) this.deps.sink.expired(attempt);
@@ -281,16 +282,16 @@ export class PipeConnection implements PipeEvents {
   #sampleClock(batch: readonly PipeReply[], clock: Micros): void {
     const attempt = this.#unanswered.get(batch[batch.length - 1]?.id ?? 0);
     if (attempt === undefined) return;
-    this.owner.timed(this.#exchange(attempt.sentMs, clock));
+    this.owner.timed(this.#measureRoundTrip(attempt.sentMs, clock));
   }
 
-  #exchange(sentMs: number, clock: Micros): ClockExchange {
+  #measureRoundTrip(sentMs: number, clock: Micros): ClockRoundTrip {
     const local = this.deps.clock;
     return { sentMs, receivedMs: local.monotonicMs(), wallClock: local.physicalMicros(), clock };
   }
 
   #recordActivity(): void {
-    if (this.#silence.heard() && this.#phase === 'open') this.owner.responsiveAgain();
+    if (this.#livenessTracker.heard() && this.#phase === 'open') this.owner.responsiveAgain();
   }
 
   #isCongested(): boolean {
@@ -302,6 +303,6 @@ export class PipeConnection implements PipeEvents {
   }
 }
 
-function isWanted({ call }: CallAttempt): boolean {
+function isCallInFlight({ call }: CallAttempt): boolean {
   return call.phase === 'inFlight';
 }

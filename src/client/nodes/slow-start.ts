@@ -11,18 +11,18 @@ import type { ProcessId } from '../../core/register/ballot.js';
  * The fraction of keys first routed to a restarted node. It is above 0 so that the client notices when the node is
  * ready.
  */
-const SHARE_MIN = 0.01;
-const BUCKETS = 1_000;
+const INITIAL_TRAFFIC_FRACTION = 0.01;
+const KEY_HASH_BUCKETS = 1_000;
 
 export class SlowStart {
   readonly #incarnations = new Map<string, string>();
   /** When the traffic ramp-up of each restarted node ends, by node ID. */
-  readonly #endsMs = new Map<string, number>();
-  #lastEndsMs = -Infinity;
+  readonly #rampUpEndsAtMs = new Map<string, number>();
+  #lastRampUpEndsAtMs = -Infinity;
 
   /** Returns whether traffic to any restarted node is still being ramped up. */
   isActive(nowMs: number): boolean {
-    return nowMs < this.#lastEndsMs;
+    return nowMs < this.#lastRampUpEndsAtMs;
   }
 
   /**
@@ -30,13 +30,13 @@ export class SlowStart {
    * ramped up.
    */
   recordHello({ node, incarnation }: ProcessId, nowMs: number): void {
-    if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#begin(node, nowMs);
+    if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#startRampUp(node, nowMs);
     this.#incarnations.set(node, incarnation);
   }
 
   /** Starts the traffic ramp-up over if a restarted node is still refusing requests. */
   refused(node: string, nowMs: number): void {
-    if (this.#leftMs(node, nowMs) > 0) this.#begin(node, nowMs);
+    if (this.#remainingRampUpMs(node, nowMs) > 0) this.#startRampUp(node, nowMs);
   }
 
   /**
@@ -44,19 +44,19 @@ export class SlowStart {
    * time.
    */
   shouldAvoid(node: string, key: string, nowMs: number): boolean {
-    const leftMs = this.#leftMs(node, nowMs);
+    const leftMs = this.#remainingRampUpMs(node, nowMs);
     if (leftMs <= 0) return false;
     // The node's share of traffic grows quadratically, because the node is slowest just after its restart.
-    const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_MIN;
-    return (hashText(key) % BUCKETS) / BUCKETS >= share;
+    const share = (1 - leftMs / SLOW_START_MS) ** 2 + INITIAL_TRAFFIC_FRACTION;
+    return (hashText(key) % KEY_HASH_BUCKETS) / KEY_HASH_BUCKETS >= share;
   }
 
-  #begin(node: string, nowMs: number): void {
-    this.#lastEndsMs = nowMs + SLOW_START_MS;
-    this.#endsMs.set(node, this.#lastEndsMs);
+  #startRampUp(node: string, nowMs: number): void {
+    this.#lastRampUpEndsAtMs = nowMs + SLOW_START_MS;
+    this.#rampUpEndsAtMs.set(node, this.#lastRampUpEndsAtMs);
   }
 
-  #leftMs(node: string, nowMs: number): number {
-    return (this.#endsMs.get(node) ?? -Infinity) - nowMs;
+  #remainingRampUpMs(node: string, nowMs: number): number {
+    return (this.#rampUpEndsAtMs.get(node) ?? -Infinity) - nowMs;
   }
 }

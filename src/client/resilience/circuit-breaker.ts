@@ -3,15 +3,15 @@ import {
   BREAKER_BUCKETS,
   BREAKER_CALLS_MIN,
   BREAKER_FAILING_SHARE,
-  BREAKER_HEARD_AFTER_MS,
+  BREAKER_EARLY_PROBE_MS,
   BREAKER_OPEN_MAX_MS,
   BREAKER_OPEN_MIN_MS,
   BREAKER_PROBE_LEASE_MS,
   BREAKER_PROBES,
   BREAKER_WINDOW_MS,
 } from '../../core/defaults.js';
-import { checkedNumbers } from '../../core/options/numeric-options.js';
-import { refusedFor, type Refusal } from '../../core/limits/token-bucket.js';
+import { resolveNumericOptions } from '../../core/options/numeric-options.js';
+import { refusalWithRetryAfter, type Refusal } from '../../core/limits/token-bucket.js';
 import { SlidingCounts } from './sliding-counts.js';
 
 /** The defaults follow Hystrix, except for `probes`, `probeLeaseMs` and the doubling of the open time. */
@@ -114,7 +114,7 @@ interface HalfOpen {
 export class CircuitBreaker {
   readonly #settings: Readonly<Record<SettingName, number>>;
   readonly #onChange: ((change: BreakerChange) => void) | undefined;
-  #period: Closed | Open | HalfOpen;
+  #state: Closed | Open | HalfOpen;
 
   constructor(options: CircuitBreakerOptions = {}) {
     const openMinMs = (options as CircuitBreakerOptions | null)?.openMinMs ?? BREAKER_OPEN_MIN_MS;
@@ -128,25 +128,25 @@ export class CircuitBreaker {
       probes: { otherwise: BREAKER_PROBES, min: 1, integer: true },
       probeLeaseMs: { otherwise: BREAKER_PROBE_LEASE_MS, above: 0 },
     };
-    this.#settings = checkedNumbers<SettingName>('CircuitBreaker', options, settings, { onChange: true });
+    this.#settings = resolveNumericOptions<SettingName>('CircuitBreaker', options, settings, { onChange: true });
     this.#onChange = options.onChange;
-    this.#period = this.#closed();
+    this.#state = this.#createClosedState();
   }
 
   /** Returns a permit for one call, or a refusal. Allocates nothing while the breaker is closed. */
   tryAcquire(nowMs: number): Lease | Refusal {
-    const period = this.#period;
+    const period = this.#state;
     if (period.kind === 'closed') return period.lease;
-    if (period.kind === 'halfOpen') return this.#probe(period, nowMs);
-    if (nowMs < period.untilMs) return refusedFor(period.untilMs - nowMs);
+    if (period.kind === 'halfOpen') return this.#tryAcquireProbe(period, nowMs);
+    if (nowMs < period.untilMs) return refusalWithRetryAfter(period.untilMs - nowMs);
     const halfOpen: HalfOpen = { kind: 'halfOpen', openMs: period.openMs, out: new Set(), succeeded: 0 };
-    this.#change(halfOpen, nowMs);
-    return this.#probe(halfOpen, nowMs);
+    this.#transitionTo(halfOpen, nowMs);
+    return this.#tryAcquireProbe(halfOpen, nowMs);
   }
 
   /** Returns whether `tryAcquire` would grant a permit now. Has no side effects. */
   isAvailable(nowMs: number): boolean {
-    const period = this.#period;
+    const period = this.#state;
     if (period.kind === 'closed') return true;
     if (period.kind === 'open') return nowMs >= period.untilMs;
     return probesInFlight(period, nowMs) + period.succeeded < this.#settings.probes;
@@ -157,47 +157,48 @@ export class CircuitBreaker {
    * allows probes early, once it has been open for a second.
    */
   heard(nowMs: number): void {
-    const period = this.#period;
+    const period = this.#state;
     if (period.kind !== 'open') return;
-    period.untilMs = Math.min(period.untilMs, Math.max(nowMs, period.sinceMs + BREAKER_HEARD_AFTER_MS));
+    period.untilMs = Math.min(period.untilMs, Math.max(nowMs, period.sinceMs + BREAKER_EARLY_PROBE_MS));
   }
 
   stateAt(nowMs: number): BreakerState {
-    return describe(this.#period, nowMs);
+    return toPublicState(this.#state, nowMs);
   }
 
-  #probe(period: HalfOpen, nowMs: number): Lease | Refusal {
+  #tryAcquireProbe(period: HalfOpen, nowMs: number): Lease | Refusal {
     for (const probe of period.out) if (nowMs >= probe.deadlineMs) period.out.delete(probe);
     if (period.out.size + period.succeeded >= this.#settings.probes) {
       const earliestDeadlineMs = Math.min(...Array.from(period.out, ({ deadlineMs }) => deadlineMs));
-      return refusedFor(earliestDeadlineMs - nowMs);
+      return refusalWithRetryAfter(earliestDeadlineMs - nowMs);
     }
     const probe: Lease = {
       granted: true,
       deadlineMs: nowMs + this.#settings.probeLeaseMs,
       succeed: (atMs) => {
-        if (this.#returns(period, probe, atMs)) this.#probeSucceeded(period, atMs);
+        if (this.#releaseProbe(period, probe, atMs)) this.#probeSucceeded(period, atMs);
       },
       fail: (atMs) => {
-        if (this.#returns(period, probe, atMs)) this.#open(Math.min(period.openMs * 2, this.#settings.openMaxMs), atMs);
+        if (this.#releaseProbe(period, probe, atMs))
+          this.#open(Math.min(period.openMs * 2, this.#settings.openMaxMs), atMs);
       },
-      release: (atMs) => void this.#returns(period, probe, atMs),
+      release: (atMs) => void this.#releaseProbe(period, probe, atMs),
     };
     period.out.add(probe);
     return probe;
   }
 
   /** Frees a probe's slot. Returns false if the probe expired, was already reported, or belongs to an earlier state. */
-  #returns(period: HalfOpen, probe: Lease, nowMs: number): boolean {
-    return this.#period === period && period.out.delete(probe) && nowMs < probe.deadlineMs;
+  #releaseProbe(period: HalfOpen, probe: Lease, nowMs: number): boolean {
+    return this.#state === period && period.out.delete(probe) && nowMs < probe.deadlineMs;
   }
 
   #probeSucceeded(period: HalfOpen, nowMs: number): void {
     period.succeeded += 1;
-    if (period.succeeded === this.#settings.probes) this.#change(this.#closed(), nowMs);
+    if (period.succeeded === this.#settings.probes) this.#transitionTo(this.#createClosedState(), nowMs);
   }
 
-  #closed(): Closed {
+  #createClosedState(): Closed {
     const window = new SlidingCounts(this.#settings.windowMs, this.#settings.buckets, 2);
     const lease: Lease = {
       granted: true,
@@ -205,7 +206,7 @@ export class CircuitBreaker {
       succeed: (nowMs) => window.add(SUCCEEDED, nowMs),
       fail: (nowMs) => {
         window.add(FAILED, nowMs);
-        if (this.#period === period) this.#judge(window, nowMs);
+        if (this.#state === period) this.#openIfFailing(window, nowMs);
       },
       release: () => undefined,
     };
@@ -213,20 +214,20 @@ export class CircuitBreaker {
     return period;
   }
 
-  #judge(window: SlidingCounts, nowMs: number): void {
+  #openIfFailing(window: SlidingCounts, nowMs: number): void {
     const { calls, failures } = outcomesIn(window, nowMs);
     if (calls < this.#settings.callsMin || failures < calls * this.#settings.failingShare) return;
     this.#open(this.#settings.openMinMs, nowMs);
   }
 
   #open(openMs: number, nowMs: number): void {
-    this.#change({ kind: 'open', openMs, sinceMs: nowMs, untilMs: nowMs + openMs }, nowMs);
+    this.#transitionTo({ kind: 'open', openMs, sinceMs: nowMs, untilMs: nowMs + openMs }, nowMs);
   }
 
-  #change(period: Closed | Open | HalfOpen, atMs: number): void {
-    const from = this.#period.kind;
-    this.#period = period;
-    this.#onChange?.({ from, to: describe(period, atMs), atMs });
+  #transitionTo(period: Closed | Open | HalfOpen, atMs: number): void {
+    const from = this.#state.kind;
+    this.#state = period;
+    this.#onChange?.({ from, to: toPublicState(period, atMs), atMs });
   }
 }
 
@@ -238,7 +239,7 @@ function outcomesIn(window: SlidingCounts, nowMs: number): { readonly calls: num
   return { calls: counts[SUCCEEDED]! + counts[FAILED]!, failures: counts[FAILED]! };
 }
 
-function describe(period: Closed | Open | HalfOpen, nowMs: number): BreakerState {
+function toPublicState(period: Closed | Open | HalfOpen, nowMs: number): BreakerState {
   switch (period.kind) {
     case 'closed':
       return { kind: 'closed', ...outcomesIn(period.window, nowMs) };

@@ -1,5 +1,5 @@
 /** Weighted fair queueing between the kinds of traffic that share one rate limit. */
-import { emptyRing, link, ListEntry, unlink } from '../timer-wheel.js';
+import { createCircularList, link, ListEntry, unlink } from '../timer-wheel.js';
 
 /**
  * A kind of traffic with its own queue.
@@ -14,7 +14,7 @@ export type TrafficClass = 'application' | 'batch' | 'scan' | 'watch' | 'cache' 
 /** The share of lease renewals relative to any other class, because a late renewal loses the lock. */
 const LEASE_WEIGHT = 16;
 
-export class FairEntry extends ListEntry {
+export class FairQueueEntry extends ListEntry {
   constructor(
     readonly traffic: TrafficClass,
     readonly cost: number,
@@ -32,7 +32,7 @@ interface Backlog {
 }
 
 /** FIFO within a class. Between classes, the entry with the earliest virtual finish time is first. */
-export class FairQueue<T extends FairEntry> {
+export class FairQueue<T extends FairQueueEntry> {
   size = 0;
   /** Holds only classes that have entries. */
   readonly #backlogs = new Map<TrafficClass, Backlog>();
@@ -41,7 +41,7 @@ export class FairQueue<T extends FairEntry> {
   get first(): T | undefined {
     let best: Backlog | undefined;
     for (const backlog of this.#backlogs.values())
-      if (best === undefined || finishOf(backlog) < finishOf(best)) best = backlog;
+      if (best === undefined || virtualFinishTime(backlog) < virtualFinishTime(best)) best = backlog;
     return best?.ring.after as T | undefined;
   }
 
@@ -55,7 +55,7 @@ export class FairQueue<T extends FairEntry> {
 
   add(entry: T, end: 'front' | 'back' = 'back'): void {
     const backlog = this.#backlogs.get(entry.traffic) ?? {
-      ring: emptyRing(),
+      ring: createCircularList(),
       size: 0,
       cost: 0,
       start: this.#virtualTime,
@@ -72,7 +72,7 @@ export class FairQueue<T extends FairEntry> {
     const entry = this.first;
     if (entry === undefined) return undefined;
     const backlog = this.#backlogs.get(entry.traffic)!;
-    backlog.start = finishOf(backlog);
+    backlog.start = virtualFinishTime(backlog);
     this.#virtualTime = Math.max(this.#virtualTime, backlog.start);
     this.delete(entry);
     return entry;
@@ -89,7 +89,7 @@ export class FairQueue<T extends FairEntry> {
   }
 }
 
-function finishOf({ ring, start }: Backlog): number {
-  const { cost, traffic } = ring.after as FairEntry;
+function virtualFinishTime({ ring, start }: Backlog): number {
+  const { cost, traffic } = ring.after as FairQueueEntry;
   return start + (traffic === 'lease' ? cost / LEASE_WEIGHT : cost);
 }

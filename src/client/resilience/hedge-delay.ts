@@ -6,9 +6,9 @@ import {
   HEDGE_SAMPLES_MIN,
   HEDGES_MAX,
 } from '../../core/defaults.js';
-import { checked } from '../../core/options/numeric-options.js';
+import { checkNumericOption } from '../../core/options/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
-import { LATENCY_DIGEST, LatencyDigest, type LatencyDigestOptions } from './latency-digest.js';
+import { DIGEST_OPTION_NAMES, LatencyDigest, type LatencyDigestOptions } from './latency-digest.js';
 
 export interface HedgeDelayOptions extends LatencyDigestOptions {
   /** The latency quantile to use as the delay, from 0 to 1. Default: 0.99. */
@@ -23,7 +23,7 @@ export interface HedgeDelayOptions extends LatencyDigestOptions {
 }
 
 export const HEDGE_DELAY_OPTIONS: OptionNames<HedgeDelayOptions> = {
-  ...LATENCY_DIGEST,
+  ...DIGEST_OPTION_NAMES,
   quantile: true,
   minMs: true,
   maxMs: true,
@@ -60,11 +60,16 @@ export class HedgeDelay {
   constructor(options: HedgeDelayOptions = {}) {
     checkOptions('HedgeDelay', options, HEDGE_DELAY_OPTIONS);
     this.#digest = new LatencyDigest({ windowMs: options.windowMs, slices: options.slices });
-    this.#quantile = checked('quantile', options.quantile ?? HEDGE_QUANTILE, { min: 0, max: 1 });
-    this.#minMs = checked('minMs', options.minMs ?? HEDGE_DELAY_MIN_MS, { min: 0 });
-    this.#maxMs = checked('maxMs', options.maxMs ?? Math.max(HEDGE_DELAY_MAX_MS, this.#minMs), { min: this.#minMs });
-    this.#samplesMin = checked('samplesMin', options.samplesMin ?? HEDGE_SAMPLES_MIN, { min: 1, integer: true });
-    this.#hedgesMax = checked('hedgesMax', options.hedgesMax ?? HEDGES_MAX, { min: 0, integer: true });
+    this.#quantile = checkNumericOption('quantile', options.quantile ?? HEDGE_QUANTILE, { min: 0, max: 1 });
+    this.#minMs = checkNumericOption('minMs', options.minMs ?? HEDGE_DELAY_MIN_MS, { min: 0 });
+    this.#maxMs = checkNumericOption('maxMs', options.maxMs ?? Math.max(HEDGE_DELAY_MAX_MS, this.#minMs), {
+      min: this.#minMs,
+    });
+    this.#samplesMin = checkNumericOption('samplesMin', options.samplesMin ?? HEDGE_SAMPLES_MIN, {
+      min: 1,
+      integer: true,
+    });
+    this.#hedgesMax = checkNumericOption('hedgesMax', options.hedgesMax ?? HEDGES_MAX, { min: 0, integer: true });
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Latency quantiles over a sliding time window. */
 import { LATENCY_SLICES, LATENCY_WINDOW_MS } from '../../core/defaults.js';
-import { checked } from '../../core/options/numeric-options.js';
+import { checkNumericOption } from '../../core/options/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { LATENCY_BUCKETS } from '../../core/live/latency-counts.js';
 import { SlidingCounts } from './sliding-counts.js';
@@ -12,7 +12,7 @@ export interface LatencyDigestOptions {
   readonly slices?: number | undefined;
 }
 
-export const LATENCY_DIGEST: OptionNames<LatencyDigestOptions> = { windowMs: true, slices: true };
+export const DIGEST_OPTION_NAMES: OptionNames<LatencyDigestOptions> = { windowMs: true, slices: true };
 
 /**
  * A sliding-window histogram with log-linear microsecond buckets, like HdrHistogram. Recording takes a few integer
@@ -30,9 +30,13 @@ export class LatencyDigest {
   readonly #counts: SlidingCounts;
 
   constructor(options: LatencyDigestOptions = {}) {
-    checkOptions('LatencyDigest', options, LATENCY_DIGEST);
-    const windowMs = checked('windowMs', options.windowMs ?? LATENCY_WINDOW_MS, { above: 0 });
-    const slices = checked('slices', options.slices ?? LATENCY_SLICES, { min: 1, max: 1_000, integer: true });
+    checkOptions('LatencyDigest', options, DIGEST_OPTION_NAMES);
+    const windowMs = checkNumericOption('windowMs', options.windowMs ?? LATENCY_WINDOW_MS, { above: 0 });
+    const slices = checkNumericOption('slices', options.slices ?? LATENCY_SLICES, {
+      min: 1,
+      max: 1_000,
+      integer: true,
+    });
     this.#counts = new SlidingCounts(windowMs, slices, LATENCY_BUCKETS.count);
   }
 
@@ -50,7 +54,7 @@ export class LatencyDigest {
    * at most 1/16 plus one microsecond, and is capped at 67 s.
    */
   quantile(q: number, nowMs: number): number | undefined {
-    checked('q', q, { min: 0, max: 1 });
+    checkNumericOption('q', q, { min: 0, max: 1 });
     const samples = this.samples(nowMs);
     return samples === 0 ? undefined : LATENCY_BUCKETS.quantileMs(this.#counts.at(nowMs), samples, q);
   }

@@ -1,6 +1,6 @@
 /** Estimates a node's load from this client's latencies and requests in flight. */
 import { LOAD_DECAY_MS } from '../../core/defaults.js';
-import { checked } from '../../core/options/numeric-options.js';
+import { checkNumericOption } from '../../core/options/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { Scored } from './picker.js';
 
@@ -9,7 +9,7 @@ export interface LoadScoreOptions {
   readonly decayMs?: number | undefined;
 }
 
-const LOAD_SCORE: OptionNames<LoadScoreOptions> = { decayMs: true };
+const LOAD_SCORE_OPTION_NAMES: OptionNames<LoadScoreOptions> = { decayMs: true };
 
 /** The minimum recorded latency, so that a coarse clock cannot give a node a score of 0. */
 const LATENCY_MIN_MS = 0.001;
@@ -37,8 +37,8 @@ export class LoadScore implements Scored {
   #inFlight = 0;
 
   constructor(options: LoadScoreOptions = {}) {
-    checkOptions('LoadScore', options, LOAD_SCORE);
-    this.#decayMs = checked('decayMs', options.decayMs ?? LOAD_DECAY_MS, { above: 0 });
+    checkOptions('LoadScore', options, LOAD_SCORE_OPTION_NAMES);
+    this.#decayMs = checkNumericOption('decayMs', options.decayMs ?? LOAD_DECAY_MS, { above: 0 });
   }
 
   get inFlight(): number {
@@ -52,34 +52,34 @@ export class LoadScore implements Scored {
 
   /** Ends a request and records its latency. For a timeout, pass the time waited. */
   answered(latencyMs: number, nowMs: number): void {
-    this.#ended();
+    this.#decrementInFlight();
     const latest = Math.max(LATENCY_MIN_MS, latencyMs);
     if (latest > this.#latencyMs) {
       this.#latencyMs = latest;
     } else {
-      this.#latencyMs = latest + (this.#latencyMs - latest) * this.#remembered(nowMs);
+      this.#latencyMs = latest + (this.#latencyMs - latest) * this.#decayFactor(nowMs);
     }
     this.#updatedMs = Math.max(this.#updatedMs, nowMs);
   }
 
   /** Ends a request without recording a latency. */
   abandoned(): void {
-    this.#ended();
+    this.#decrementInFlight();
   }
 
   /** Returns the load score. Lower is better, and only comparisons between scores are meaningful. */
   score(nowMs: number): number {
     const inFlight = this.#inFlight;
     if (this.#latencyMs === 0) return inFlight === 0 ? 0 : UNKNOWN_LATENCY_MS * (inFlight + 1);
-    return inFlight === 0 ? this.#latencyMs * this.#remembered(nowMs) : this.#latencyMs * (inFlight + 1);
+    return inFlight === 0 ? this.#latencyMs * this.#decayFactor(nowMs) : this.#latencyMs * (inFlight + 1);
   }
 
-  #ended(): void {
+  #decrementInFlight(): void {
     if (this.#inFlight === 0) throw new Error('a request was reported as finished, but none is in flight');
     this.#inFlight -= 1;
   }
 
-  #remembered(nowMs: number): number {
+  #decayFactor(nowMs: number): number {
     return nowMs > this.#updatedMs ? Math.exp((this.#updatedMs - nowMs) / this.#decayMs) : 1;
   }
 }

@@ -7,7 +7,7 @@ import {
   RETRY_TIMEOUT_COST_TOKENS,
   SUCCESS_REFUND_TOKENS,
 } from '../../core/defaults.js';
-import { checkedNumbers } from '../../core/options/numeric-options.js';
+import { resolveNumericOptions } from '../../core/options/numeric-options.js';
 
 export interface RetryBudgetOptions {
   /** The initial and maximum number of tokens in the retry budget. Default: 500, as in the AWS SDKs. */
@@ -24,7 +24,7 @@ export interface RetryBudgetOptions {
   readonly least?: number | undefined;
 }
 
-const SETTINGS = {
+const OPTION_SPECS = {
   tokens: { otherwise: RETRY_BUDGET_TOKENS, min: 0 },
   cost: { otherwise: RETRY_COST_TOKENS, min: 0 },
   timeoutCost: { otherwise: RETRY_TIMEOUT_COST_TOKENS, min: 0 },
@@ -58,12 +58,12 @@ export type RetryCause = 'failure' | 'timeout' | 'waiting';
  * }
  */
 export class RetryBudget {
-  readonly #settings: Readonly<Record<keyof typeof SETTINGS, number>>;
+  readonly #settings: Readonly<Record<keyof typeof OPTION_SPECS, number>>;
   #tokens: number;
-  #extra = 0;
+  #extraAttemptsInFlight = 0;
 
   constructor(options: RetryBudgetOptions = {}) {
-    this.#settings = checkedNumbers('RetryBudget', options, SETTINGS);
+    this.#settings = resolveNumericOptions('RetryBudget', options, OPTION_SPECS);
     this.#tokens = this.#settings.tokens;
   }
 
@@ -73,25 +73,26 @@ export class RetryBudget {
 
   /** The number of retries and hedges in flight. */
   get extra(): number {
-    return this.#extra;
+    return this.#extraAttemptsInFlight;
   }
 
   /** Returns whether a retry is allowed, given the number of calls in flight. If it is, call `ended` afterwards. */
   tryRetry(inFlight: number, cause: RetryCause = 'failure'): boolean {
     const cost = cause === 'timeout' ? this.#settings.timeoutCost : this.#settings.cost;
-    const isBelowMinimum = cause === 'waiting' && this.#extra < this.#settings.least;
-    return this.#tryExtra(inFlight, isBelowMinimum ? Math.min(cost, this.#tokens) : cost);
+    const isBelowMinimum = cause === 'waiting' && this.#extraAttemptsInFlight < this.#settings.least;
+    return this.#tryStartExtraAttempt(inFlight, isBelowMinimum ? Math.min(cost, this.#tokens) : cost);
   }
 
   /** Returns whether a hedge is allowed, given the number of calls in flight. If it is, call `ended` afterwards. */
   tryHedge(inFlight: number): boolean {
-    return this.#tryExtra(inFlight, this.#settings.cost);
+    return this.#tryStartExtraAttempt(inFlight, this.#settings.cost);
   }
 
   /** Frees the concurrency slots of `count` finished retries or hedges, whatever their outcome. */
   ended(count = 1): void {
-    if (count > this.#extra) throw new Error(`${count} extra attempts ended, but only ${this.#extra} were in flight`);
-    this.#extra -= count;
+    if (count > this.#extraAttemptsInFlight)
+      throw new Error(`${count} extra attempts ended, but only ${this.#extraAttemptsInFlight} were in flight`);
+    this.#extraAttemptsInFlight -= count;
   }
 
   /** Refunds tokens for a successful call. */
@@ -99,11 +100,11 @@ export class RetryBudget {
     this.#tokens = Math.min(this.#settings.tokens, this.#tokens + this.#settings.refund);
   }
 
-  #tryExtra(inFlight: number, cost: number): boolean {
+  #tryStartExtraAttempt(inFlight: number, cost: number): boolean {
     const limit = Math.max(this.#settings.least, inFlight * this.#settings.share);
-    if (this.#tokens < cost || this.#extra + 1 > limit) return false;
+    if (this.#tokens < cost || this.#extraAttemptsInFlight + 1 > limit) return false;
     this.#tokens -= cost;
-    this.#extra += 1;
+    this.#extraAttemptsInFlight += 1;
     return true;
   }
 }

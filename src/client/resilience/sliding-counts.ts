@@ -3,17 +3,17 @@ import { SlidingWindow } from '../../core/util/sliding-window.js';
 
 export class SlidingCounts {
   readonly #slices: SlidingWindow;
-  readonly #bySlice: readonly Uint32Array[];
+  readonly #countsBySlice: readonly Uint32Array[];
   readonly #totals: Uint32Array;
 
   constructor(windowMs: number, slices: number, counters: number) {
     this.#totals = new Uint32Array(counters);
-    this.#bySlice = Array.from({ length: slices }, () => new Uint32Array(counters));
-    this.#slices = new SlidingWindow(windowMs, slices, (index) => this.#empty(this.#bySlice[index]!));
+    this.#countsBySlice = Array.from({ length: slices }, () => new Uint32Array(counters));
+    this.#slices = new SlidingWindow(windowMs, slices, (index) => this.#clearSlice(this.#countsBySlice[index]!));
   }
 
   add(counter: number, nowMs: number): void {
-    this.#bySlice[this.#slices.at(nowMs)]![counter]! += 1;
+    this.#countsBySlice[this.#slices.at(nowMs)]![counter]! += 1;
     this.#totals[counter]! += 1;
   }
 
@@ -23,7 +23,7 @@ export class SlidingCounts {
     return this.#totals;
   }
 
-  #empty(counts: Uint32Array): void {
+  #clearSlice(counts: Uint32Array): void {
     for (let counter = 0; counter < counts.length; counter += 1) this.#totals[counter]! -= counts[counter]!;
     counts.fill(0);
   }

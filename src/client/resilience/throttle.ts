@@ -2,10 +2,10 @@
 import { THROTTLE_WAITING_MAX, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { checked } from '../../core/options/numeric-options.js';
+import { checkNumericOption } from '../../core/options/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
-import { FairEntry, FairQueue, type TrafficClass } from './fair-queue.js';
-import { TOKEN_BUCKET, TokenBucket, type TokenBucketOptions } from '../../core/limits/token-bucket.js';
+import { FairQueueEntry, FairQueue, type TrafficClass } from './fair-queue.js';
+import { TOKEN_BUCKET_OPTION_NAMES, TokenBucket, type TokenBucketOptions } from '../../core/limits/token-bucket.js';
 
 export interface ThrottleOptions extends TokenBucketOptions {
   /** The maximum number of waiting callers. Further callers are refused immediately. Default: 10000. */
@@ -21,8 +21,8 @@ export interface TakeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export const THROTTLE_OPTIONS: OptionNames<ThrottleOptions> = { ...TOKEN_BUCKET, maxWaiting: true };
-const TAKE: OptionNames<TakeOptions> = { cost: true, timeoutMs: true, signal: true };
+export const THROTTLE_OPTIONS: OptionNames<ThrottleOptions> = { ...TOKEN_BUCKET_OPTION_NAMES, maxWaiting: true };
+const TAKE_OPTION_NAMES: OptionNames<TakeOptions> = { cost: true, timeoutMs: true, signal: true };
 
 /** The clock that a throttle needs: monotonic time and timers. */
 export type ThrottleClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
@@ -30,7 +30,7 @@ export type ThrottleClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 /** The longest timer delay. Node and browsers fire longer timers immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-class Waiter extends FairEntry {
+class Waiter extends FairQueueEntry {
   constructor(
     traffic: TrafficClass,
     cost: number,
@@ -70,7 +70,10 @@ export class Throttle {
   constructor(options: ThrottleOptions, clock: ThrottleClock) {
     this.#clock = clock;
     this.#bucket = new TokenBucket(options);
-    this.#maxWaiting = checked('maxWaiting', options.maxWaiting ?? THROTTLE_WAITING_MAX, { min: 0, integer: true });
+    this.#maxWaiting = checkNumericOption('maxWaiting', options.maxWaiting ?? THROTTLE_WAITING_MAX, {
+      min: 0,
+      integer: true,
+    });
   }
 
   get waiting(): number {
@@ -84,7 +87,7 @@ export class Throttle {
 
   /** Takes `cost` tokens without waiting. Returns false if there are too few or other callers are waiting. */
   tryTake(cost = 1): boolean {
-    this.#check(cost);
+    this.#validateCost(cost);
     return this.waiting === 0 && this.#bucket.tryTake(cost, this.#clock.monotonicMs()).granted;
   }
 
@@ -95,9 +98,12 @@ export class Throttle {
    * @throws INVALID_ARGUMENT if `cost` exceeds `burst`.
    */
   async take(options: TakeOptions = {}): Promise<void> {
-    checkOptions('take', options, TAKE);
+    checkOptions('take', options, TAKE_OPTION_NAMES);
     const { cost = 1, signal } = options;
-    const timeoutMs = checked('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS, { min: 0, max: TIMER_MS_MAX });
+    const timeoutMs = checkNumericOption('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS, {
+      min: 0,
+      max: TIMER_MS_MAX,
+    });
     await this.takeFor('application', cost, timeoutMs, signal);
   }
 
@@ -106,22 +112,22 @@ export class Throttle {
     signal?.throwIfAborted();
     if (this.tryTake(cost)) return;
     const waitMs = this.#waitMs({ traffic, cost }, this.#clock.monotonicMs());
-    if (waitMs > timeoutMs) throw this.#tooLate(waitMs);
+    if (waitMs > timeoutMs) throw this.#waitTooLongError(waitMs);
     const maxWaiting = Math.max(this.#maxWaiting, traffic === 'application' ? 0 : THROTTLE_WAITING_MAX);
-    if (this.#queue.sizeOf(traffic) >= maxWaiting) throw this.#tooMany(waitMs);
+    if (this.#queue.sizeOf(traffic) >= maxWaiting) throw this.#queueFullError(waitMs);
     await this.#wait(traffic, cost, Math.min(timeoutMs, TIMER_MS_MAX), signal);
   }
 
   /** Internal: returns tokens that were taken but not needed. A negative number takes further tokens. */
   refund(tokens: number): void {
     this.#bucket.charge(-tokens);
-    if (this.waiting > 0) this.#serve();
+    if (this.waiting > 0) this.#grantTokens();
   }
 
   /** Rejects all waiters with `reason` and cancels all timers. */
   stop(reason: Error): void {
     for (let waiter = this.#queue.first; waiter !== undefined; waiter = this.#queue.first) {
-      this.#leave(waiter);
+      this.#removeWaiter(waiter);
       waiter.reject(reason);
     }
     this.#timer?.cancel();
@@ -139,24 +145,24 @@ export class Throttle {
         signal?.removeEventListener('abort', abandon);
       };
       this.#queue.add(waiter);
-      if (this.#queue.first === waiter) this.#serve();
+      if (this.#queue.first === waiter) this.#grantTokens();
     });
   }
 
   /** Grants tokens to the waiters in order until the bucket runs out. */
-  readonly #serve = (): void => {
+  readonly #grantTokens = (): void => {
     this.#timer?.cancel();
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
     for (let waiter = this.#queue.first; waiter !== undefined; waiter = this.#queue.first) {
       if (nowMs > waiter.deadlineMs) {
-        this.#leave(waiter);
-        waiter.reject(this.#tooLate(this.#waitMs(waiter, nowMs)));
+        this.#removeWaiter(waiter);
+        waiter.reject(this.#waitTooLongError(this.#waitMs(waiter, nowMs)));
         continue;
       }
       const taken = this.#bucket.tryTake(waiter.cost, nowMs);
       if (!taken.granted) {
-        this.#timer = this.#clock.setTimer(taken.retryAfterMs, this.#serve);
+        this.#timer = this.#clock.setTimer(taken.retryAfterMs, this.#grantTokens);
         return;
       }
       this.#queue.shift();
@@ -167,43 +173,44 @@ export class Throttle {
 
   /** Handles a waiter's deadline. Serves the queue first, in case its tokens have just become available. */
   #expire(waiter: Waiter): void {
-    this.#serve();
-    if (waiter.before !== null) this.#giveUp(waiter, this.#tooLate(this.#waitMs(waiter, waiter.deadlineMs)));
+    this.#grantTokens();
+    if (waiter.before !== null) this.#giveUp(waiter, this.#waitTooLongError(this.#waitMs(waiter, waiter.deadlineMs)));
   }
 
   /** Rejects a waiter, then serves the queue, because the next waiters may need fewer tokens. */
   #giveUp(waiter: Waiter, reason: unknown): void {
-    this.#leave(waiter);
+    this.#removeWaiter(waiter);
     waiter.reject(reason);
-    this.#serve();
+    this.#grantTokens();
   }
 
-  #leave(waiter: Waiter): void {
+  #removeWaiter(waiter: Waiter): void {
     waiter.unwatch();
     this.#queue.delete(waiter);
   }
 
   /** Returns the shortest wait, in milliseconds, for `cost` tokens at the end of the class's queue. */
-  #waitMs({ traffic, cost }: Pick<FairEntry, 'traffic' | 'cost'>, nowMs: number): number {
+  #waitMs({ traffic, cost }: Pick<FairQueueEntry, 'traffic' | 'cost'>, nowMs: number): number {
     return this.#bucket.waitMs(this.#queue.costOf(traffic) + cost, nowMs);
   }
 
-  #check(cost: number): void {
-    if (!(cost >= 0 && cost <= this.#bucket.burst)) checked('cost', cost, { min: 0, max: this.#bucket.burst });
+  #validateCost(cost: number): void {
+    if (!(cost >= 0 && cost <= this.#bucket.burst))
+      checkNumericOption('cost', cost, { min: 0, max: this.#bucket.burst });
   }
 
-  #tooLate(waitMs: number): FulcrumError {
-    return this.#throttled(
+  #waitTooLongError(waitMs: number): FulcrumError {
+    return this.#throttledError(
       `it would time out waiting for the rate limit of ${this.#bucket.ratePerSecond} a second`,
       waitMs,
     );
   }
 
-  #tooMany(waitMs: number): FulcrumError {
-    return this.#throttled(`${this.waiting} calls are already waiting, the limit set by maxWaiting`, waitMs);
+  #queueFullError(waitMs: number): FulcrumError {
+    return this.#throttledError(`${this.waiting} calls are already waiting, the limit set by maxWaiting`, waitMs);
   }
 
-  #throttled(reason: string, retryAfterMs: number): FulcrumError {
+  #throttledError(reason: string, retryAfterMs: number): FulcrumError {
     const message = `the call was throttled: ${reason}. Try again in ${Math.ceil(retryAfterMs)} ms, or raise the limit`;
     return new FulcrumError({ code: 'THROTTLED', message, definite: true, retryable: true, retryAfterMs });
   }

@@ -1,5 +1,5 @@
 /** Creates and verifies scan cursors, which are opaque signed strings. */
-import { decodeCursor, encodeCursor, openCursor, rangeFingerprint, type Cursor } from '../../core/scan/cursor.js';
+import { decodeCursor, encodeCursor, splitCursorMac, rangeFingerprint, type Cursor } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { joinMac, macKey, sameMac } from '../../core/scan/mac.js';
@@ -34,7 +34,7 @@ export class Cursors {
 
   /** Decodes a cursor. Throws INVALID_ARGUMENT if it is invalid or was created for another range or level. */
   read(text: unknown, range: KeyRange, level: Level | undefined): Cursor {
-    const cursor = this.#open(text);
+    const cursor = this.#verifyAndDecode(text);
     if (cursor.reverse !== range.reverse || cursor.fingerprint !== rangeFingerprint(range)) {
       refuse(
         'the cursor was made with other options: pass the same prefix, from, to and reverse as for the previous page, ' +
@@ -50,9 +50,9 @@ export class Cursors {
     return cursor;
   }
 
-  #open(text: unknown): Cursor {
+  #verifyAndDecode(text: unknown): Cursor {
     if (typeof text !== 'string') refuse(`a cursor must be a string, not ${typeof text}`);
-    const parts = openCursor(this.seal.fromText(text));
+    const parts = splitCursorMac(this.seal.fromText(text));
     if (typeof parts === 'string') refuse(`the cursor ${parts}`);
     const cursor = this.#acceptedSecrets.some((secret) => sameMac(parts.mac, this.seal.mac(secret, parts.encoded)))
       ? decodeCursor(parts.encoded)

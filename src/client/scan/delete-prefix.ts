@@ -3,7 +3,7 @@ import { FulcrumError } from '../../core/errors.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { boundProblem } from '../../core/scan/key-range.js';
 import type { Entry } from '../calls/batch.js';
-import { CALL, type CallOptions } from '../calls/options.js';
+import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { MutateResult } from '../results.js';
 import { checkOnProgress, type KeysPage, type PageArguments } from './scan-options.js';
@@ -27,8 +27,15 @@ export interface PrefixStore {
   deleteMany(keys: readonly string[], options?: CallOptions): Promise<Entry<MutateResult>[]>;
 }
 
-/** Other calls' options are refused, because ignoring a `limit` or a bound would delete more than was meant. */
-const DELETE_PREFIX: OptionNames<DeletePrefixOptions> = { ...CALL, all: true, onProgress: true };
+/**
+ * The options that `deletePrefix` accepts. Any other is an error, because ignoring a `limit` or a range bound would
+ * delete more keys than intended.
+ */
+const DELETE_PREFIX_OPTION_NAMES: OptionNames<DeletePrefixOptions> = {
+  ...CALL_OPTION_NAMES,
+  all: true,
+  onProgress: true,
+};
 const BATCH_KEYS = 256;
 
 export async function deletePrefix(
@@ -38,7 +45,7 @@ export async function deletePrefix(
 ): Promise<DeletePrefixResult> {
   const problem = boundProblem('the prefix of deletePrefix', prefix);
   if (problem !== undefined) refuse(problem);
-  checkOptions('deletePrefix', options, DELETE_PREFIX);
+  checkOptions('deletePrefix', options, DELETE_PREFIX_OPTION_NAMES);
   const { all, onProgress, level, timeoutMs, signal } = options;
   checkOnProgress(onProgress);
   if (prefix === '' && all !== true)
@@ -67,7 +74,7 @@ class PrefixDeletion {
       } while (cursor !== undefined);
     } catch (error) {
       const mayHaveDeleted = this.#deleted > 0 || this.#hasUnknownOutcomes;
-      throw error instanceof FulcrumError && mayHaveDeleted ? this.#incomplete(error) : error;
+      throw error instanceof FulcrumError && mayHaveDeleted ? this.#partialDeletionError(error) : error;
     }
     return { deleted: this.#deleted };
   }
@@ -87,7 +94,7 @@ class PrefixDeletion {
     return failed.map(({ key }) => key);
   }
 
-  #incomplete(cause: FulcrumError): FulcrumError {
+  #partialDeletionError(cause: FulcrumError): FulcrumError {
     const count = `${this.#hasUnknownOutcomes ? 'at least ' : ''}${this.#deleted} ${this.#deleted === 1 ? 'key' : 'keys'}`;
     // An unconfirmed delete's own message advises resolving that one write, which is of no use here.
     const reason = cause.definite ? `The request that failed: ${cause.message}` : 'Some deletes were not confirmed';

@@ -4,9 +4,14 @@
  */
 import { LIST_GRACE_MS, LIST_BATCH_MAX, PIPE_RECONNECT_MAX_MS } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
-import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
+import { compareInScanOrder, rangeAfterKey, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
-import { ScanMerge, uncovered, type Candidate, type ScanMergeOptions } from '../../core/scan/scan-merge.js';
+import {
+  ScanMerge,
+  findUncoveredReplicaSet,
+  type Candidate,
+  type ScanMergeOptions,
+} from '../../core/scan/scan-merge.js';
 import type { Clock } from '../../ports/clock.js';
 import { ListCall } from './list-call.js';
 import type { Engine } from '../calls/engine.js';
@@ -26,7 +31,7 @@ export interface ListingDeps {
 }
 
 /** The deadline and abort signal of a page request. */
-interface Bounds {
+interface DeadlineAndSignal {
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -40,11 +45,11 @@ const RECONNECT_POLL_MS = 50;
 /** An incremental listing of a key range: `feed` fetches pages from the nodes, and `take` returns the merged keys. */
 export class KeyListing {
   #range: KeyRange;
-  #pipes!: ReadonlyMap<string, NodeChannel | undefined>;
+  #channelsByNode!: ReadonlyMap<string, NodeChannel | undefined>;
   #replicaSets!: readonly (readonly string[])[];
   #merge!: ScanMerge;
   /** The nodes that are no longer asked for keys, each with the error that excluded it. */
-  #problems!: Map<string, Error>;
+  #errorsByNode!: Map<string, Error>;
   /** The excluded nodes to which the client had no connection at the time. */
   readonly #disconnected = new Set<string>();
   /** The version of the cluster membership under which the nodes' key lists are being merged. */
@@ -52,9 +57,9 @@ export class KeyListing {
   /** True if a node reported another membership epoch, so its pages cannot be merged with the others. */
   #isOutdated = false;
   /** The last key consumed before the scan was restarted after a node failure or membership change. */
-  #before: string | undefined;
+  #resumeAfterKey: string | undefined;
   /** The ABORTED error, if the caller cancelled the scan. */
-  #aborted: FulcrumError | undefined;
+  #abortError: FulcrumError | undefined;
 
   constructor(
     private readonly deps: ListingDeps,
@@ -63,7 +68,7 @@ export class KeyListing {
     private readonly options: ScanMergeOptions & StragglerOptions = {},
   ) {
     this.#range = range;
-    this.#begin();
+    this.#startMerge();
     this.#leaveOutUnreachable();
   }
 
@@ -73,7 +78,7 @@ export class KeyListing {
 
   /** The last key that was returned or skipped, or undefined at the start. */
   get through(): string | undefined {
-    return this.#merge.through ?? this.#before;
+    return this.#merge.through ?? this.#resumeAfterKey;
   }
 
   /** Returns the next `count` keys in order, or fewer if the fetched pages run out or the range ends. */
@@ -89,41 +94,41 @@ export class KeyListing {
 
   /** Fetches a page from each node whose buffer is empty. Throws UNAVAILABLE if a key could be missed. */
   async feed(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<void> {
-    const wereAllReachable = this.#problems.size === 0;
+    const wereAllReachable = this.#errorsByNode.size === 0;
     await this.#refillBuffers(limit, { deadlineMs, signal });
-    const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
+    const isShort = !this.#isOutdated && this.#findUncoveredReplicas([]) !== undefined;
     // Too few nodes are left to cover all keys. Before giving up, retry the nodes that failed earlier and may have
     // recovered.
     const shouldRetry = isShort && ((await this.#waitForReconnect({ deadlineMs, signal })) || !wereAllReachable);
     if (shouldRetry && this.deps.engine.now() < deadlineMs) {
-      this.#begin(this.#merge.through);
+      this.#startMerge(this.#merge.through);
       await this.#refillBuffers(limit, { deadlineMs, signal });
     }
     if (this.#isOutdated) return this.#restartWithNewMembers(deadlineMs);
-    const replicas = this.#uncovered([]);
-    if (replicas !== undefined) throw incomplete(this.level, replicas, this.#problems);
-    for (const node of this.#problems.keys()) if (this.#pipes.has(node)) this.options.onMissing?.(node);
+    const replicas = this.#findUncoveredReplicas([]);
+    if (replicas !== undefined) throw incompleteListingError(this.level, replicas, this.#errorsByNode);
+    for (const node of this.#errorsByNode.keys()) if (this.#channelsByNode.has(node)) this.options.onMissing?.(node);
   }
 
-  async #refillBuffers(limit: number, bounds: Bounds): Promise<void> {
+  async #refillBuffers(limit: number, bounds: DeadlineAndSignal): Promise<void> {
     const asked = this.#merge.awaitingPage;
-    await this.#answered(
+    await this.#waitForReplies(
       asked,
-      asked.map((node) => this.#ask(node, limit, bounds)),
+      asked.map((node) => this.#fetchAndMergePage(node, limit, bounds)),
     );
-    if (this.#aborted !== undefined) throw this.#aborted;
+    if (this.#abortError !== undefined) throw this.#abortError;
   }
 
   /**
    * Waits for disconnected nodes that the listing needs. In a rolling restart, the client may still be backing off from
    * a node that runs again when the next node stops. Returns whether another try can have a different result.
    */
-  async #waitForReconnect({ deadlineMs, signal }: Bounds): Promise<boolean> {
+  async #waitForReconnect({ deadlineMs, signal }: DeadlineAndSignal): Promise<boolean> {
     const { engine } = this.deps;
-    const isReconnecting = (node: string): boolean => this.#pipes.get(node)?.isReconnecting === true;
-    const failed = [...this.#problems.keys()].filter((node) => !this.#disconnected.has(node));
+    const isReconnecting = (node: string): boolean => this.#channelsByNode.get(node)?.isReconnecting === true;
+    const failed = [...this.#errorsByNode.keys()].filter((node) => !this.#disconnected.has(node));
     const isCoveredWithout = (nodes: readonly string[]): boolean =>
-      uncovered(this.#replicaSets, new Set([...failed, ...nodes]), this.level) === undefined;
+      findUncoveredReplicaSet(this.#replicaSets, new Set([...failed, ...nodes]), this.level) === undefined;
     if (!isCoveredWithout([])) return false;
     // Leave half of the remaining time for the next try.
     const untilMs = engine.now() + Math.min(RECONNECT_WAIT_MS, (deadlineMs - engine.now()) / 2);
@@ -139,53 +144,60 @@ export class KeyListing {
   }
 
   /** Starts or restarts merging the key lists of the current cluster members, resuming after the key `through`. */
-  #begin(through?: string): void {
+  #startMerge(through?: string): void {
     if (through !== undefined) {
-      this.#before = through;
-      this.#range = restAfter(this.#range, through);
+      this.#resumeAfterKey = through;
+      this.#range = rangeAfterKey(this.#range, through);
     }
     const { nodes } = this.deps.engine;
     const { ring } = nodes;
     this.#epoch = nodes.membersEpoch;
     this.#isOutdated = false;
     this.#disconnected.clear();
-    this.#pipes = new Map(nodes.members.map(({ id, pipe }) => [id, pipe]));
+    this.#channelsByNode = new Map(nodes.members.map(({ id, pipe }) => [id, pipe]));
     this.#replicaSets = ring.userReplicaSets;
-    this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.replicasOf(key), this.options);
-    const leaving = this.#replicaSets.flat().filter((replica) => !this.#pipes.has(replica));
-    this.#problems = new Map(leaving.map((replica) => [replica, new Error("the node's keys are being rebalanced")]));
+    this.#merge = new ScanMerge(
+      [...this.#channelsByNode.keys()],
+      this.#range,
+      (key) => ring.replicasOf(key),
+      this.options,
+    );
+    const leaving = this.#replicaSets.flat().filter((replica) => !this.#channelsByNode.has(replica));
+    this.#errorsByNode = new Map(
+      leaving.map((replica) => [replica, new Error("the node's keys are being rebalanced")]),
+    );
   }
 
   /** Restarts after a membership change. Keys that were fetched but not consumed are fetched again. */
   async #restartWithNewMembers(deadlineMs: number): Promise<void> {
-    if (this.deps.engine.now() >= deadlineMs) throw stillChanging();
+    if (this.deps.engine.now() >= deadlineMs) throw membershipChangingError();
     await this.#sleep(MEMBERSHIP_RETRY_MS);
-    this.#begin(this.#merge.through);
+    this.#startMerge(this.#merge.through);
     this.#leaveOutUnreachable();
   }
 
   /** Returns a replica set that would have too few readable nodes if the `lost` nodes also failed, or undefined. */
-  #uncovered(lost: Iterable<string>): readonly string[] | undefined {
-    return uncovered(this.#replicaSets, new Set([...this.#problems.keys(), ...lost]), this.level);
+  #findUncoveredReplicas(lost: Iterable<string>): readonly string[] | undefined {
+    return findUncoveredReplicaSet(this.#replicaSets, new Set([...this.#errorsByNode.keys(), ...lost]), this.level);
   }
 
   /** Skips disconnected nodes, provided that the remaining nodes hold enough replicas of every key. */
   #leaveOutUnreachable(): void {
-    const gone = [...this.#pipes].filter(([, pipe]) => pipe?.open !== true);
-    if (this.#uncovered(gone.map(([node]) => node)) !== undefined) return;
+    const gone = [...this.#channelsByNode].filter(([, pipe]) => pipe?.open !== true);
+    if (this.#findUncoveredReplicas(gone.map(([node]) => node)) !== undefined) return;
     for (const [node, pipe] of gone)
-      this.#lose(node, pipe?.problem ?? new Error('this client has no connection to the node'));
+      this.#excludeNode(node, pipe?.problem ?? new Error('this client has no connection to the node'));
   }
 
   /** Waits for all nodes, but no longer than `graceMs` after enough of them have replied. */
-  #answered(nodes: readonly string[], answers: readonly Promise<void>[]): Promise<void> {
+  #waitForReplies(nodes: readonly string[], answers: readonly Promise<void>[]): Promise<void> {
     const { graceMs = LIST_GRACE_MS } = this.options;
     const pending = new Set(nodes);
-    const suffices = (): boolean => this.#isOutdated || this.#uncovered(pending) === undefined;
+    const suffices = (): boolean => this.#isOutdated || this.#findUncoveredReplicas(pending) === undefined;
     return new Promise((resolve) => {
       const giveUp = (): void => {
         for (const node of pending)
-          this.#lose(node, new Error('the node took much longer than the others to list its keys'));
+          this.#excludeNode(node, new Error('the node took much longer than the others to list its keys'));
         resolve();
       };
       let grace: { cancel(): void } | undefined;
@@ -208,26 +220,31 @@ export class KeyListing {
   /**
    * Fetches and merges a node's next page. Never rejects. Ignores a reply that arrives after the merge was restarted.
    */
-  async #ask(node: string, limit: number, bounds: Bounds): Promise<void> {
+  async #fetchAndMergePage(node: string, limit: number, bounds: DeadlineAndSignal): Promise<void> {
     const merge = this.#merge;
     const before = merge.throughOf(node);
-    const range = before === undefined ? this.#range : restAfter(this.#range, before);
+    const range = before === undefined ? this.#range : rangeAfterKey(this.#range, before);
     try {
-      const page = await this.#page(node, range, Math.min(limit, LIST_BATCH_MAX), bounds);
-      if (merge !== this.#merge || this.#problems.has(node)) return;
+      const page = await this.#requestKeyPage(node, range, Math.min(limit, LIST_BATCH_MAX), bounds);
+      if (merge !== this.#merge || this.#errorsByNode.has(node)) return;
       this.#checkProgress(before, page);
       merge.add(node, page);
     } catch (error) {
       if (merge !== this.#merge) return;
       const { code } = error as Partial<FulcrumError>;
       if (code === 'CONDITION_FAILED') return void (this.#isOutdated = true);
-      if (code === 'ABORTED') this.#aborted = error as FulcrumError;
-      this.#lose(node, error as Error);
+      if (code === 'ABORTED') this.#abortError = error as FulcrumError;
+      this.#excludeNode(node, error as Error);
     }
   }
 
-  #page(node: string, range: KeyRange, limit: number, { deadlineMs, signal }: Bounds): Promise<KeyPage> {
-    const pipe = this.#pipes.get(node);
+  #requestKeyPage(
+    node: string,
+    range: KeyRange,
+    limit: number,
+    { deadlineMs, signal }: DeadlineAndSignal,
+  ): Promise<KeyPage> {
+    const pipe = this.#channelsByNode.get(node);
     if (pipe === undefined) return Promise.reject(new Error('this client has no connection to the node'));
     const consistency = { members: this.#epoch, level: this.level };
     return new Promise((resolve, reject) => {
@@ -237,27 +254,32 @@ export class KeyListing {
 
   /** Throws if a node's page does not end after its previous page, because the scan would then loop forever. */
   #checkProgress(before: string | undefined, { through }: KeyPage): void {
-    if (through === null || before === undefined || compareIn(this.#range, through, before) > 0) return;
+    if (through === null || before === undefined || compareInScanOrder(this.#range, through, before) > 0) return;
     throw new Error('the node returned a page of keys that did not advance past its previous page');
   }
 
-  #lose(node: string, problem: Error): void {
-    if (this.#problems.has(node)) return;
-    this.#problems.set(node, problem);
-    if (this.#pipes.get(node)?.isReconnecting === true) this.#disconnected.add(node);
+  #excludeNode(node: string, problem: Error): void {
+    if (this.#errorsByNode.has(node)) return;
+    this.#errorsByNode.set(node, problem);
+    if (this.#channelsByNode.get(node)?.isReconnecting === true) this.#disconnected.add(node);
     this.#merge.lose(node);
   }
 }
 
-function stillChanging(): FulcrumError {
+function membershipChangingError(): FulcrumError {
   const message = 'keys cannot be listed now: the members of the cluster are changing. Nothing was changed; try again';
   return retryableRefusal('UNAVAILABLE', message);
 }
 
-function incomplete(level: Level, replicas: readonly string[], problems: ReadonlyMap<string, Error>): FulcrumError {
+function incompleteListingError(
+  level: Level,
+  replicas: readonly string[],
+  problems: ReadonlyMap<string, Error>,
+): FulcrumError {
   const lost = replicas.filter((node) => problems.has(node));
   const cause = problems.get(lost[0]!)!;
-  // If the only source of keys refuses permanently, waiting for it does not help, and its error has the remedy.
+  // If the only replica failed with a non-retryable error, return that error: it explains the fix, and waiting would
+  // not help.
   const isRefusal = cause instanceof FulcrumError && ['INVALID_ARGUMENT', 'UNAVAILABLE'].includes(cause.code);
   if (replicas.length === 1 && isRefusal && !cause.retryable) return cause;
   const message =

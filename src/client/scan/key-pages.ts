@@ -1,6 +1,6 @@
 /** Lists every key that may have a value, without reading values. Backups, watch snapshots and Redis SCAN use it. */
 import { LIST_BATCH_MAX, LIST_GRACE_MS } from '../../core/defaults.js';
-import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { ScanMergeOptions } from '../../core/scan/scan-merge.js';
 import { checkTimeout, refuse } from '../calls/settings.js';
 import { KeyListing, type ListingDeps, type StragglerOptions } from './key-listing.js';
@@ -8,7 +8,7 @@ import { requestPage } from './request-page.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
 import { lockQueuesAmong } from '../../core/requests/lock-queue.js';
 import type { PageDeps } from './page-plan.js';
-import { storedReader } from './stored-reader.js';
+import { createRawValueReader } from './raw-value-reader.js';
 
 export interface ListKeysOptions extends RangeOptions, StragglerOptions {
   /** The timeout for fetching one page, including retries, in milliseconds. */
@@ -34,11 +34,11 @@ export async function* listKeys(
     } catch (error) {
       if (pages.through === undefined) throw error;
       // Resume after the last listed key with a new deadline, because one hung node may have used up the previous one.
-      range = restAfter(range, pages.through);
+      range = rangeAfterKey(range, pages.through);
       pages = new KeyPages(deps, range, options);
       continue;
     }
-    const read = storedReader(deps, { level: 'QUORUM', deadlineMs: deps.engine.exactNow() + timeoutMs });
+    const read = createRawValueReader(deps, { level: 'QUORUM', deadlineMs: deps.engine.exactNow() + timeoutMs });
     const queues = await lockQueuesAmong(keys, read);
     if (queues.size > 0) keys = keys.filter((key) => !queues.has(key));
     if (keys.length > 0) yield keys;
@@ -50,7 +50,7 @@ export class KeyPages {
   isDone = false;
   /** The last key that was returned or skipped, or undefined at the start. */
   through: string | undefined;
-  /** Takes over if the cluster cannot coordinate scans. */
+  /** The client-side key listing, used as a fallback if the cluster cannot coordinate scans. */
   #listing: KeyListing | undefined;
 
   constructor(
@@ -62,7 +62,7 @@ export class KeyPages {
   /** Returns the next keys, which may be none. Throws UNAVAILABLE if a key could be missed. */
   async next(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<readonly string[]> {
     const { deleted = false, graceMs = LIST_GRACE_MS, onMissing } = this.options;
-    const rest = this.through === undefined ? this.range : restAfter(this.range, this.through);
+    const rest = this.through === undefined ? this.range : rangeAfterKey(this.range, this.through);
     if (this.#listing === undefined) {
       const query = { ...rest, level: 'QUORUM', limit, returns: deleted ? 'records' : 'candidates', graceMs } as const;
       const reply = await requestPage(this.deps.engine, query, { anchor: this.range.from, deadlineMs, signal });

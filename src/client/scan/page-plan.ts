@@ -1,10 +1,13 @@
-/** The input and result of reading one page, shared by the two ways to read it. */
+/**
+ * The input and result types for reading one scan page, either through a coordinating node or by the client-side
+ * fallback.
+ */
 import type { Level } from '../../core/level.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { GetResult } from '../results.js';
 import type { ListingDeps } from './key-listing.js';
-import type { PageBounds } from './request-page.js';
+import type { PageRequestOptions } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 
 export interface PageDeps extends ListingDeps {
@@ -12,7 +15,7 @@ export interface PageDeps extends ListingDeps {
 }
 
 /** The range, level and limits of one page. */
-export interface PagePlan extends PageBounds {
+export interface PagePlan extends PageRequestOptions {
   readonly range: KeyRange;
   readonly level: Level;
   readonly returns: 'values' | 'keys';
@@ -26,7 +29,7 @@ export interface PagePlan extends PageBounds {
   readonly softDeadlineMs: number;
 }
 
-export interface ReadPage {
+export interface PageResult {
   readonly count: number;
   readonly keys: readonly string[];
   /** Returns the items, if the plan asked for values. Decoding is a separate step, so that a scan can request the next page first. */
@@ -35,8 +38,8 @@ export interface ReadPage {
   readonly position: string | undefined;
 }
 
-/** The result must have a value. */
-export function itemOf({ key, value, version, expiresAtMs, receipt }: GetResult): ScanItem {
+/** Converts a read result to a scan item. The read must have found a value. */
+export function toScanItem({ key, value, version, expiresAtMs, receipt }: GetResult): ScanItem {
   if (expiresAtMs === undefined) return { key, value, version: version!, receipt };
   return { key, value, version: version!, receipt, expiresAtMs };
 }

@@ -1,21 +1,21 @@
 /** Reads the next page of a scan while the caller consumes the current one. */
 import type { Engine } from '../calls/engine.js';
-import type { ReadPage } from './page-plan.js';
+import type { PageResult } from './page-plan.js';
 
 /** A page that was requested longer ago than this is read again, so a slow caller does not get old values. */
 const AGE_MAX_MS = 250;
 
 export class Prefetch {
   readonly #startedMs: number;
-  readonly #writesEnded: number;
-  readonly #page: Promise<ReadPage | undefined>;
+  readonly #writeCountAtStart: number;
+  readonly #page: Promise<PageResult | undefined>;
 
   constructor(
     private readonly engine: Engine,
-    page: Promise<ReadPage>,
+    page: Promise<PageResult>,
   ) {
     this.#startedMs = engine.exactNow();
-    this.#writesEnded = engine.writesEnded;
+    this.#writeCountAtStart = engine.writesEnded;
     // A failure is not reported from here. If the caller reaches this page, it is read again and fails then.
     this.#page = page.catch(() => undefined);
   }
@@ -24,8 +24,8 @@ export class Prefetch {
    * Returns the page, unless it is old or this client has completed a write since it was requested. The page might not
    * show that write, although a read that started now would.
    */
-  take(): Promise<ReadPage | undefined> {
+  take(): Promise<PageResult | undefined> {
     const isFresh = this.engine.exactNow() - this.#startedMs <= AGE_MAX_MS;
-    return isFresh && this.engine.writesEnded === this.#writesEnded ? this.#page : Promise.resolve(undefined);
+    return isFresh && this.engine.writesEnded === this.#writeCountAtStart ? this.#page : Promise.resolve(undefined);
   }
 }

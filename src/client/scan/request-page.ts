@@ -4,7 +4,7 @@ import type { PageReply } from '../../core/requests/request.js';
 import { ScanCall, type ScanQuery } from './scan-call.js';
 import type { Engine } from '../calls/engine.js';
 
-export interface PageBounds {
+export interface PageRequestOptions {
   /** The lower bound of the caller's whole range. All its pages go to the same node. */
   readonly anchor: string;
   /** The deadline, on the monotonic clock. */
@@ -18,7 +18,7 @@ export interface PageBounds {
 export function requestPage(
   engine: Engine,
   query: ScanQuery,
-  { anchor, deadlineMs, isExtendable, signal }: PageBounds,
+  { anchor, deadlineMs, isExtendable, signal }: PageRequestOptions,
 ): Promise<PageReply | undefined> {
   if (!engine.nodes.coordinatesScans) return Promise.resolve(undefined);
   return new Promise((resolve, fail) => {

@@ -2,7 +2,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { FulcrumError } from '../../core/errors.js';
 import type { PageReply, Reply, Request, ScanRequest } from '../../core/requests/request.js';
 import { Call, type AttemptChannel, type PageUsage, type Waiter } from '../call.js';
-import { newestTimeOf } from '../calls/newest-time.js';
+import { newestTimeOf } from '../calls/reply-timestamp.js';
 
 /** The parameters of one page of a scan. */
 export type ScanQuery = Omit<ScanRequest, 'kind' | 'timeoutMs'>;

@@ -1,10 +1,10 @@
 /** The options and results of scans, pages and counts. */
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
-import { boundProblem, endOfPrefix, narrowed, type KeyRange } from '../../core/scan/key-range.js';
+import { boundProblem, endOfPrefix, intersectRanges, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import type { OptionNames } from '../../core/options/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
-import { CALL, type CallOptions } from '../calls/options.js';
+import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 
 /** Selects a range of keys. Keys are ordered by their UTF-8 bytes. */
@@ -49,10 +49,21 @@ export interface CountOptions extends Omit<RangeOptions, 'reverse'>, CallOptions
   readonly onProgress?: ((progress: { readonly count: number }) => unknown) | undefined;
 }
 
-const RANGE: OptionNames<RangeOptions> = { prefix: true, from: true, to: true, reverse: true };
-export const SCAN: OptionNames<ScanOptions> = { ...RANGE, ...CALL, limit: true, cursor: true };
-export const PAGE: OptionNames<PageOptions> = { ...SCAN, offset: true };
-export const COUNT: OptionNames<CountOptions> = { ...CALL, prefix: true, from: true, to: true, onProgress: true };
+const RANGE_OPTION_NAMES: OptionNames<RangeOptions> = { prefix: true, from: true, to: true, reverse: true };
+export const SCAN_OPTION_NAMES: OptionNames<ScanOptions> = {
+  ...RANGE_OPTION_NAMES,
+  ...CALL_OPTION_NAMES,
+  limit: true,
+  cursor: true,
+};
+export const PAGE_OPTION_NAMES: OptionNames<PageOptions> = { ...SCAN_OPTION_NAMES, offset: true };
+export const COUNT_OPTION_NAMES: OptionNames<CountOptions> = {
+  ...CALL_OPTION_NAMES,
+  prefix: true,
+  from: true,
+  to: true,
+  onProgress: true,
+};
 
 export interface ScanItem<T = unknown> {
   readonly key: string;
@@ -97,16 +108,16 @@ export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: Ra
   const problem = boundProblem('prefix', prefix) ?? boundProblem('from', from) ?? boundProblem('to', to);
   if (problem !== undefined) refuse(problem);
   if (typeof reverse !== 'boolean') refuse('reverse must be true or false');
-  return narrowed({ from, to, reverse }, { from: prefix, to: endOfPrefix(prefix) });
+  return intersectRanges({ from, to, reverse }, { from: prefix, to: endOfPrefix(prefix) });
 }
 
 /** Returns the validated `limit` of a page. Throws INVALID_ARGUMENT. */
-export function pageItems({ limit = PAGE_ITEMS }: PageArguments): number {
+export function parsePageLimit({ limit = PAGE_ITEMS }: PageArguments): number {
   return checkInteger('limit', limit, 1, PAGE_ITEMS_MAX, 'to get more items, follow nextCursor or use scan');
 }
 
 /** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
-export function scanItems({ limit = Infinity }: ScanArguments): number {
+export function parseScanLimit({ limit = Infinity }: ScanArguments): number {
   return limit === Infinity
     ? limit
     : checkInteger('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit the limit to scan all keys');

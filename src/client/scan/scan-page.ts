@@ -2,17 +2,17 @@
 import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
 import type { PageReply, ValueReply } from '../../core/requests/request.js';
-import { restAfter } from '../../core/scan/key-range.js';
+import { rangeAfterKey } from '../../core/scan/key-range.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { toGetResult } from '../results.js';
-import { readListedPage } from './listed-page.js';
-import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
+import { readFallbackPage } from './fallback-page-reader.js';
+import { toScanItem, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
 import { requestPage } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
-import { storedReader } from './stored-reader.js';
+import { createRawValueReader } from './raw-value-reader.js';
 
-export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage> {
+export async function readPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
   const { engine, codec } = deps;
   const { level } = plan;
   const page = new PageBuilder(codec);
@@ -26,7 +26,7 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
       { from, to, reverse, level, limit, returns: isSkipping ? 'keys' : plan.returns },
       plan,
     );
-    if (reply === undefined) return page.count > 0 ? page : readListedPage(deps, { ...plan, range, skip });
+    if (reply === undefined) return page.count > 0 ? page : readFallbackPage(deps, { ...plan, range, skip });
     if (isSkipping) skip -= (await visibleKeys(deps, plan, reply.keys)).length;
     else if (plan.returns === 'keys') page.keys.push(...(await visibleKeys(deps, plan, reply.keys)));
     else if (!page.add(reply)) return page;
@@ -34,19 +34,19 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
     if (page.position === undefined) return page;
     const isLate = !isSkipping && engine.now() >= plan.softDeadlineMs;
     if (isLate || page.count >= plan.enough || page.isLarge) return page;
-    range = restAfter(range, page.position);
+    range = rangeAfterKey(range, page.position);
   }
 }
 
 /** Removes the lock queues from listed keys. Throws if a read fails, because an offset or count could then be wrong. */
 async function visibleKeys(deps: PageDeps, plan: PagePlan, keys: readonly string[]): Promise<readonly string[]> {
   const doubtful = keys.filter(mayBeLockQueue);
-  const values = await Promise.all(doubtful.map(storedReader(deps, plan)));
+  const values = await Promise.all(doubtful.map(createRawValueReader(deps, plan)));
   const hidden = new Set(doubtful.filter((key, at) => values[at]!.value === null || isLockQueue(key, values[at]!)));
   return hidden.size === 0 ? keys : keys.filter((key) => !hidden.has(key));
 }
 
-class PageBuilder implements ReadPage {
+class PageBuilder implements PageResult {
   position: string | undefined;
   readonly keys: string[] = [];
   readonly #replies: ValueReply[] = [];
@@ -82,7 +82,7 @@ class PageBuilder implements ReadPage {
     return this.#replies.map((reply, at) => {
       const result = toGetResult(this.keys[at]!, reply, codec);
       if (result instanceof Error) throw result;
-      return itemOf(result);
+      return toScanItem(result);
     });
   }
 }

@@ -1,6 +1,6 @@
 /** Implements the client's scans, pages and counts. */
 import { PAGE_ITEMS_MAX } from '../../core/defaults.js';
-import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
@@ -11,9 +11,9 @@ import { flattenPages } from './flatten-pages.js';
 import {
   checkOnProgress,
   offsetOf,
-  pageItems,
+  parsePageLimit,
   rangeOf,
-  scanItems,
+  parseScanLimit,
   type CountOptions,
   type KeysPage,
   type Page,
@@ -22,7 +22,7 @@ import {
   type ScanItem,
   type ScanArguments,
 } from './scan-options.js';
-import type { PageDeps, PagePlan, ReadPage } from './page-plan.js';
+import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { Prefetch } from './prefetch.js';
 import { readPage } from './scan-page.js';
 
@@ -31,13 +31,13 @@ interface ScannerDeps extends PageDeps {
 }
 
 /** `scan` starts with a small page and multiplies the size for each further one, up to the limit of a page. */
-const SCAN_FIRST_ITEMS = 64;
-const SCAN_GROWTH = 4;
+const FIRST_PAGE_SIZE = 64;
+const PAGE_GROWTH_FACTOR = 4;
 /** After this fraction of its timeout, a page is returned partially filled rather than risk timing out. */
 const SOFT_DEADLINE_SHARE = 0.5;
 
 /** The timeout and abort signal of each page. */
-interface Bounds {
+interface TimeoutOptions {
   readonly timeoutMs: number;
   readonly isExtendable: boolean;
   readonly signal: AbortSignal | undefined;
@@ -46,11 +46,11 @@ interface Bounds {
 /** What a scan requests from the nodes, and what it takes from each page. */
 interface Projection<Item> {
   readonly returns: PagePlan['returns'];
-  readonly itemsOf: (page: ReadPage) => readonly Item[];
+  readonly itemsOf: (page: PageResult) => readonly Item[];
 }
 
-const ITEMS: Projection<ScanItem> = { returns: 'values', itemsOf: (page) => page.decode() };
-const KEYS: Projection<string> = { returns: 'keys', itemsOf: (page) => page.keys };
+const ITEM_PROJECTION: Projection<ScanItem> = { returns: 'values', itemsOf: (page) => page.decode() };
+const KEY_PROJECTION: Projection<string> = { returns: 'keys', itemsOf: (page) => page.keys };
 
 export class Scanner {
   constructor(
@@ -59,26 +59,26 @@ export class Scanner {
   ) {}
 
   page(options: PageArguments): Promise<Page> {
-    return this.#page(options, ITEMS);
+    return this.#page(options, ITEM_PROJECTION);
   }
 
   async pageKeys(options: PageArguments): Promise<KeysPage> {
-    const { items, pagination } = await this.#page(options, KEYS);
+    const { items, pagination } = await this.#page(options, KEY_PROJECTION);
     return { keys: items, pagination };
   }
 
   scan(options: ScanArguments): AsyncGenerator<ScanItem, void, undefined> {
-    return flattenPages(this.#scan(options, ITEMS));
+    return flattenPages(this.#scan(options, ITEM_PROJECTION));
   }
 
   scanKeys(options: ScanArguments): AsyncGenerator<string, void, undefined> {
-    return flattenPages(this.#scan(options, KEYS));
+    return flattenPages(this.#scan(options, KEY_PROJECTION));
   }
 
   async count({ prefix, from, to, level, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
     checkOnProgress(onProgress);
     let count = 0;
-    for await (const keys of this.#scan({ prefix, from, to, level, timeoutMs, signal }, KEYS)) {
+    for await (const keys of this.#scan({ prefix, from, to, level, timeoutMs, signal }, KEY_PROJECTION)) {
       count += keys.length;
       await onProgress?.({ count });
     }
@@ -90,11 +90,11 @@ export class Scanner {
     { returns, itemsOf }: Projection<Item>,
   ): Promise<{ readonly items: readonly Item[]; readonly pagination: Pagination }> {
     const range = rangeOf(options);
-    const items = pageItems(options);
+    const items = parsePageLimit(options);
     const offset = offsetOf(options);
-    const { rest, level } = this.#start(range, options);
+    const { rest, level } = this.#applyCursor(range, options);
     const plan = { range: rest, anchor: range.from, level, returns, items, enough: items, skip: offset ?? 0 };
-    const page = await this.#read(plan, this.#bounds(options));
+    const page = await this.#read(plan, this.#parseTimeoutOptions(options));
     const hasMore = page.position !== undefined;
     return {
       items: itemsOf(page),
@@ -110,32 +110,33 @@ export class Scanner {
   /** Not a generator itself, so that invalid options throw synchronously. */
   #scan<Item>(options: ScanArguments, projection: Projection<Item>): AsyncGenerator<readonly Item[], void, undefined> {
     // Callers often pass a null or empty cursor for "from the beginning".
-    const { rest, level } = this.#start(rangeOf(options), {
+    const { rest, level } = this.#applyCursor(rangeOf(options), {
       level: options.level,
       cursor: options.cursor || undefined,
     });
-    return this.#pages(rest, level, scanItems(options), this.#bounds(options), projection);
+    return this.#pages(rest, level, parseScanLimit(options), this.#parseTimeoutOptions(options), projection);
   }
 
   /** Returns the part of the range that follows the cursor, and the level at which to read it. */
-  #start(range: KeyRange, options: ScanArguments): { readonly rest: KeyRange; readonly level: Level } {
+  #applyCursor(range: KeyRange, options: ScanArguments): { readonly rest: KeyRange; readonly level: Level } {
     const given = options.level === undefined ? undefined : checkLevel(options.level);
-    if (options.cursor === undefined || options.cursor === null) return { rest: range, level: given ?? this.#level() };
+    if (options.cursor === undefined || options.cursor === null)
+      return { rest: range, level: given ?? this.#defaultLevel() };
     const { position, level } = this.#cursors().read(options.cursor, range, given);
-    return { rest: restAfter(range, position), level };
+    return { rest: rangeAfterKey(range, position), level };
   }
 
   async *#pages<Item>(
     range: KeyRange,
     level: Level,
     limit: number,
-    bounds: Bounds,
+    bounds: TimeoutOptions,
     { returns, itemsOf }: Projection<Item>,
   ): AsyncGenerator<readonly Item[], void, undefined> {
-    let [rest, left, size] = [range, limit, SCAN_FIRST_ITEMS];
+    let [rest, left, size] = [range, limit, FIRST_PAGE_SIZE];
     const { engine } = this.deps;
     let requestedMs = 0;
-    const read = (): Promise<ReadPage> => {
+    const read = (): Promise<PageResult> => {
       requestedMs = engine.exactNow();
       const plan = { range: rest, anchor: range.from, level, returns, items: Math.min(left, size), enough: 1, skip: 0 };
       return this.#read(plan, bounds);
@@ -151,10 +152,10 @@ export class Scanner {
       const { position } = page;
       const isFirst = rest === range;
       left -= page.count;
-      const sizeMax = Math.min(size * SCAN_GROWTH, PAGE_ITEMS_MAX);
+      const sizeMax = Math.min(size * PAGE_GROWTH_FACTOR, PAGE_ITEMS_MAX);
       size = engine.transfers.nextSize(page.count || size, requestedMs, engine.now(), sizeMax);
       const hasMore = position !== undefined && left > 0;
-      if (hasMore) rest = restAfter(range, position);
+      if (hasMore) rest = rangeAfterKey(range, position);
       // The first page starts no prefetch, because many scans only want their first items.
       next = hasMore && prefetches && !isFirst ? new Prefetch(engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
@@ -166,8 +167,8 @@ export class Scanner {
 
   #read(
     plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | 'signal'>,
-    { timeoutMs, isExtendable, signal }: Bounds,
-  ): Promise<ReadPage> {
+    { timeoutMs, isExtendable, signal }: TimeoutOptions,
+  ): Promise<PageResult> {
     const nowMs = this.deps.engine.exactNow();
     const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, returns, items, enough, skip } = plan;
@@ -190,11 +191,11 @@ export class Scanner {
     return new Cursors(this.deps.seal, this.deps.engine.nodes.view.name, this.settings.cursorSecret);
   }
 
-  #level(): Level {
+  #defaultLevel(): Level {
     return this.settings.level ?? defaultLevel(this.deps.engine.nodes.policy);
   }
 
-  #bounds(options: CallOptions): Bounds {
+  #parseTimeoutOptions(options: CallOptions): TimeoutOptions {
     const { timeoutMs = this.settings.timeoutMs } = options;
     const isExtendable = options.timeoutMs === undefined && this.settings.hasDefaultTimeout;
     return { timeoutMs: checkTimeout('timeoutMs', timeoutMs), isExtendable, signal: signalOf(options) };

@@ -1,6 +1,6 @@
 /** The newest state that a session has seen of each key it has read or written. */
-import { compareBallots, isNone, type Micros } from '../../core/register/ballot.js';
-import { isCreatedAbove } from '../../core/session/seen-state.js';
+import { compareBallots, isNoBallot, type Micros } from '../../core/register/ballot.js';
+import { isCreatedAfterBallot } from '../../core/session/seen-state.js';
 import type { MutateReply, ValueReply } from '../../core/requests/request.js';
 import { isFound } from '../../core/requests/request.js';
 import { hashOfKey, type KeyHash, type SeenKeyState } from '../../core/session/session-token.js';
@@ -12,11 +12,11 @@ import { NO_VERSION, sameVersion } from '../../core/register/version.js';
  */
 export function isAtLeastAsNew(seenState: SeenKeyState | undefined, reply: ValueReply): boolean {
   if (seenState?.absent !== true) return reply.behind === undefined;
-  if (reply.behind !== undefined) return isNone(reply.accepted);
+  if (reply.behind !== undefined) return isNoBallot(reply.accepted);
   if (!isFound(reply)) return true;
   const { accepted, version } = seenState;
   return sameVersion(version, NO_VERSION)
-    ? isCreatedAbove(reply.version, accepted)
+    ? isCreatedAfterBallot(reply.version, accepted)
     : !sameVersion(reply.version, version);
 }
 
@@ -48,7 +48,7 @@ export class SeenVersions {
 
   /** Records the reply to a successful session read. */
   sawValue(key: string, reply: ValueReply): void {
-    this.#raise(key, { accepted: reply.accepted, version: reply.version, absent: !isFound(reply) });
+    this.#recordIfNewer(key, { accepted: reply.accepted, version: reply.version, absent: !isFound(reply) });
   }
 
   /**
@@ -62,12 +62,12 @@ export class SeenVersions {
     const known = this.of(key);
     if (known !== undefined && compareBallots(accepted, known.accepted) < 0) return false;
     if (receipt.level === 'ALL' && !receipt.degraded && receipt.acks >= replicas) this.forget(key);
-    else this.#raise(key, { accepted, version, absent: isDelete });
+    else this.#recordIfNewer(key, { accepted, version, absent: isDelete });
     return true;
   }
 
-  #raise(key: string, seenState: SeenKeyState): void {
-    if (isNone(seenState.accepted)) return;
+  #recordIfNewer(key: string, seenState: SeenKeyState): void {
+    if (isNoBallot(seenState.accepted)) return;
     const hash = hashOfKey(key);
     const known = this.all.get(hash);
     const order = known === undefined ? 1 : compareBallots(seenState.accepted, known.accepted);

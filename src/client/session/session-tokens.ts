@@ -34,7 +34,7 @@ export class SessionTokens {
   read(text: unknown): Map<KeyHash, SeenKeyState> {
     if (typeof text !== 'string') refuse(`a session token must be a string, not ${typeof text}`);
     const bytes = text.length > LENGTH_MAX ? undefined : this.seal.fromText(text);
-    if (bytes === undefined || bytes.length === 0) refuse(NOT_OURS);
+    if (bytes === undefined || bytes.length === 0) refuse(INVALID_TOKEN_MESSAGE);
     if (bytes[0]! > SESSION_TOKEN_VERSION) {
       refuse(
         `the session token was made by a later version of the SDK (token version ${bytes[0]}, supported ` +
@@ -42,11 +42,12 @@ export class SessionTokens {
       );
     }
     const sealed = splitMac(bytes);
-    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded))) refuse(NOT_OURS);
-    return decodeSeenStates(sealed.encoded) ?? refuse(NOT_OURS);
+    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded)))
+      refuse(INVALID_TOKEN_MESSAGE);
+    return decodeSeenStates(sealed.encoded) ?? refuse(INVALID_TOKEN_MESSAGE);
   }
 }
 
-const NOT_OURS =
+const INVALID_TOKEN_MESSAGE =
   'the session token is invalid, was modified, or belongs to another cluster: pass `session.token` unmodified, ' +
   'or start a session without a token';

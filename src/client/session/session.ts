@@ -1,10 +1,10 @@
 /** Sessions: read-your-writes and monotonic reads at any level and through any node. */
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import {
-  COMPARE_AND_SET,
-  DELETE,
-  GET,
-  PUT,
+  COMPARE_AND_SET_OPTION_NAMES,
+  DELETE_OPTION_NAMES,
+  GET_OPTION_NAMES,
+  PUT_OPTION_NAMES,
   type SessionOptions,
   type CompareAndSetOptions,
   type CreateOptions,
@@ -24,7 +24,7 @@ import type { MutateReply, Reply, ValueReply } from '../../core/requests/request
 import type { Waiter } from '../call.js';
 import type { GetResult, IncrementResult, MutateResult } from '../results.js';
 import { SessionRead, type SessionReadDeps } from './session-read.js';
-import { UNCONDITIONAL, expectationOf, optionalExpectation, type WriteConditions } from '../calls/writes.js';
+import { UNCONDITIONAL, parseExpectOption, optionalExpectation, type WriteConditions } from '../calls/writes.js';
 import type { Incrementer } from '../increment/incrementer.js';
 import type { KeyReader } from '../calls/key-reader.js';
 
@@ -35,7 +35,7 @@ interface SessionDeps extends SessionReadDeps {
 }
 
 /** The default number of keys that a session tracks. */
-const SESSION_KEYS = 1_000;
+const DEFAULT_TRACKED_KEYS = 1_000;
 const SESSION_KEYS_MAX = 10_000;
 
 /**
@@ -85,7 +85,7 @@ export class Session {
 
   #get<T>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
-      checkOptions('get', options, GET, this.#deps.dispatch.warn);
+      checkOptions('get', options, GET_OPTION_NAMES, this.#deps.dispatch.warn);
       this.#checkCapacity(key);
       const waiter: Waiter<GetResult> = {
         resolve: (result, reply) => {
@@ -101,33 +101,35 @@ export class Session {
 
   /** Like `client.put`. Later reads in this session return this value or a newer one. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<MutateResult> {
-    checkOptions('put', options, PUT, this.#deps.dispatch.warn);
+    checkOptions('put', options, PUT_OPTION_NAMES, this.#deps.dispatch.warn);
     return this.#put(key, value, UNCONDITIONAL, options);
   }
 
   /** Like `client.compareAndSet`, with the session's guarantees. */
   async compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
-    const expect = expectationOf((options as CompareAndSetOptions | undefined)?.expect);
-    checkOptions('compareAndSet', options, COMPARE_AND_SET, this.#deps.dispatch.warn);
+    const expect = parseExpectOption((options as CompareAndSetOptions | undefined)?.expect);
+    checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES, this.#deps.dispatch.warn);
     return this.#put(key, value, { expect, keepExpiry: options.keepExpiry }, options);
   }
 
   /** Like `client.create`, with the session's guarantees. */
   async create(key: string, value: unknown, options: CreateOptions = {}): Promise<MutateResult> {
-    checkOptions('create', options, PUT, this.#deps.dispatch.warn);
+    checkOptions('create', options, PUT_OPTION_NAMES, this.#deps.dispatch.warn);
     return this.#put(key, value, { expect: 'absent' }, options);
   }
 
   /** Like `client.delete`. Later reads in this session do not return the deleted value. */
   delete(key: string, options: DeleteOptions = {}): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      checkOptions('delete', options, DELETE, this.#deps.dispatch.warn);
+      checkOptions('delete', options, DELETE_OPTION_NAMES, this.#deps.dispatch.warn);
       this.#checkCapacity(key);
       const expect = optionalExpectation('delete', options, this.#deps.dispatch.warn);
       const { dispatch } = this.#deps;
-      const waiter = this.#writing(key, true, resolve, reject);
+      const waiter = this.#createWriteWaiter(key, true, resolve, reject);
       const deadlineMs = dispatch.deadline(options);
-      dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, { above: this.#seen(key) });
+      dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, {
+        above: this.#highestSeenBallot(key),
+      });
     });
   }
 
@@ -137,12 +139,13 @@ export class Session {
     const { incrementer, engine } = this.#deps;
     const write: { stands?: boolean } = {};
     const result = await incrementer.run(key, by, options, {
-      above: this.#seen(key),
+      above: this.#highestSeenBallot(key),
       onReply: (reply) => {
         write.stands = this.#seenVersions.wrote(key, false, reply, engine.nodes.ring.replicasOf(key).length);
       },
     });
-    // The fallback reports no ballot, so a read supplies one. A failed read must not fail an applied increment.
+    // An increment that fell back to compare-and-set reports no ballot for the session to track, so read the key to get
+    // one. The increment was applied, so a failed read must not reject the call.
     write.stands ??= await this.get(key, { level: 'QUORUM', signal: options.signal }).then(
       () => true,
       () => false,
@@ -158,25 +161,25 @@ export class Session {
 
   /** Not supported: use `client.transaction`. */
   transaction(_unsupported: never): Promise<never> {
-    return Promise.reject(notInSession('transaction'));
+    return Promise.reject(unsupportedInSessionError('transaction'));
   }
 
   /** Not supported: use `client.atomic`. */
   atomic(_unsupported: never): never {
-    throw notInSession('atomic');
+    throw unsupportedInSessionError('atomic');
   }
 
   /** Not supported: use `client.snapshot`. */
   snapshot(_unsupported: never): Promise<never> {
-    return Promise.reject(notInSession('snapshot'));
+    return Promise.reject(unsupportedInSessionError('snapshot'));
   }
 
   #put(key: string, value: unknown, wanted: WriteConditions, options: PutOptions): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
       this.#checkCapacity(key);
       const { dispatch } = this.#deps;
-      const waiter = this.#writing(key, false, resolve, reject);
-      const terms = { ...wanted, above: this.#seen(key) };
+      const waiter = this.#createWriteWaiter(key, false, resolve, reject);
+      const terms = { ...wanted, above: this.#highestSeenBallot(key) };
       dispatch.put(key, value, terms, options, dispatch.deadline(options), waiter);
     });
   }
@@ -185,11 +188,11 @@ export class Session {
    * Returns the highest Paxos ballot that this session has seen for the key. The session's next write is ordered after
    * it.
    */
-  #seen(key: string): Ballot | undefined {
+  #highestSeenBallot(key: string): Ballot | undefined {
     return this.#seenVersions.of(key)?.accepted;
   }
 
-  #writing(
+  #createWriteWaiter(
     key: string,
     isDelete: boolean,
     resolve: (result: MutateResult) => void,
@@ -217,14 +220,14 @@ export class Session {
   }
 }
 
-function notInSession(call: string): FulcrumError {
+function unsupportedInSessionError(call: string): FulcrumError {
   return invalidArgument(
     'sessions do not support transactions, because a commit returns no versions to track. Nothing was sent; ' +
       `use client.${call}, and read its keys at QUORUM`,
   );
 }
 
-function checkKeysMax({ keysMax = SESSION_KEYS }: SessionOptions): number {
+function checkKeysMax({ keysMax = DEFAULT_TRACKED_KEYS }: SessionOptions): number {
   if (Number.isSafeInteger(keysMax) && keysMax >= 1 && keysMax <= SESSION_KEYS_MAX) return keysMax;
   return refuse(`keysMax must be a whole number from 1 to ${SESSION_KEYS_MAX}, not ${String(keysMax)}`);
 }

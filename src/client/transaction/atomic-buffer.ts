@@ -9,8 +9,8 @@ import { captureOptions } from '../calls/copy-arguments.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { allOf, andThen, type MaybePromise } from '../collections/maybe-promise.js';
 import { appendWrite, singleWrite, type KeyWrites } from './key-writes.js';
-import { COMMIT, type CommitOptions, type CommitResult } from './types.js';
-import { refuseExtraKey, type WriteDeps } from './write-arguments.js';
+import { COMMIT_OPTION_NAMES, type CommitOptions, type CommitResult } from './types.js';
+import { throwTooManyKeys, type WriteDeps } from './write-arguments.js';
 
 interface AtomicDeps extends WriteDeps {
   commit(items: readonly TransactionItem[], options: CommitOptions): Promise<CommitResult>;
@@ -25,50 +25,50 @@ interface BufferedKey {
 
 export class AtomicBuffer {
   readonly #keys = new Map<string, BufferedKey>();
-  #problem: string | undefined;
+  #validationError: string | undefined;
 
   constructor(private readonly deps: AtomicDeps) {}
 
   check(key: string, expect: Expectation): void {
-    const buffered = this.#bufferedOf(key);
+    const buffered = this.#entryForKey(key);
     if (buffered.expect !== null && !sameExpectation(buffered.expect, expect))
       refuse(`the transaction has two checks of ${JSON.stringify(key)} that cannot both hold`);
     this.#keys.set(key, { ...buffered, expect });
   }
 
-  /** `build` runs only if the key is acceptable. */
+  /** Validates the key, then buffers the write that `build` returns. */
   write(key: string, build: (deps: WriteDeps) => MaybePromise<ItemWrite>): void {
-    const { expect, writes } = this.#bufferedOf(key);
+    const { expect, writes } = this.#entryForKey(key);
     const write = build(this.deps);
     this.#keys.set(key, { key, expect, writes: appendWrite(writes, write), endsWithIncrement: isAddition(write) });
   }
 
   /** Makes the commit fail with INVALID_ARGUMENT. */
   invalidate(problem: string): void {
-    this.#problem ??= problem;
+    this.#validationError ??= problem;
   }
 
   async commit(options: CommitOptions): Promise<CommitResult> {
-    checkOptions('commit', options, COMMIT, this.deps.warn);
-    if (this.#problem !== undefined) refuse(this.#problem);
-    const [keys, captured] = [[...this.#keys.values()], captureOptions(options, COMMIT)];
+    checkOptions('commit', options, COMMIT_OPTION_NAMES, this.deps.warn);
+    if (this.#validationError !== undefined) refuse(this.#validationError);
+    const [keys, captured] = [[...this.#keys.values()], captureOptions(options, COMMIT_OPTION_NAMES)];
     const validated = allOf(keys.map(({ writes }) => writes));
     return andThen(validated, async (writes) => {
-      const items = keys.map(({ key, expect }, at) => ({ key, expect, write: writeOf(key, writes[at]) }));
+      const items = keys.map(({ key, expect }, at) => ({ key, expect, write: requireSingleWrite(key, writes[at]) }));
       const counters = items.filter((_, at) => keys[at]!.endsWithIncrement);
-      return withLocalSums(await this.deps.commit(items, captured), counters);
+      return addLocalCounterValues(await this.deps.commit(items, captured), counters);
     });
   }
 
-  #bufferedOf(key: string): BufferedKey {
+  #entryForKey(key: string): BufferedKey {
     checkKey(key);
     const buffered = this.#keys.get(key);
-    if (buffered === undefined && this.#keys.size === TRANSACTION_KEYS_MAX) refuseExtraKey();
+    if (buffered === undefined && this.#keys.size === TRANSACTION_KEYS_MAX) throwTooManyKeys();
     return buffered ?? { key, expect: null, writes: undefined, endsWithIncrement: false };
   }
 }
 
-function writeOf(key: string, writes: KeyWrites | undefined): ItemWrite | null {
+function requireSingleWrite(key: string, writes: KeyWrites | undefined): ItemWrite | null {
   if (writes === undefined) return null;
   return (
     singleWrite(key, writes) ??
@@ -79,8 +79,11 @@ function writeOf(key: string, writes: KeyWrites | undefined): ItemWrite | null {
   );
 }
 
-/** An increment that follows a put or a delete is sent as a put, so the node reports no sum for it. */
-function withLocalSums(result: CommitResult, counters: readonly TransactionItem[]): CommitResult {
+/**
+ * Adds the counter values that the client computed to a commit's result. An increment after a put or delete of the same
+ * key is sent as a put, so the node does not report its value.
+ */
+function addLocalCounterValues(result: CommitResult, counters: readonly TransactionItem[]): CommitResult {
   const sums = counters.flatMap(({ key, write }): [string, number][] => {
     if (isAddition(write) || write?.value == null) return [];
     return [[key, decodeInteger({ value: write.value, encoding: write.encoding })!.integer]];

@@ -1,24 +1,24 @@
 import type { Expectation } from '../../core/register/operation.js';
 import { checkKey, refuse } from '../calls/settings.js';
-import { expectationOf } from '../calls/writes.js';
+import { parseExpectOption } from '../calls/writes.js';
 import { Collection } from '../collections/collection.js';
-import { storedKeyOf } from '../collections/read-origins.js';
+import { storedKeyOf } from '../collections/prefixed-key-lookup.js';
 import { SchemaCheck } from '../collections/schema-check.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from '../scan/scan-options.js';
 import type { AtomicBuffer } from './atomic-buffer.js';
 import { DELETION } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, CommitOptions, CommitResult } from './types.js';
-import { incrementOf, putOf } from './write-arguments.js';
+import { buildIncrement, buildPut } from './write-arguments.js';
 
-type Expected = string | Pick<GetResult, 'found' | 'version'> | Pick<ScanItem, 'value' | 'version'>;
+type ExpectedVersion = string | Pick<GetResult, 'found' | 'version'> | Pick<ScanItem, 'value' | 'version'>;
 
-interface Scope {
+interface KeyScope {
   readonly storedKey: (key: string) => string;
   readonly check: SchemaCheck<unknown>;
 }
 
-const ALL_KEYS: Scope = { storedKey: (key) => key, check: new SchemaCheck(undefined) };
+const UNPREFIXED_SCOPE: KeyScope = { storedKey: (key) => key, check: new SchemaCheck(undefined) };
 
 /**
  * Collects the checks and writes of one transaction; created by `client.atomic()`. All checks see the state before the
@@ -26,10 +26,10 @@ const ALL_KEYS: Scope = { storedKey: (key) => key, check: new SchemaCheck(undefi
  */
 export class AtomicOperation<Input = unknown> {
   readonly #buffer: AtomicBuffer;
-  readonly #scope: Scope;
+  readonly #scope: KeyScope;
 
   /** Internal: use `client.atomic()`. */
-  constructor(buffer: AtomicBuffer, scope: Scope = ALL_KEYS) {
+  constructor(buffer: AtomicBuffer, scope: KeyScope = UNPREFIXED_SCOPE) {
     this.#buffer = buffer;
     this.#scope = scope;
   }
@@ -38,10 +38,10 @@ export class AtomicOperation<Input = unknown> {
    * Requires the key to have a value with the version `expect`, or no value if `expect` is `absent`. The result of a
    * read, or a scan item, stands for whichever of the two it found.
    */
-  check(key: string, expect: Expected): this {
+  check(key: string, expect: ExpectedVersion): this {
     const stored = this.#scope.storedKey(key);
     checkKey(stored);
-    this.#buffer.check(stored, expectationIn(stored, expect));
+    this.#buffer.check(stored, parseCheckArgument(stored, expect));
     const origin =
       typeof expect === 'object' && 'key' in expect && expect.key === key ? storedKeyOf(expect) : undefined;
     if (origin !== undefined && origin !== stored) {
@@ -56,7 +56,7 @@ export class AtomicOperation<Input = unknown> {
   /** Stores a copy of the value. */
   put(key: string, value: Input, options: AtomicPutOptions = {}): this {
     const stored = this.#scope.storedKey(key);
-    this.#buffer.write(stored, (deps) => putOf(deps, () => this.#scope.check.written(stored, value), options));
+    this.#buffer.write(stored, (deps) => buildPut(deps, () => this.#scope.check.written(stored, value), options));
     return this;
   }
 
@@ -67,7 +67,7 @@ export class AtomicOperation<Input = unknown> {
 
   /** Like `client.increment`. The commit returns the sum in `counters`. No schema validates it. */
   increment(key: string, by = 1, options: AtomicIncrementOptions = {}): this {
-    this.#buffer.write(this.#scope.storedKey(key), (deps) => incrementOf(deps, by, options));
+    this.#buffer.write(this.#scope.storedKey(key), (deps) => buildIncrement(deps, by, options));
     return this;
   }
 
@@ -99,10 +99,10 @@ export class AtomicOperation<Input = unknown> {
   }
 }
 
-function expectationIn(key: string, expect: string | Partial<GetResult> | null | undefined): Expectation {
-  if (typeof expect === 'string') return expectationOf(expect);
-  if (typeof expect?.found === 'boolean') return expect.found ? expectationOf(expect.version) : 'absent';
-  if (expect?.version !== undefined && 'value' in expect) return expectationOf(expect.version);
+function parseCheckArgument(key: string, expect: string | Partial<GetResult> | null | undefined): Expectation {
+  if (typeof expect === 'string') return parseExpectOption(expect);
+  if (typeof expect?.found === 'boolean') return expect.found ? parseExpectOption(expect.version) : 'absent';
+  if (expect?.version !== undefined && 'value' in expect) return parseExpectOption(expect.version);
   return refuse(
     `the check of ${JSON.stringify(key)} needs a version, "absent" or the result of a read. ` +
       'A key without a value may have no version, so pass the whole result: check(key, await client.get(key))',

@@ -1,9 +1,9 @@
 /** Remembers the keys on which a client's transactions conflict, and queues the transactions that want them. */
 import type { Clock } from '../../ports/clock.js';
 
-/** Forgetting a key costs one more conflict. */
+/** The maximum number of contended keys to track. An evicted key is tracked again after its next conflict. */
 const KEYS_MAX = 1_000;
-const CONTENDED_MS = 3_000;
+const CONTENTION_TTL_MS = 3_000;
 
 interface Waiter {
   /** Whether the waiter may start early, together with others. */
@@ -13,26 +13,30 @@ interface Waiter {
 
 export class ContendedKeys {
   /** The least recently marked key comes first. */
-  readonly #untilMs = new Map<string, number>();
+  readonly #contendedUntilMs = new Map<string, number>();
   readonly #queues = new Map<string, Set<Waiter>>();
 
   constructor(private readonly clock: Clock) {}
 
   has(key: string): boolean {
-    const untilMs = this.#untilMs.get(key);
+    const untilMs = this.#contendedUntilMs.get(key);
     return untilMs !== undefined && this.clock.monotonicMs() < untilMs;
   }
 
   mark(key: string): void {
-    this.#untilMs.delete(key);
-    this.#untilMs.set(key, this.clock.monotonicMs() + CONTENDED_MS);
-    if (this.#untilMs.size > KEYS_MAX) this.#untilMs.delete(this.#untilMs.keys().next().value!);
+    this.#contendedUntilMs.delete(key);
+    this.#contendedUntilMs.set(key, this.clock.monotonicMs() + CONTENTION_TTL_MS);
+    if (this.#contendedUntilMs.size > KEYS_MAX)
+      this.#contendedUntilMs.delete(this.#contendedUntilMs.keys().next().value!);
   }
 
-  /** Transactions that only read a key do not conflict, so they must not keep each other queued. */
+  /**
+   * Records a commit that used the key. If the commit only read the key, queued transactions may start early, because
+   * readers do not conflict.
+   */
   committed(key: string, isWritten: boolean): void {
     const queue = this.#queues.get(key);
-    if (!isWritten) this.#untilMs.delete(key);
+    if (!isWritten) this.#contendedUntilMs.delete(key);
     if (queue === undefined || queue.size === 1) return;
     if (isWritten) return this.mark(key);
     // The transactions behind this one probably see the same value, and do not write it either.

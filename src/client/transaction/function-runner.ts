@@ -7,17 +7,19 @@ import { checkIdempotencyKey } from '../calls/writes.js';
 import * as failures from '../failures.js';
 import { checkAttempts } from '../update/retry-limits.js';
 import { ContendedKeys } from './contended-keys.js';
-import { DirectWrites, WatchedFunction } from './direct-writes.js';
+import { DirectWriteDetector, MonitoredCallback } from './direct-write-detector.js';
 import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
-import { TRANSACTION, type TransactionOptions } from './types.js';
+import { TRANSACTION_OPTION_NAMES, type TransactionOptions } from './types.js';
 
-const UNSENT = { title: 'transaction', mutates: true, isSafeToRepeat: false, unresolved: 0 };
+const UNSENT_CALL_SUMMARY = { title: 'transaction', mutates: true, isSafeToRepeat: false, unresolved: 0 };
 
 export class FunctionRunner {
   readonly #context: TransactionContext;
-  readonly #directWrites: DirectWrites;
-  readonly #results = new Set<Promise<unknown>>();
-  readonly #aborts = new Aborts<PendingTransaction>((call, reason) => call.interrupt(failures.aborted(UNSENT, reason)));
+  readonly #directWrites: DirectWriteDetector;
+  readonly #pendingResults = new Set<Promise<unknown>>();
+  readonly #aborts = new Aborts<PendingTransaction>((call, reason) =>
+    call.interrupt(failures.aborted(UNSENT_CALL_SUMMARY, reason)),
+  );
   #isClosed = false;
 
   constructor(
@@ -25,26 +27,27 @@ export class FunctionRunner {
     context: Omit<TransactionContext, 'contended'>,
     stacks: CallStacks,
   ) {
-    this.#directWrites = new DirectWrites(stacks, context.clock, context.dispatch.warn);
+    this.#directWrites = new DirectWriteDetector(stacks, context.clock, context.dispatch.warn);
     context.dispatch.directWrites = this.#directWrites;
     this.#context = { ...context, contended: new ContendedKeys(context.clock) };
   }
 
   async run(run: TransactionPlan['run'], options: TransactionOptions): Promise<unknown> {
-    const plan = this.#plan(run, options);
-    const [{ signal }, { onReceipt }, { size }] = [plan, options, this.#results];
-    if (signal?.aborted === true) throw failures.aborted(UNSENT, signal.reason);
-    if (this.#isClosed) throw failures.clientIsClosed(UNSENT);
-    if (size >= this.settings.maxInFlight + this.settings.maxWaiting) throw failures.queueIsFull(UNSENT, size);
-    const watched = new WatchedFunction(this.#directWrites);
+    const plan = this.#buildPlan(run, options);
+    const [{ signal }, { onReceipt }, { size }] = [plan, options, this.#pendingResults];
+    if (signal?.aborted === true) throw failures.aborted(UNSENT_CALL_SUMMARY, signal.reason);
+    if (this.#isClosed) throw failures.clientIsClosed(UNSENT_CALL_SUMMARY);
+    if (size >= this.settings.maxInFlight + this.settings.maxWaiting)
+      throw failures.queueIsFull(UNSENT_CALL_SUMMARY, size);
+    const watched = new MonitoredCallback(this.#directWrites);
     const pending = new PendingTransaction(this.#context, { ...plan, run: (tx) => watched.run(() => run(tx)) });
     if (signal !== undefined) this.#aborts.watch(pending, signal);
     const result = pending.run().catch((error: unknown) => {
       throw watched.qualify(error);
     });
-    this.#results.add(result);
+    this.#pendingResults.add(result);
     const { value, receipt } = await result.finally(() => {
-      this.#results.delete(result);
+      this.#pendingResults.delete(result);
       this.#aborts.unwatch(pending);
     });
     try {
@@ -61,12 +64,12 @@ export class FunctionRunner {
   /** Refuses further transactions, and returns the results of the pending ones. */
   close(): Promise<unknown>[] {
     this.#isClosed = true;
-    return [...this.#results];
+    return [...this.#pendingResults];
   }
 
-  #plan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {
+  #buildPlan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {
     if (typeof run !== 'function') refuse('transaction takes a function, such as async (tx) => { … }');
-    checkOptions('transaction', options, TRANSACTION, this.#context.dispatch.warn);
+    checkOptions('transaction', options, TRANSACTION_OPTION_NAMES, this.#context.dispatch.warn);
     const { opId, attempts, onReceipt, timeoutMs = this.settings.timeoutMs } = options;
     if (onReceipt !== undefined && typeof onReceipt !== 'function') refuse('onReceipt must be a function');
     return {

@@ -2,7 +2,7 @@
 import { FulcrumError } from '../../core/errors.js';
 import { counterError } from '../../core/requests/refusals.js';
 import {
-  addTo,
+  addToStoredValue,
   incrementProblem,
   isAddition,
   type CounterFailure,
@@ -16,10 +16,16 @@ const { MIN_SAFE_INTEGER: NO_MIN, MAX_SAFE_INTEGER: NO_MAX } = Number;
 
 export const DELETION: ValueWrite = { value: null, encoding: 'bytes', ttlMs: 0 };
 
-/** Has several entries only if an increment is refused, or if their effect depends on the stored value. */
+/**
+ * A transaction's writes to one key, in order. They are merged into one entry, unless an increment fails or their
+ * combined effect depends on the stored value.
+ */
 export type KeyWrites = readonly [ItemWrite, ...ItemWrite[]];
 
-/** The arguments are promises while an asynchronous schema validates a value. The result then rejects with its error. */
+/**
+ * Appends a write to a key's earlier writes, merging them if possible. Either argument may be a promise during
+ * asynchronous schema validation; the result rejects if that validation fails.
+ */
 export function appendWrite(
   earlier: MaybePromise<KeyWrites> | undefined,
   next: MaybePromise<ItemWrite>,
@@ -35,13 +41,16 @@ export function appendWrite(
   return result;
 }
 
-/** Returns undefined if the stored value is needed. Throws if an increment of a written value is refused. */
+/**
+ * Merges a key's writes into one, or returns undefined if that requires the stored value. Throws if an increment of a
+ * value written in this transaction fails.
+ */
 export function singleWrite(key: string, [first, ...rest]: KeyWrites): ItemWrite | undefined {
   if (!isAddition(first)) return applyWrites(key, first, rest);
   return rest.length === 0 ? first : undefined;
 }
 
-/** Throws the error of the first refused increment. */
+/** Applies the writes to `start` in order and returns the resulting value. Throws at the first increment that fails. */
 export function applyWrites(key: string, start: ValueWrite, writes: readonly ItemWrite[]): ValueWrite {
   return writes.reduce<ValueWrite>((state, write) => {
     const next = applyWrite(state, write);
@@ -52,7 +61,7 @@ export function applyWrites(key: string, start: ValueWrite, writes: readonly Ite
 
 function applyWrite(state: ValueWrite, write: ItemWrite): ValueWrite | CounterFailure {
   if (!isAddition(write)) return write.ttlMs === KEEP_EXPIRY ? { ...write, ttlMs: state.ttlMs } : write;
-  const result = addTo(state, write);
+  const result = addToStoredValue(state, write);
   if (typeof result === 'string') return result;
   return { ...result.stored, ttlMs: state.value === null ? write.ttlMs : state.ttlMs };
 }
@@ -65,7 +74,10 @@ function combine(first: ItemWrite, second: ItemWrite): ItemWrite | CounterFailur
   return hasBounds || maySetExpiry ? undefined : second;
 }
 
-/** The bounds of the first increment apply to the intermediate sum, so they move with the second amount. */
+/**
+ * Merges two increments into one. The first one's `min` and `max` limit the intermediate sum, so they are shifted by
+ * the second one's amount.
+ */
 function addIncrements(first: Increment, { by, min, max }: Increment): Increment | undefined {
   const sum = {
     ...first,

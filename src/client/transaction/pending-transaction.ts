@@ -6,14 +6,17 @@ import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
 import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DEADLINE_GRACE_MS, IMMEDIATE_RETRIES } from '../update/retry-limits.js';
-import { contendedReserveMs, uncontendedReserveMs } from './commit-time.js';
-import { evaluate, type Evaluated } from './evaluate.js';
+import { contendedReserveMs, uncontendedReserveMs } from './commit-time-budget.js';
+import { runTransactionCallback, type CallbackResult } from './run-callback.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
 import { ReadWriteSet } from './read-write-set.js';
 import type { Transaction } from './transaction.js';
 import type { RequestSender } from './request-sender.js';
 
-/** In this many runs, a transaction gives up its place in a queue if the key seems to be only read. */
+/**
+ * The number of initial attempts in which a transaction may leave the queue of a contended key that seems to have only
+ * readers.
+ */
 const OPTIMISTIC_RUNS = 2;
 
 export interface TransactionContext extends ReadContext {
@@ -30,7 +33,7 @@ export interface TransactionPlan {
   readonly signal: AbortSignal | undefined;
 }
 
-interface Committed {
+interface TransactionResult {
   readonly value: unknown;
   /** Undefined if there was nothing to send. */
   readonly receipt: Receipt | undefined;
@@ -62,14 +65,14 @@ export class PendingTransaction {
     this.#notifyInterrupted();
   }
 
-  async run(): Promise<Committed> {
+  async run(): Promise<TransactionResult> {
     const { timeoutMs, attemptsMax } = this.plan;
     const timer = this.context.clock.setTimer(timeoutMs + DEADLINE_GRACE_MS, () =>
-      this.interrupt(timedOut(this.#isContended)),
+      this.interrupt(transactionTimeoutError(this.#isContended)),
     );
     try {
       for (let attempts = 1; ; attempts += 1) {
-        const evaluated = await this.#unlessInterrupted(() => this.#evaluate());
+        const evaluated = await this.#unlessInterrupted(() => this.#runCallback());
         const result = await this.#commit(evaluated.items, attempts);
         if (!(result instanceof FulcrumError)) return this.#complete(evaluated, result);
         this.#hasConflicted = true;
@@ -98,10 +101,13 @@ export class PendingTransaction {
     return new ReservedReads(this.context, { timeoutMs, deadlineMs: this.#deadlineMs, signal, mayRunEarly });
   }
 
-  /** A request that runs out of time after the call has waited for other transactions must not blame its node. */
-  #explained(error: unknown): unknown {
+  /**
+   * Rewrites a timeout error to name contention as the cause, rather than a slow node, if this transaction has competed
+   * with others.
+   */
+  #explainTimeout(error: unknown): unknown {
     const isTimeout = error instanceof FulcrumError && error.code === 'TIMEOUT' && error.definite;
-    return isTimeout && this.#isContended ? timedOut(true, error) : error;
+    return isTimeout && this.#isContended ? transactionTimeoutError(true, error) : error;
   }
 
   async #unlessInterrupted<T>(work: () => Promise<T>): Promise<T> {
@@ -110,14 +116,17 @@ export class PendingTransaction {
     return result as T;
   }
 
-  #evaluate(): Promise<Evaluated> {
+  #runCallback(): Promise<CallbackResult> {
     this.#buffer = new ReadWriteSet(this.context, (key) => this.#reads.read(key));
-    return evaluate(this.plan.run, this.#buffer).catch((error: unknown) => {
-      throw this.#explained(error);
+    return runTransactionCallback(this.plan.run, this.#buffer).catch((error: unknown) => {
+      throw this.#explainTimeout(error);
     });
   }
 
-  /** Returns the error of a failed check, and throws any other. A refused increment is final. */
+  /**
+   * Sends the commit. A failed version check is returned, so that the transaction can be retried. All other errors are
+   * thrown, including a failed increment.
+   */
   async #commit(items: readonly TransactionItem[], run: number): Promise<Receipt | FulcrumError | undefined> {
     const { clock, transactions } = this.context;
     const { opId, signal } = this.plan;
@@ -126,23 +135,23 @@ export class PendingTransaction {
     const { areLinearizable } = this.#reads;
     if (action === 'validate' && this.#isOptimistic(run)) this.#reads.release();
     const timeoutMs = Math.floor(this.#deadlineMs - clock.monotonicMs());
-    if (timeoutMs < this.#reserveMs(action)) throw timedOut(this.#isContended);
+    if (timeoutMs < this.#timeNeededToCommitMs(action)) throw transactionTimeoutError(this.#isContended);
     try {
       return (await transactions.commit(items, { opId, signal, timeoutMs }, action, areLinearizable)).receipt;
     } catch (error) {
       if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED' && error.incrementFailure === undefined)
         return error;
-      throw this.#explained(error);
+      throw this.#explainTimeout(error);
     }
   }
 
-  #reserveMs(action: 'try' | 'validate'): number {
+  #timeNeededToCommitMs(action: 'try' | 'validate'): number {
     const { timeoutMs } = this.plan;
     if (action === 'validate') return uncontendedReserveMs(timeoutMs);
     return this.#isContended ? contendedReserveMs(timeoutMs) : uncontendedReserveMs(timeoutMs, this.#reads.fastestMs);
   }
 
-  #complete({ outcome, items }: Evaluated, receipt: Receipt | undefined): Committed {
+  #complete({ outcome, items }: CallbackResult, receipt: Receipt | undefined): TransactionResult {
     // Another call with this opId has committed, so this run's outcome was neither validated nor applied.
     if (receipt?.replayed === true) return { value: undefined, receipt };
     for (const { key, write } of items) this.context.contended.committed(key, write !== null);
@@ -153,7 +162,8 @@ export class PendingTransaction {
   async #prepareRetry(items: readonly TransactionItem[], attempts: number): Promise<void> {
     const { clock, random, contended } = this.context;
     const keys = items.filter(({ key, expect }) => expect !== null && contended.has(key)).map(({ key }) => key);
-    // The holder of a reservation can lose to a write that was prepared earlier, and then keeps its position.
+    // Even with its keys reserved, a transaction can conflict with a write that started earlier. Keep the reservations
+    // for the retry, unless conflicts keep recurring.
     const isRepeated = attempts % (IMMEDIATE_RETRIES + 1) === 0;
     if (!isRepeated && keys.every((key) => this.#reads.has(key))) return this.#reads.forgetValues();
     this.#reads.release();
@@ -165,7 +175,7 @@ export class PendingTransaction {
   }
 }
 
-function timedOut(isContended: boolean, cause?: FulcrumError): FulcrumError {
+function transactionTimeoutError(isContended: boolean, cause?: FulcrumError): FulcrumError {
   const why = isContended ? ' while it competed with other transactions or writes for its keys' : '';
   const message = `the transaction ran out of time${why}. Nothing was written by this call; try again, or raise timeoutMs`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: true, retryable: true }, cause && { cause });

@@ -11,16 +11,16 @@ import type { Clock } from '../../ports/clock.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { checkKey, refuse } from '../calls/settings.js';
-import { expectationOf } from '../calls/writes.js';
+import { parseExpectOption } from '../calls/writes.js';
 import type { MaybePromise } from '../collections/maybe-promise.js';
-import type { Snapshot } from '../update/key-requests.js';
+import type { EncodedReadResult } from '../update/key-requests.js';
 import { expectedVersion } from '../update/pending-update.js';
 import { appendWrite, applyWrites, DELETION, singleWrite, type KeyWrites } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
-import { incrementOf, putOf, refuseExtraKey, type Validate } from './write-arguments.js';
+import { buildIncrement, buildPut, throwTooManyKeys, type Validate } from './write-arguments.js';
 
 interface BufferedKey {
-  read?: Promise<Snapshot>;
+  read?: Promise<EncodedReadResult>;
   /** A promise if an asynchronous schema validates the value. */
   writes?: MaybePromise<KeyWrites>;
   /** The combination of `writes`, set by `finish`. */
@@ -30,20 +30,23 @@ interface BufferedKey {
 export class ReadWriteSet {
   readonly #keys = new Map<string, BufferedKey>();
   /** One promise per call of `get`, which resolves when the call ends. */
-  readonly #gets: Promise<void>[] = [];
+  readonly #pendingReads: Promise<void>[] = [];
   #phase: 'running' | 'returned' | 'ended' = 'running';
   /** The first key that was written after the function had returned. */
-  #lateKey: string | undefined;
+  #keyWrittenAfterReturn: string | undefined;
 
   constructor(
     private readonly deps: { readonly clock: Clock; readonly codec: ValueCodec; readonly dispatch: Dispatch },
-    private readonly read: (key: string) => Promise<Snapshot>,
+    private readonly read: (key: string) => Promise<EncodedReadResult>,
   ) {}
 
-  /** `convert` counts as part of the read, so that `finish` also waits for an asynchronous schema. */
+  /**
+   * Reads a key and applies `convert` to the result. `finish` waits for both steps, because `convert` may run
+   * asynchronous schema validation.
+   */
   async get<T>(key: string, convert: (read: TransactionRead) => MaybePromise<T>): Promise<T> {
     let onEnd!: () => void;
-    this.#gets.push(new Promise((resolve) => (onEnd = resolve)));
+    this.#pendingReads.push(new Promise((resolve) => (onEnd = resolve)));
     try {
       return await convert(await this.#get(key));
     } finally {
@@ -52,15 +55,15 @@ export class ReadWriteSet {
   }
 
   async #get(key: string): Promise<TransactionRead> {
-    const { writes } = this.#use(key);
+    const { writes } = this.#getOrAddEntry(key);
     const { encoded, version, expiresAtMs } =
-      writes === undefined ? await this.#readOnce(key) : stateAfter(await this.#valueAfter(key, writes));
+      writes === undefined ? await this.#readOnce(key) : stateAfterWrite(await this.#valueAfterWrites(key, writes));
     if (encoded === undefined) return { key, found: false, value: undefined, version: undefined, expiresAtMs };
     return { key, found: true, value: this.deps.codec.decode(encoded.bytes, encoded.encoding), version, expiresAtMs };
   }
 
   put(key: string, validate: Validate, options: AtomicPutOptions): void {
-    this.#write(key, () => putOf(this.deps.dispatch, validate, options));
+    this.#write(key, () => buildPut(this.deps.dispatch, validate, options));
   }
 
   delete(key: string): void {
@@ -68,7 +71,7 @@ export class ReadWriteSet {
   }
 
   increment(key: string, by: number, options: AtomicIncrementOptions): void {
-    this.#write(key, () => incrementOf(this.deps.dispatch, by, options));
+    this.#write(key, () => buildIncrement(this.deps.dispatch, by, options));
   }
 
   /** Refuses further reads and writes. */
@@ -83,36 +86,41 @@ export class ReadWriteSet {
    */
   async finish(): Promise<void> {
     if (this.#phase === 'running') this.#phase = 'returned';
-    while (this.#gets.length > 0) {
-      await Promise.all(this.#gets.splice(0));
+    while (this.#pendingReads.length > 0) {
+      await Promise.all(this.#pendingReads.splice(0));
       await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
     }
     for (const [key, buffered] of this.#keys) {
       const { writes } = buffered;
       if (writes !== undefined)
-        buffered.write = singleWrite(key, await writes) ?? (await this.#valueAfter(key, writes));
+        buffered.write = singleWrite(key, await writes) ?? (await this.#valueAfterWrites(key, writes));
     }
     this.end();
-    if (this.#lateKey !== undefined) refuseLateWrite(this.#lateKey);
+    if (this.#keyWrittenAfterReturn !== undefined) refuseLateWrite(this.#keyWrittenAfterReturn);
   }
 
-  /** Rejects if a read failed, even if the function caught the error, because that key cannot be checked. */
+  /**
+   * Returns the version checks and writes to commit. Rejects if a read failed, even if the callback caught the error,
+   * because that key's version is unknown.
+   */
   async items(withWrites: boolean): Promise<TransactionItem[]> {
     const items: TransactionItem[] = [];
     for (const [key, buffered] of this.#keys) {
-      const expect = buffered.read === undefined ? null : expectationOf(expectedVersion(await buffered.read));
+      const expect = buffered.read === undefined ? null : parseExpectOption(expectedVersion(await buffered.read));
       const write = withWrites ? (buffered.write ?? null) : null;
       if (expect !== null || write !== null) items.push({ key, expect, write });
     }
     return items;
   }
 
-  #readOnce(key: string): Promise<Snapshot> {
-    return (this.#use(key).read ??= this.read(key));
+  #readOnce(key: string): Promise<EncodedReadResult> {
+    return (this.#getOrAddEntry(key).read ??= this.read(key));
   }
 
-  /** Reads the key only if its first write is an increment. */
-  async #valueAfter(key: string, pending: MaybePromise<KeyWrites>): Promise<ValueWrite> {
+  /**
+   * Returns the key's value after the buffered writes. Reads the stored value only if the first write is an increment.
+   */
+  async #valueAfterWrites(key: string, pending: MaybePromise<KeyWrites>): Promise<ValueWrite> {
     const writes = await pending;
     const [first, ...rest] = writes;
     if (!isAddition(first)) return applyWrites(key, first, rest);
@@ -121,19 +129,22 @@ export class ReadWriteSet {
     return applyWrites(key, stored ?? DELETION, writes);
   }
 
-  /** A late write does not throw, because nobody awaits its caller: the rejection would end the process. */
+  /**
+   * Buffers a write. A write made after the transaction's callback has returned is reported by `finish`, because
+   * throwing here would cause an unhandled rejection.
+   */
   #write(key: string, build: () => MaybePromise<ItemWrite>): void {
-    if (this.#phase === 'returned') this.#lateKey ??= key;
-    const buffered = this.#use(key);
+    if (this.#phase === 'returned') this.#keyWrittenAfterReturn ??= key;
+    const buffered = this.#getOrAddEntry(key);
     if (this.#phase === 'running') buffered.writes = appendWrite(buffered.writes, build());
   }
 
-  #use(key: string): BufferedKey {
+  #getOrAddEntry(key: string): BufferedKey {
     if (this.#phase === 'ended')
       refuse('the transaction has ended, so this call had no effect. Use `tx` only until its function returns');
     checkKey(key);
     let buffered = this.#keys.get(key);
-    if (buffered === undefined && this.#keys.size === TRANSACTION_KEYS_MAX) refuseExtraKey();
+    if (buffered === undefined && this.#keys.size === TRANSACTION_KEYS_MAX) throwTooManyKeys();
     if (buffered === undefined) this.#keys.set(key, (buffered = {}));
     return buffered;
   }
@@ -146,7 +157,10 @@ function refuseLateWrite(key: string): never {
   );
 }
 
-function stateAfter({ value, encoding }: ValueWrite): Pick<Snapshot, 'encoded' | 'version' | 'expiresAtMs'> {
+function stateAfterWrite({
+  value,
+  encoding,
+}: ValueWrite): Pick<EncodedReadResult, 'encoded' | 'version' | 'expiresAtMs'> {
   const encoded = value === null ? undefined : { bytes: value, encoding };
   return { encoded, version: undefined, expiresAtMs: undefined };
 }

@@ -1,12 +1,12 @@
 /** Validates and sends a client's transactions (docs/sdk/transactions.md). */
 import { FulcrumError } from '../../core/errors.js';
-import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
+import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import { isHandle } from '../../core/register/operation-id.js';
 import { formatVersion, NO_VERSION } from '../../core/register/version.js';
 import type { MutateReply, Reply, SnapshotReply, ValueReply } from '../../core/requests/request.js';
-import { SlotChoice } from '../../core/transaction/slot-choice.js';
+import { SlotChooser } from '../../core/transaction/slot-choice.js';
 import { parseTransactionHandle } from '../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../core/requests/transaction-limits.js';
 import { sumsByKey } from '../../core/transaction/transaction-replies.js';
@@ -15,7 +15,7 @@ import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch, TransactionRequest } from '../calls/dispatch.js';
 import type { Engine } from '../calls/engine.js';
-import { RESOLVE } from '../calls/options.js';
+import { RESOLVE_OPTION_NAMES } from '../calls/options.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
 import { checkIdempotencyKey } from '../calls/writes.js';
 import { isHealthy } from '../nodes/node-health.js';
@@ -24,7 +24,13 @@ import { SlotCall } from './slot-call.js';
 import type { CommitOptions, CommitResult, SnapshotOptions, TransactionResolution } from './types.js';
 import type { Warn } from '../../core/options/warnings.js';
 
-const ABSENT = { kind: 'value', value: null, encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
+const ABSENT_VALUE_REPLY = {
+  kind: 'value',
+  value: null,
+  encoding: 'bytes',
+  version: NO_VERSION,
+  accepted: NO_BALLOT,
+} as const;
 
 interface RequestSenderDeps {
   readonly engine: Engine;
@@ -34,13 +40,13 @@ interface RequestSenderDeps {
 }
 
 export class RequestSender {
-  readonly #slots: SlotChoice;
+  readonly #slotPicker: SlotChooser;
 
   constructor(private readonly deps: RequestSenderDeps) {
     const { engine, random } = deps;
     const isReachable = (node: string): boolean =>
       engine.nodes.members.some(({ id, pipe }) => id === node && pipe !== undefined && isHealthy(pipe, engine.now()));
-    this.#slots = new SlotChoice(isReachable, () => random.unit());
+    this.#slotPicker = new SlotChooser(isReachable, () => random.unit());
   }
 
   get warn(): Warn {
@@ -57,7 +63,7 @@ export class RequestSender {
     action: Exclude<TransactionAction, 'snapshot' | 'resolve'> = 'commit',
     hasFirstReads = false,
   ): Promise<CommitResult> {
-    const request = { ...this.#requestOf(action, items, options.opId), hasFirstReads };
+    const request = { ...this.#buildRequest(action, items, options.opId), hasFirstReads };
     if (items.some(({ write }) => write !== null)) this.deps.dispatch.directWrites?.onWrite();
     const onEnd = this.deps.dispatch.cache?.watchCommit(
       items.filter(({ write }) => write !== null).map(({ key }) => key),
@@ -74,16 +80,16 @@ export class RequestSender {
   }
 
   async snapshot(keys: readonly string[], options: SnapshotOptions): Promise<GetResult[]> {
-    checkOptions('snapshot', options, RESOLVE, this.warn);
+    checkOptions('snapshot', options, RESOLVE_OPTION_NAMES, this.warn);
     const given: unknown = keys;
     if (!Array.isArray(given)) refuse('snapshot takes an array of keys');
     const asked = [...keys];
     for (const key of asked) checkKey(key);
     if (asked.length === 0) return [];
     const items = [...new Set(asked)].map((key) => ({ key, expect: null, write: null }));
-    const reply = await this.#send(this.#requestOf('snapshot', items), options);
+    const reply = await this.#send(this.#buildRequest('snapshot', items), options);
     const { values, receipt, serverMicros } = reply as SnapshotReply;
-    const absent: ValueReply = { ...ABSENT, receipt, serverMicros };
+    const absent: ValueReply = { ...ABSENT_VALUE_REPLY, receipt, serverMicros };
     return asked.map((key) => {
       const result = toGetResult(key, values.get(key) ?? absent, this.deps.codec);
       if (result instanceof Error) throw result;
@@ -92,27 +98,30 @@ export class RequestSender {
   }
 
   async resolve(operation: string, options: SnapshotOptions): Promise<TransactionResolution> {
-    checkOptions('resolveTransaction', options, RESOLVE, this.warn);
+    checkOptions('resolveTransaction', options, RESOLVE_OPTION_NAMES, this.warn);
     try {
-      const { receipt, serverMicros } = (await this.#send(this.#lookUpOf(operation), options)) as MutateReply;
+      const { receipt, serverMicros } = (await this.#send(
+        this.#buildResolveRequest(operation),
+        options,
+      )) as MutateReply;
       return { outcome: 'applied', receipt: toReceipt(receipt, undefined, serverMicros), reason: undefined };
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       const last = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
       if (last.code === 'CONDITION_FAILED') return { outcome: 'notApplied', receipt: last.receipt, reason: undefined };
       if (last.code !== 'TOO_OLD' && last.code !== 'OUTCOME_UNKNOWN') throw last;
-      return { outcome: 'unknown', receipt: undefined, reason: withoutNestedClaim(last.message) };
+      return { outcome: 'unknown', receipt: undefined, reason: removeNoEffectClaim(last.message) };
     }
   }
 
-  #lookUpOf(operation: unknown): TransactionRequest {
+  #buildResolveRequest(operation: unknown): TransactionRequest {
     const usage = "resolveTransaction takes a transaction's opId, or the unmodified `operation` of its error";
     if (typeof operation !== 'string') refuse(usage);
-    if (!isHandle(operation)) return this.#requestOf('resolve', [], operation);
-    return { ...this.#requestOf('resolve', []), ...(parseTransactionHandle(operation) ?? refuse(usage)) };
+    if (!isHandle(operation)) return this.#buildRequest('resolve', [], operation);
+    return { ...this.#buildRequest('resolve', []), ...(parseTransactionHandle(operation) ?? refuse(usage)) };
   }
 
-  #requestOf(action: TransactionAction, items: readonly TransactionItem[], opId?: string): TransactionRequest {
+  #buildRequest(action: TransactionAction, items: readonly TransactionItem[], opId?: string): TransactionRequest {
     const transaction = transactionOf(action, items);
     const problem = transactionProblem(transaction);
     if (problem !== undefined) refuse(problem);
@@ -120,7 +129,7 @@ export class RequestSender {
     return {
       transaction,
       idempotencyKey,
-      slot: this.#slots.next(this.deps.engine.nodes.ring, transaction, idempotencyKey),
+      slot: this.#slotPicker.next(this.deps.engine.nodes.ring, transaction, idempotencyKey),
     };
   }
 
@@ -140,7 +149,10 @@ export class RequestSender {
   }
 }
 
-/** A read of a deleted key returns the version of the deletion, which no check matches. */
+/**
+ * Adds a hint to the error if the failed check expected a tombstone's version. Reads of a deleted key return that
+ * version, but checks never match it.
+ */
 function withDeletionHint(error: FulcrumError, items: readonly TransactionItem[]): FulcrumError {
   const expect = items.find(({ key }) => key === error.key)?.expect ?? 'absent';
   if (error.incrementFailure !== undefined) return error;

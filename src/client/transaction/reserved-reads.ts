@@ -5,12 +5,12 @@
  */
 import { RESERVATION_MS, type Reservation } from '../../core/requests/reservation.js';
 import { pause } from '../calls/aborts.js';
-import { readEncoded, type Snapshot, type UpdateContext } from '../update/key-requests.js';
+import { readEncoded, type EncodedReadResult, type UpdateContext } from '../update/key-requests.js';
 import { hasCode } from '../update/update-errors.js';
-import { contendedReserveMs } from './commit-time.js';
+import { contendedReserveMs } from './commit-time-budget.js';
 import type { ContendedKeys } from './contended-keys.js';
 
-interface ReadTerms {
+interface ReservedReadOptions {
   readonly timeoutMs: number;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
@@ -29,9 +29,9 @@ export class ReservedReads {
   areLinearizable = true;
   fastestMs: number | undefined;
   /** The keys that are reserved or awaited, in ascending order. */
-  readonly #keys: string[] = [];
+  readonly #reservedKeys: string[] = [];
   /** The reads that reserved keys for the current attempt. */
-  readonly #reads = new Map<string, Promise<Snapshot>>();
+  readonly #reads = new Map<string, Promise<EncodedReadResult>>();
   readonly #cleanUps: (() => void)[] = [];
   #lastReserved: Promise<unknown> = Promise.resolve();
   #isReleased = false;
@@ -39,15 +39,15 @@ export class ReservedReads {
 
   constructor(
     private readonly context: ReadContext,
-    private readonly terms: ReadTerms,
+    private readonly terms: ReservedReadOptions,
   ) {}
 
   has(key: string): boolean {
-    return !this.#isReleased && !this.#hasLeftQueue && this.#keys.includes(key);
+    return !this.#isReleased && !this.#hasLeftQueue && this.#reservedKeys.includes(key);
   }
 
-  read(key: string): Promise<Snapshot> {
-    const mayReserve = this.context.contended.has(key) && key > (this.#keys.at(-1) ?? '');
+  read(key: string): Promise<EncodedReadResult> {
+    const mayReserve = this.context.contended.has(key) && key > (this.#reservedKeys.at(-1) ?? '');
     return this.#reads.get(key) ?? (mayReserve ? this.#reserve(key) : this.#get(key));
   }
 
@@ -66,16 +66,16 @@ export class ReservedReads {
     for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
   }
 
-  #reserve(key: string): Promise<Snapshot> {
+  #reserve(key: string): Promise<EncodedReadResult> {
     const read = this.#lastReserved.then(() => this.#queueAndRead(key));
     this.#lastReserved = read.catch(() => undefined);
     this.hasQueued = true;
-    this.#keys.push(key);
+    this.#reservedKeys.push(key);
     this.#reads.set(key, read);
     return read;
   }
 
-  async #queueAndRead(key: string): Promise<Snapshot> {
+  async #queueAndRead(key: string): Promise<EncodedReadResult> {
     const { clock, contended } = this.context;
     const { timeoutMs, deadlineMs, mayRunEarly } = this.terms;
     const reserveMs = contendedReserveMs(timeoutMs);
@@ -92,21 +92,24 @@ export class ReservedReads {
     });
     await pause(clock, Math.max(0, deadlineMs - reserveMs - clock.monotonicMs()), undefined, started);
     if (turn !== 'exclusive') {
-      // Even if it is too late to commit, a function that writes nothing still gets its answer.
+      // Read without a reservation. Even if too little time remains to commit writes, a read-only transaction can still
+      // succeed.
       this.#hasLeftQueue = true;
       leave();
       return this.#get(key);
     }
-    // The node's queue may take more than half of the remaining time.
+    // Reserve the key on the node only if there is ample time, because waiting for the reservation may use more than
+    // half of the remaining time.
     const hasTime = deadlineMs - clock.monotonicMs() > 2 * reserveMs;
     const read = await (hasTime ? this.#getReserved(key) : this.#get(key));
-    // A slow function must not block the transactions behind it, for which it may even be waiting.
+    // Leave the key's queue after a time limit. Otherwise a slow callback would block later transactions, or deadlock
+    // if it awaits one of them.
     const expiry = clock.setTimer(RESERVATION_MS, leave);
     this.#onRelease(() => expiry.cancel());
     return read;
   }
 
-  async #getReserved(key: string): Promise<Snapshot> {
+  async #getReserved(key: string): Promise<EncodedReadResult> {
     const { dispatch, random } = this.context;
     if (this.#isReleased || !dispatch.canReserve) return this.#get(key);
     const client = random.hex64();
@@ -129,7 +132,7 @@ export class ReservedReads {
     else this.#cleanUps.push(cleanUp);
   }
 
-  async #get(key: string, reservation?: Reservation): Promise<Snapshot> {
+  async #get(key: string, reservation?: Reservation): Promise<EncodedReadResult> {
     const { clock, dispatch } = this.context;
     const { signal, deadlineMs } = this.terms;
     const startedMs = clock.monotonicMs();

@@ -12,8 +12,8 @@ import { Call, type AttemptChannel } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
 import type { Micros } from '../../core/register/ballot.js';
-import { newestTimeOf } from '../calls/newest-time.js';
-import { CONTENDED_RESERVE_MS, nodeTimeMs } from './commit-time.js';
+import { newestTimeOf } from '../calls/reply-timestamp.js';
+import { CONTENDED_RESERVE_MS, serverCommitTimeoutMs } from './commit-time-budget.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */
 export class SlotCall extends Call {
@@ -82,7 +82,7 @@ export class SlotCall extends Call {
 
   request(attemptMs: number, nowMs: number, clock: ClusterClock): Request {
     const { transaction, idempotencyKey, id, hasFirstReads } = this.asked;
-    const timeoutMs = this.mutates ? Math.min(attemptMs, nodeTimeMs(this.deadlineMs - nowMs)) : attemptMs;
+    const timeoutMs = this.mutates ? Math.min(attemptMs, serverCommitTimeoutMs(this.deadlineMs - nowMs)) : attemptMs;
     const operation = (this.#operation ??= makeOperation(id ?? clock.mint(nowMs), 'consensus', transaction));
     const request = { kind: 'mutate', key: this.key, level: this.level, operation, idempotencyKey, timeoutMs } as const;
     return hasFirstReads === true ? { ...request, hasFirstReads } : request;

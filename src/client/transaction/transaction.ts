@@ -1,7 +1,7 @@
 /** The objects through which the function of `client.transaction` reads and writes. */
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
-import { readFrom } from '../collections/read-origins.js';
+import { tagWithStoredKey } from '../collections/prefixed-key-lookup.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 
@@ -66,8 +66,12 @@ export class Transaction {
     return {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
-          if (!read.found) return readFrom(read.key, { ...read, key });
-          return readFrom(read.key, { ...read, key, value: await check.read(read.key, read.value, read.version) });
+          if (!read.found) return tagWithStoredKey(read.key, { ...read, key });
+          return tagWithStoredKey(read.key, {
+            ...read,
+            key,
+            value: await check.read(read.key, read.value, read.version),
+          });
         }),
       put: (key, value, options = {}) =>
         buffer.put(storedKey(key), () => check.written(storedKey(key), value), options),

@@ -1,7 +1,7 @@
 /** The options and results of transactions. */
 import type { OptionNames } from '../../core/options/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
-import { RESOLVE, type CallOptions, type IncrementOptions } from '../calls/options.js';
+import { RESOLVE_OPTION_NAMES, type CallOptions, type IncrementOptions } from '../calls/options.js';
 import type { Resolution } from '../calls/resolve.js';
 import type { ReadResult } from '../results.js';
 
@@ -65,7 +65,11 @@ export interface CommitResult {
 
 export type TransactionResolution = Pick<Resolution, 'outcome' | 'receipt' | 'reason'>;
 
-export const COMMIT: OptionNames<CommitOptions> = { ...RESOLVE, opId: true };
-export const TRANSACTION: OptionNames<TransactionOptions> = { ...COMMIT, attempts: true, onReceipt: true };
-export const ATOMIC_PUT: OptionNames<AtomicPutOptions> = { ttlMs: true, keepExpiry: true };
-export const ATOMIC_INCREMENT: OptionNames<AtomicIncrementOptions> = { min: true, max: true, ttlMs: true };
+export const COMMIT_OPTION_NAMES: OptionNames<CommitOptions> = { ...RESOLVE_OPTION_NAMES, opId: true };
+export const TRANSACTION_OPTION_NAMES: OptionNames<TransactionOptions> = {
+  ...COMMIT_OPTION_NAMES,
+  attempts: true,
+  onReceipt: true,
+};
+export const ATOMIC_PUT_OPTION_NAMES: OptionNames<AtomicPutOptions> = { ttlMs: true, keepExpiry: true };
+export const ATOMIC_INCREMENT_OPTION_NAMES: OptionNames<AtomicIncrementOptions> = { min: true, max: true, ttlMs: true };

@@ -7,15 +7,20 @@ import type { Dispatch } from '../calls/dispatch.js';
 import { refuse } from '../calls/settings.js';
 import { checkTtl } from '../calls/writes.js';
 import { andThen, type MaybePromise } from '../collections/maybe-promise.js';
-import { ATOMIC_INCREMENT, ATOMIC_PUT, type AtomicIncrementOptions, type AtomicPutOptions } from './types.js';
+import {
+  ATOMIC_INCREMENT_OPTION_NAMES,
+  ATOMIC_PUT_OPTION_NAMES,
+  type AtomicIncrementOptions,
+  type AtomicPutOptions,
+} from './types.js';
 
 export type WriteDeps = Pick<Dispatch, 'encode' | 'warn'>;
 
 /** Returns the value to store, or fails if a schema refuses it. */
 export type Validate = () => MaybePromise<{ readonly stored: unknown }>;
 
-export function putOf(deps: WriteDeps, validate: Validate, options: AtomicPutOptions): MaybePromise<ValueWrite> {
-  checkOptions('put in a transaction', options, ATOMIC_PUT, deps.warn);
+export function buildPut(deps: WriteDeps, validate: Validate, options: AtomicPutOptions): MaybePromise<ValueWrite> {
+  checkOptions('put in a transaction', options, ATOMIC_PUT_OPTION_NAMES, deps.warn);
   const { keepExpiry = false } = options;
   if (typeof keepExpiry !== 'boolean') refuse('keepExpiry must be true or false');
   if (keepExpiry && options.ttlMs !== undefined) refuse('ttlMs and keepExpiry contradict each other: give one of them');
@@ -26,13 +31,13 @@ export function putOf(deps: WriteDeps, validate: Validate, options: AtomicPutOpt
   });
 }
 
-export function incrementOf(deps: WriteDeps, by: number, options: AtomicIncrementOptions): Increment {
-  checkOptions('increment in a transaction', options, ATOMIC_INCREMENT, deps.warn);
+export function buildIncrement(deps: WriteDeps, by: number, options: AtomicIncrementOptions): Increment {
+  checkOptions('increment in a transaction', options, ATOMIC_INCREMENT_OPTION_NAMES, deps.warn);
   const increment = makeIncrement(by, options, checkTtl(options.ttlMs));
   const problem = incrementProblem(increment);
   return problem === undefined ? increment : refuse(problem);
 }
 
-export function refuseExtraKey(): never {
+export function throwTooManyKeys(): never {
   refuse(`a transaction has at most ${TRANSACTION_KEYS_MAX} keys. Split it`);
 }

@@ -2,13 +2,13 @@
 import type { Reservation, ReservationAction } from '../../core/requests/reservation.js';
 import type { Random } from '../../ports/random.js';
 
-/** Forgetting a key costs at most one conflict. */
+/** The maximum number of contended keys to track. Evicting a key causes at most one extra write conflict. */
 const KEYS_MAX = 1_000;
 
 export class Contention {
   /** The least recently reported key comes first. */
   readonly #keys = new Set<string>();
-  #client: string | undefined;
+  #reservationClientId: string | undefined;
 
   constructor(private readonly random: Random) {}
 
@@ -23,7 +23,7 @@ export class Contention {
   }
 
   reservation(action: ReservationAction): Reservation {
-    this.#client ??= this.random.hex64();
-    return { client: this.#client, action };
+    this.#reservationClientId ??= this.random.hex64();
+    return { client: this.#reservationClientId, action };
   }
 }

@@ -34,11 +34,11 @@ export function markerKey(key: string): string {
  * Derives the idempotency key for attempt number `slot` of an update. The opId is hashed to stay within the length
  * limit.
  */
-function slotIdempotencyKey(seal: CursorSigner, opId: string, slot: number): string {
+function attemptIdempotencyKey(seal: CursorSigner, opId: string, slot: number): string {
   return `update/${seal.toText(seal.mac('fulcrum-update', new TextEncoder().encode(opId)))}/${slot}`;
 }
 
-interface AppliedSlot {
+interface AppliedWrite {
   readonly result: MutateResult;
   /** False if another call with the same opId wrote a value of its own. */
   readonly isOwnValue: boolean;
@@ -48,8 +48,8 @@ interface AppliedSlot {
  * Sends the write attempts of one `update` call, each under the next idempotency key derived from the call's `opId`.
  */
 export class IdempotentUpdate {
-  #slot = 0;
-  #isMarked = false;
+  #attemptIndex = 0;
+  #isOpIdRegistered = false;
 
   /** Throws INVALID_ARGUMENT if `key` is too long to take a one-byte suffix. */
   constructor(
@@ -64,27 +64,27 @@ export class IdempotentUpdate {
 
   /** Flags the opId as that of an update. This does not depend on the key's value, so it can run ahead of the write. */
   async mark(requests: KeyRequests): Promise<void> {
-    if ((await this.#outcome(requests, this.opId, markerKey(this.key))) !== undefined) {
+    if ((await this.#lookUpOutcome(requests, this.opId, markerKey(this.key))) !== undefined) {
       throw idempotencyKeyUnavailable(this.key, this.opId);
     }
-    this.#isMarked = true;
+    this.#isOpIdRegistered = true;
   }
 
   /**
    * Sends `mutation` under the update's next unused idempotency key. If an earlier attempt was applied, returns that
    * result instead. Rejects like a compare-and-set.
    */
-  async write(requests: KeyRequests, mutation: Mutation): Promise<AppliedSlot> {
-    if (!this.#isMarked) await this.mark(requests);
-    for (; ; this.#slot += 1) {
-      const idempotencyKey = slotIdempotencyKey(this.context.seal, this.opId, this.#slot);
+  async write(requests: KeyRequests, mutation: Mutation): Promise<AppliedWrite> {
+    if (!this.#isOpIdRegistered) await this.mark(requests);
+    for (; ; this.#attemptIndex += 1) {
+      const idempotencyKey = attemptIdempotencyKey(this.context.seal, this.opId, this.#attemptIndex);
       try {
         return { result: await requests.write(mutation, idempotencyKey), isOwnValue: true };
       } catch (error) {
-        if (hasCode(error, 'CONDITION_FAILED')) this.#slot += 1;
+        if (hasCode(error, 'CONDITION_FAILED')) this.#attemptIndex += 1;
         if (!hasCode(error, 'OP_MISMATCH')) throw this.#withIdempotencyKey(error);
       }
-      const result = await this.#outcome(requests, idempotencyKey, this.key);
+      const result = await this.#lookUpOutcome(requests, idempotencyKey, this.key);
       if (result !== undefined) return { result, isOwnValue: false };
     }
   }
@@ -93,7 +93,7 @@ export class IdempotentUpdate {
    * Returns the result of an earlier call with the same opId, if one was applied. Probes with a write whose condition
    * always fails.
    */
-  async findApplied(requests: KeyRequests): Promise<AppliedSlot | undefined> {
+  async findApplied(requests: KeyRequests): Promise<AppliedWrite | undefined> {
     try {
       return await this.write(requests, { kind: 'delete', expect: unusedVersion(this.context) });
     } catch (error) {
@@ -103,7 +103,7 @@ export class IdempotentUpdate {
   }
 
   /** Returns the write that was applied with `idempotencyKey`, or undefined if none ever will be. */
-  async #outcome(requests: KeyRequests, idempotencyKey: string, key: string): Promise<MutateResult | undefined> {
+  async #lookUpOutcome(requests: KeyRequests, idempotencyKey: string, key: string): Promise<MutateResult | undefined> {
     const found = await requests.lookUp({ idempotencyKey }, key).catch((error: unknown) => {
       if (hasCode(error, 'OP_MISMATCH')) throw idempotencyKeyUnavailable(this.key, this.opId);
       if (!(error instanceof FulcrumError) || error.definite || error.code === 'LEVEL_NOT_MET')
@@ -139,7 +139,7 @@ export async function resolveIdempotencyKey(
     if (marked.outcome === 'unknown') return { ...marked, key };
   }
   for (let slot = 0; ; slot += 1) {
-    const idempotencyKey = slotIdempotencyKey(seal, opId, slot);
+    const idempotencyKey = attemptIdempotencyKey(seal, opId, slot);
     try {
       // If this attempt's idempotency key is unused, the lookup reserves it, which blocks all further attempts of the
       // update.

@@ -24,7 +24,7 @@ export interface UpdateContext {
 }
 
 /** A key's value and version. The value stays encoded, so that each update callback decodes its own copy. */
-export interface Snapshot extends Omit<GetResult, 'value'> {
+export interface EncodedReadResult extends Omit<GetResult, 'value'> {
   readonly encoded: EncodedValue | undefined;
 }
 
@@ -44,7 +44,7 @@ export function readEncoded(
   options: CallOptions,
   deadlineMs: number,
   reservation?: Reservation,
-): Promise<Snapshot> {
+): Promise<EncodedReadResult> {
   return new Promise((resolve, reject) => {
     const onRead = ({ value: _decoded, ...read }: GetResult, reply: Reply): void => {
       const { value, encoding } = reply as ValueReply;
@@ -69,7 +69,7 @@ export class KeyRequests {
   readonly #level: Level;
   readonly #deadlineMs: number;
   readonly #controller: AbortController | undefined;
-  #observed: Reservation | undefined;
+  #observerReservation: Reservation | undefined;
 
   constructor(
     private readonly context: UpdateContext,
@@ -87,7 +87,7 @@ export class KeyRequests {
     this.#controller?.abort();
   }
 
-  read(reservation?: Reservation): Promise<Snapshot> {
+  read(reservation?: Reservation): Promise<EncodedReadResult> {
     const options = { level: this.#level, signal: this.#controller?.signal };
     return readEncoded(this.context.dispatch, this.#key, options, this.#deadlineMs, reservation);
   }
@@ -99,7 +99,7 @@ export class KeyRequests {
   observe(onCommitted: (result: MutateResult) => void): void {
     const { dispatch, random } = this.context;
     const client = random.hex64();
-    this.#observed = { client, action: 'release' };
+    this.#observerReservation = { client, action: 'release' };
     dispatch.advise(this.#key, { client, action: 'observe' }, (reply) => {
       if (reply.kind === 'mutated' && reply.contended !== true) onCommitted(toMutateResult(this.#key, reply));
     });
@@ -113,7 +113,10 @@ export class KeyRequests {
         contention.report(this.#key, reply.kind === 'mutated' && reply.contended === true);
         resolve(result);
       };
-      const [waiter, reservation] = [{ resolve: written, reject }, this.#observed ?? contention.reservation('release')];
+      const [waiter, reservation] = [
+        { resolve: written, reject },
+        this.#observerReservation ?? contention.reservation('release'),
+      ];
       dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, waiter, { reservation });
     });
   }

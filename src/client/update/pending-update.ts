@@ -4,7 +4,7 @@ import type { Level } from '../../core/level.js';
 import type { Timer } from '../../ports/clock.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
-import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
+import { KeyRequests, type EncodedReadResult, type UpdateContext } from './key-requests.js';
 import type { Change, UpdateResult } from './types.js';
 import { timedOut } from './update-errors.js';
 import { DEADLINE_GRACE_MS } from './retry-limits.js';
@@ -41,7 +41,7 @@ export interface Invocation {
  * Returns the version that a compare-and-set must expect in order to replace this value, or `absent` if there is no
  * value.
  */
-export function expectedVersion({ found, version }: Snapshot): string {
+export function expectedVersion({ found, version }: EncodedReadResult): string {
   return found && version !== undefined ? version : 'absent';
 }
 
@@ -65,9 +65,9 @@ export class PendingUpdate {
    */
   onInterrupt: (() => void) | undefined;
   readonly #timer: Timer;
-  readonly #marked: Promise<void> | undefined;
-  #startMarking: (() => void) | undefined;
-  #marking: KeyRequests | undefined;
+  readonly #opIdRegistration: Promise<void> | undefined;
+  #startOpIdRegistration: (() => void) | undefined;
+  #registrationRequests: KeyRequests | undefined;
   #resolve!: (result: UpdateResult) => void;
   #reject!: (error: unknown) => void;
   #submitTask!: (task: () => void) => void;
@@ -88,16 +88,18 @@ export class PendingUpdate {
     const { idempotent } = plan;
     if (idempotent === undefined) return;
     // Chained here, so that the request runs in the caller's async context.
-    this.#marked = new Promise<void>((resolve) => (this.#startMarking = resolve))
-      .then(() => (this.isSettled ? undefined : idempotent.mark((this.#marking = new KeyRequests(context, [this])))))
+    this.#opIdRegistration = new Promise<void>((resolve) => (this.#startOpIdRegistration = resolve))
+      .then(() =>
+        this.isSettled ? undefined : idempotent.mark((this.#registrationRequests = new KeyRequests(context, [this]))),
+      )
       // After a failure, the write repeats the request and reports its error.
       .catch(() => undefined);
   }
 
   /** Registers the update's opId, once. Never rejects. Returns undefined if the update has no opId. */
   mark(): Promise<void> | undefined {
-    this.#startMarking?.();
-    return this.#marked;
+    this.#startOpIdRegistration?.();
+    return this.#opIdRegistration;
   }
 
   /**
@@ -109,7 +111,7 @@ export class PendingUpdate {
   }
 
   /** Starts the caller's update callback on a private copy of `input`. */
-  invoke(input: Snapshot): Invocation {
+  invoke(input: EncodedReadResult): Invocation {
     let end: () => void;
     const invocation: Invocation = {
       inputVersion: expectedVersion(input),
@@ -120,7 +122,7 @@ export class PendingUpdate {
     this.attempts += 1;
     this.invocation = invocation;
     this.inCallerContext(() => {
-      void this.#evaluate(input).then((outcome) => {
+      void this.#runCallback(input).then((outcome) => {
         invocation.outcome = outcome;
         this.callbackMs = this.context.clock.monotonicMs() - invocation.startedMs;
         end();
@@ -140,13 +142,17 @@ export class PendingUpdate {
    * Resolves or rejects the `update` call with its callback's outcome. `state` is the key's state right after this
    * update.
    */
-  complete(outcome: ChangeOutcome, state: Snapshot): void {
+  complete(outcome: ChangeOutcome, state: EncodedReadResult): void {
     if (outcome.kind === 'threw') this.fail(outcome.error);
     else if (outcome.kind === 'changed') this.succeed(true, outcome.value, state);
     else this.succeed(false, this.decode(state.encoded), state);
   }
 
-  succeed(changed: boolean, value: unknown, { version, receipt }: Pick<Snapshot, 'version' | 'receipt'>): void {
+  succeed(
+    changed: boolean,
+    value: unknown,
+    { version, receipt }: Pick<EncodedReadResult, 'version' | 'receipt'>,
+  ): void {
     this.#resolve({ key: this.plan.key, changed, value, version, attempts: this.attempts, receipt });
     this.#settle();
   }
@@ -160,7 +166,7 @@ export class PendingUpdate {
     return encoded && this.context.codec.decode(encoded.bytes, encoded.encoding);
   }
 
-  async #evaluate({ encoded, ...read }: Snapshot): Promise<ChangeOutcome> {
+  async #runCallback({ encoded, ...read }: EncodedReadResult): Promise<ChangeOutcome> {
     const { change } = this.plan;
     try {
       const current = this.decode(encoded);
@@ -184,7 +190,7 @@ export class PendingUpdate {
     if (this.isSettled) return;
     this.isSettled = true;
     this.#timer.cancel();
-    this.#marking?.cancel();
+    this.#registrationRequests?.cancel();
     this.#endInvocation?.();
     this.onSettled(this);
   }

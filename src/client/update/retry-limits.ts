@@ -6,7 +6,7 @@ const DEFAULT_ATTEMPTS = 25;
 /** Bounds of the exponential backoff, with full jitter, after a conflict. */
 export const BACKOFF_MIN_MS = 2;
 export const BACKOFF_MAX_MS = 1_000;
-/** Retries that need no backoff if they reserve the key. */
+/** The number of retries after a conflict that skip the backoff, provided that they reserve the key. */
 export const IMMEDIATE_RETRIES = 3;
 /** The least time that must remain before a call's deadline for its write to be sent. */
 export const WRITE_RESERVE_MS = 50;

@@ -3,18 +3,18 @@ import { FulcrumError } from '../../core/errors.js';
 import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
 import { formatVersion, type Version } from '../../core/register/version.js';
 import { parseWriteRef } from '../calls/resolve.js';
-import { expectationOf } from '../calls/writes.js';
+import { parseExpectOption } from '../calls/writes.js';
 import type { MutateResult } from '../results.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
-import { KeyRequests, unusedVersion, type Snapshot, type UpdateContext } from './key-requests.js';
+import { KeyRequests, unusedVersion, type EncodedReadResult, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type ChangeOutcome, type PendingUpdate } from './pending-update.js';
 import { hasCode, interruptedInFlight, sharedOutcomeUnknown, tooManyAttempts } from './update-errors.js';
 
-interface Step {
+interface BatchedUpdate {
   readonly update: PendingUpdate;
   readonly outcome: ChangeOutcome;
   /** The state of the key after this step. */
-  readonly state: Snapshot;
+  readonly state: EncodedReadResult;
 }
 
 /**
@@ -25,27 +25,27 @@ export class UpdateBatch {
   /** The next queued update, if its callback was given this batch's final value and has not returned yet. */
   successor: PendingUpdate | undefined;
   /** The state that an update with an opId has just stored. Undefined after a replay, whose state may be old. */
-  written: Snapshot | undefined;
+  written: EncodedReadResult | undefined;
   /** If set, the batch asks for early notice of its commit, and calls this as soon as `written` is known. */
   onCommitted: (() => void) | undefined;
-  readonly #steps: Step[] = [];
+  readonly #steps: BatchedUpdate[] = [];
   /**
    * A placeholder version for the values between a batch's updates. They are never stored, so no compare-and-set may
    * match it.
    */
-  readonly #intermediate: Version;
+  readonly #placeholderVersion: Version;
 
   constructor(
     private readonly context: UpdateContext,
-    private readonly stored: Snapshot,
+    private readonly stored: EncodedReadResult,
     /** Called when the write has succeeded, before any update is resolved. */
     private readonly onWritten: () => void,
   ) {
-    this.#intermediate = unusedVersion(context);
+    this.#placeholderVersion = unusedVersion(context);
   }
 
   /** The key's state after the updates batched so far, which is passed to the next update callback. */
-  get state(): Snapshot {
+  get state(): EncodedReadResult {
     return this.#steps.at(-1)?.state ?? this.stored;
   }
 
@@ -57,7 +57,7 @@ export class UpdateBatch {
     const { ttlMs, idempotent } = update.plan;
     let { state } = this;
     if (outcome.kind === 'changed') {
-      const version = formatVersion({ ...this.#intermediate, index: this.#steps.length });
+      const version = formatVersion({ ...this.#placeholderVersion, index: this.#steps.length });
       state = { ...state, found: true, encoded: outcome.encoded, version, expiresAtMs: this.#expiry(ttlMs) };
     } else if (this.isEmpty && idempotent === undefined) {
       // The callback saw the stored value and changed nothing, so the update can finish without waiting for a write.
@@ -81,11 +81,11 @@ export class UpdateBatch {
       .map(({ update }) => update);
     try {
       if (idempotent === undefined) this.#complete(await this.#write(writers));
-      else await this.#commitOnce(first, idempotent);
+      else await this.#commitIdempotent(first, idempotent);
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       this.#failInterrupted(writers, error);
-      if (hasCode(error, 'CONDITION_FAILED', 'TOO_OLD')) return this.#conflict(error);
+      if (hasCode(error, 'CONDITION_FAILED', 'TOO_OLD')) return this.#handleConflict(error);
       // ABORTED means that one update cancelled the shared write. The other updates stay queued and are retried.
       if (error.code !== 'ABORTED') for (const update of writers) update.fail(error);
     } finally {
@@ -100,19 +100,23 @@ export class UpdateBatch {
    */
   async #write(writers: readonly PendingUpdate[]): Promise<MutateResult> {
     try {
-      return await this.#requests(writers).write(this.#mutation(writers));
+      return await this.#createRequests(writers).write(this.#buildMutation(writers));
     } catch (error) {
       if (!(error instanceof FulcrumError) || error.code !== 'ABORTED' || error.operation === undefined) throw error;
-      return this.#recover(writers, error, error.operation);
+      return this.#resolveCancelledWrite(writers, error, error.operation);
     }
   }
 
-  async #recover(writers: readonly PendingUpdate[], cancelled: FulcrumError, operation: string): Promise<MutateResult> {
+  async #resolveCancelledWrite(
+    writers: readonly PendingUpdate[],
+    cancelled: FulcrumError,
+    operation: string,
+  ): Promise<MutateResult> {
     const { key } = this.stored;
     this.#failInterrupted(writers, cancelled);
     const waiting = writers.filter(({ isSettled }) => !isSettled);
     if (waiting.length === 0) throw cancelled;
-    const requests = this.#requests(waiting);
+    const requests = this.#createRequests(waiting);
     for (const update of waiting) {
       update.onInterrupt = () => {
         this.#failInterrupted([update], cancelled);
@@ -128,12 +132,12 @@ export class UpdateBatch {
    * Commits an update that has an idempotency key. Checks whether an earlier call applied the update even if the
    * callback threw or changed nothing, because the callback may have seen the already updated value.
    */
-  async #commitOnce({ update, outcome }: Step, idempotent: IdempotentUpdate): Promise<void> {
-    const requests = this.#requests([update]);
+  async #commitIdempotent({ update, outcome }: BatchedUpdate, idempotent: IdempotentUpdate): Promise<void> {
+    const requests = this.#createRequests([update]);
     if (this.onCommitted !== undefined && outcome.kind === 'changed')
       requests.observe((result) => this.#noteWritten(result));
     const applied = await (outcome.kind === 'changed'
-      ? idempotent.write(requests, this.#mutation([update]))
+      ? idempotent.write(requests, this.#buildMutation([update]))
       : idempotent.findApplied(requests));
     if (applied === undefined) return update.complete(outcome, this.stored);
     const { result, isOwnValue } = applied;
@@ -152,7 +156,7 @@ export class UpdateBatch {
     this.onCommitted?.();
   }
 
-  #requests(writers: readonly PendingUpdate[]): KeyRequests {
+  #createRequests(writers: readonly PendingUpdate[]): KeyRequests {
     const requests = new KeyRequests(this.context, writers);
     for (const update of writers) update.onInterrupt = () => requests.cancel();
     return requests;
@@ -161,9 +165,9 @@ export class UpdateBatch {
   /**
    * Builds the batch's conditional write. The last update that sets `ttlMs` decides the TTL, as with separate writes.
    */
-  #mutation(writers: readonly PendingUpdate[]): Mutation {
+  #buildMutation(writers: readonly PendingUpdate[]): Mutation {
     const { bytes, encoding } = this.state.encoded!;
-    const expect = expectationOf(expectedVersion(this.stored));
+    const expect = parseExpectOption(expectedVersion(this.stored));
     const ttlMs = writers.findLast(({ plan }) => plan.ttlMs !== undefined)?.plan.ttlMs;
     return { kind: 'put', value: bytes, encoding, expect, ttlMs: ttlMs ?? (expect === 'absent' ? 0 : KEEP_EXPIRY) };
   }
@@ -183,7 +187,7 @@ export class UpdateBatch {
     if (invocation?.inputVersion === expectedVersion(last)) invocation.inputVersion = version;
   }
 
-  #conflict(error: FulcrumError): 'conflict' {
+  #handleConflict(error: FulcrumError): 'conflict' {
     for (const { update } of this.#steps) {
       const { attempts, plan } = update;
       update.invocation = undefined;

@@ -1,7 +1,7 @@
 /** The errors that `update` raises itself. */
 import { FulcrumError, permanentRefusal, retryableRefusal, type ErrorCode } from '../../core/errors.js';
 
-function title(key: string): string {
+function describeUpdate(key: string): string {
   return `the update of ${JSON.stringify(key)}`;
 }
 
@@ -11,29 +11,32 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
 
 export function timedOut(key: string): FulcrumError {
   const remedy = 'try again, or raise timeoutMs';
-  return retryableRefusal('TIMEOUT', `${title(key)} ran out of time. Nothing was written by this call; ${remedy}`);
+  return retryableRefusal(
+    'TIMEOUT',
+    `${describeUpdate(key)} ran out of time. Nothing was written by this call; ${remedy}`,
+  );
 }
 
 export function aborted(key: string, reason: unknown): FulcrumError {
   return permanentRefusal(
     'ABORTED',
-    `${title(key)} was aborted by its caller. Nothing was written by this call`,
+    `${describeUpdate(key)} was aborted by its caller. Nothing was written by this call`,
     reason,
   );
 }
 
 export function clientClosed(key: string): FulcrumError {
-  return permanentRefusal('UNAVAILABLE', `${title(key)} was not sent: this client is closed`);
+  return permanentRefusal('UNAVAILABLE', `${describeUpdate(key)} was not sent: this client is closed`);
 }
 
 export function queueFull(key: string, limit: number): FulcrumError {
-  const message = `${title(key)} was not sent: ${limit} updates are pending. Wait for some of them, or raise maxWaiting`;
+  const message = `${describeUpdate(key)} was not sent: ${limit} updates are pending. Wait for some of them, or raise maxWaiting`;
   return retryableRefusal('OVERLOADED', message);
 }
 
 export function tooManyAttempts(key: string, attempts: number, cause?: FulcrumError): FulcrumError {
   const message =
-    `${title(key)} gave up after ${attempts} attempts: the value changed before each write. ` +
+    `${describeUpdate(key)} gave up after ${attempts} attempts: the value changed before each write. ` +
     'Nothing was written by this call; try again, or allow more attempts';
   const { currentVersion, receipt } = cause ?? {};
   const details = { code: 'CONDITION_FAILED', message, definite: true, retryable: true } as const;
@@ -51,7 +54,7 @@ export function interruptedInFlight(
 ): FulcrumError {
   const isAbort = interruption.code === 'ABORTED';
   const message =
-    `${title(key)} ${isAbort ? 'was aborted by its caller' : 'ran out of time'} after its write was sent. It may have been applied; ` +
+    `${describeUpdate(key)} ${isAbort ? 'was aborted by its caller' : 'ran out of time'} after its write was sent. It may have been applied; ` +
     (hasIdempotencyKey ? 'send it again with the same opId' : 'call client.resolve(key, error.operation) to find out');
   const code = isAbort ? 'ABORTED' : 'OUTCOME_UNKNOWN';
   return new FulcrumError(
@@ -62,14 +65,14 @@ export function interruptedInFlight(
 
 export function idempotencyKeyUnavailable(key: string, opId: string): FulcrumError {
   const message =
-    `${title(key)} was refused: opId ${JSON.stringify(opId)} was used by another user, for another key or for ` +
+    `${describeUpdate(key)} was refused: opId ${JSON.stringify(opId)} was used by another user, for another key or for ` +
     'another kind of write, or was resolved as not applied. Nothing was written; use a new opId';
   return permanentRefusal('OP_MISMATCH', message);
 }
 
 export function earlierOutcomeUnknown(key: string, opId: string, cause: FulcrumError): FulcrumError {
   const message =
-    `the outcome of ${title(key)} is unknown: an earlier call with opId ${JSON.stringify(opId)} may have been applied. ` +
+    `the outcome of ${describeUpdate(key)} is unknown: an earlier call with opId ${JSON.stringify(opId)} may have been applied. ` +
     'Send it again with the same opId; if this error persists, read the key to decide';
   return new FulcrumError(
     { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: true, operation: opId },
@@ -79,7 +82,7 @@ export function earlierOutcomeUnknown(key: string, opId: string, cause: FulcrumE
 
 export function sharedOutcomeUnknown(key: string, operation: string, cause: FulcrumError): FulcrumError {
   const message =
-    `the outcome of ${title(key)} is unknown: its write was sent but not confirmed (${cause.code}). ` +
+    `the outcome of ${describeUpdate(key)} is unknown: its write was sent but not confirmed (${cause.code}). ` +
     'It may have been applied; call client.resolve(key, error.operation) to find out';
   return new FulcrumError(
     { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false, operation },

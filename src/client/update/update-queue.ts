@@ -5,7 +5,7 @@
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { RESERVATION_MS } from '../../core/requests/reservation.js';
 import { pause } from '../calls/aborts.js';
-import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
+import { KeyRequests, type EncodedReadResult, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';
 import { UpdateBatch } from './update-batch.js';
 import { timedOut, tooManyAttempts } from './update-errors.js';
@@ -25,12 +25,15 @@ const BATCH_UPDATES_MAX = 10_000;
  * Bounds on the time spent running update callbacks before their batch is written. The time is halved after a write
  * conflict, so that faster clients do not always win.
  */
-const SLICE_MIN_MS = 2;
-const SLICE_MAX_MS = 100;
+const BATCH_WINDOW_MIN_MS = 2;
+const BATCH_WINDOW_MAX_MS = 100;
 /** How many queued updates register their opIds while they wait. */
-const MARK_AHEAD = 4;
-/** From this duration of a write, early notice of its commit is worth an extra request. */
-const PIPELINE_FROM_MS = 200;
+const PREREGISTERED_OP_IDS_MAX = 4;
+/**
+ * The write latency at which updates start to be pipelined: an extra request reports each commit early, so that the
+ * next update can start sooner.
+ */
+const PIPELINE_MIN_LATENCY_MS = 200;
 
 export class UpdateQueue {
   /** The pending updates, in call order. */
@@ -39,11 +42,11 @@ export class UpdateQueue {
   readonly #stalled = new Set<PendingUpdate>();
   #endBackoff: (() => void) | undefined;
   #isRunning = false;
-  #sliceMs = SLICE_MAX_MS;
-  #lastWriteMs = 0;
-  #writes = 0;
+  #batchWindowMs = BATCH_WINDOW_MAX_MS;
+  #lastWriteLatencyMs = 0;
+  #sentWriteCount = 0;
   /** The state that the previous round stored, if the next round may start from it. */
-  #written: Snapshot | undefined;
+  #lastWrittenState: EncodedReadResult | undefined;
   /** Whether this client may hold or be waiting for the key's reservation. */
   #isReserved = false;
 
@@ -62,9 +65,9 @@ export class UpdateQueue {
   }
 
   add(update: PendingUpdate): void {
-    update.writesBefore = this.#writes;
+    update.writesBefore = this.#sentWriteCount;
     this.#updates.add(update);
-    if (this.#updates.size <= MARK_AHEAD) void update.mark();
+    if (this.#updates.size <= PREREGISTERED_OP_IDS_MAX) void update.mark();
     this.#schedule();
   }
 
@@ -72,7 +75,7 @@ export class UpdateQueue {
     this.#updates.delete(update);
     if (!this.isEmpty) return;
     this.#endBackoff?.();
-    this.#release();
+    this.#releaseReservation();
   }
 
   get #nowMs(): number {
@@ -93,7 +96,7 @@ export class UpdateQueue {
   async #runRound(): Promise<void> {
     // Choose the batch's updates before reading the key, so that no update sees a value that was read before it was
     // called.
-    const members = this.#nextMembers();
+    const members = this.#selectNextBatch();
     let isRetrying = false;
     try {
       const stored = members.length === 0 ? undefined : await this.#currentState(members);
@@ -102,19 +105,19 @@ export class UpdateQueue {
       const batch = new UpdateBatch(this.context, stored, () => {
         if (endsReservation) this.#isReserved = false;
       });
-      await this.#fill(batch, members);
+      await this.#fillBatch(batch, members);
       batch.keepWhile((update) => this.#checkDeadline(update));
       // Updates that write nothing cannot conflict, so the next ones need no reservation.
       if (batch.isEmpty) return this.context.contention.report(this.key, false);
       const outcome = await this.#commit(batch, members[0]!);
-      this.#written = batch.written;
+      this.#lastWrittenState = batch.written;
       isRetrying = outcome === 'conflict';
       if (isRetrying) await this.#backOff();
-      else this.#sliceMs = Math.min(SLICE_MAX_MS, this.#sliceMs * 2);
+      else this.#batchWindowMs = Math.min(BATCH_WINDOW_MAX_MS, this.#batchWindowMs * 2);
     } catch (error) {
       for (const update of members) update.fail(error);
     } finally {
-      if (!isRetrying) this.#release();
+      if (!isRetrying) this.#releaseReservation();
       this.#isRunning = false;
       this.#schedule();
     }
@@ -124,8 +127,8 @@ export class UpdateQueue {
   #commit(batch: UpdateBatch, first: PendingUpdate): Promise<'done' | 'conflict'> {
     const sentMs = this.#nowMs;
     const write = (): Promise<'done' | 'conflict'> =>
-      batch.commit().finally(() => (this.#lastWriteMs = this.#nowMs - sentMs));
-    this.#writes += 1;
+      batch.commit().finally(() => (this.#lastWriteLatencyMs = this.#nowMs - sentMs));
+    this.#sentWriteCount += 1;
     if (!this.#shouldPipeline(first)) return write();
     return new Promise((resolve) => {
       batch.onCommitted = () => resolve('done');
@@ -144,12 +147,13 @@ export class UpdateQueue {
   }
 
   #shouldPipeline({ plan }: PendingUpdate): boolean {
-    if (plan.idempotent === undefined || this.#isReserved || this.#lastWriteMs < PIPELINE_FROM_MS) return false;
+    if (plan.idempotent === undefined || this.#isReserved || this.#lastWriteLatencyMs < PIPELINE_MIN_LATENCY_MS)
+      return false;
     const [, next] = this.#runnable();
     return next?.plan.idempotent !== undefined && this.context.dispatch.canReserve;
   }
 
-  #nextMembers(): PendingUpdate[] {
+  #selectNextBatch(): PendingUpdate[] {
     const members: PendingUpdate[] = [];
     for (const update of this.#runnable()) {
       if (!this.#checkDeadline(update)) continue;
@@ -159,36 +163,42 @@ export class UpdateQueue {
     return members;
   }
 
-  /** Returns a state that the key had after all `members` were called, or undefined if they have ended. */
-  async #currentState(members: readonly PendingUpdate[]): Promise<Snapshot | undefined> {
-    const [first, written] = [members[0]!, this.#written];
-    this.#written = undefined;
+  /**
+   * Returns the key's state as of a time after all the given updates were called, or undefined if those updates have
+   * ended.
+   */
+  async #currentState(members: readonly PendingUpdate[]): Promise<EncodedReadResult | undefined> {
+    const [first, written] = [members[0]!, this.#lastWrittenState];
+    this.#lastWrittenState = undefined;
     const marked = first.mark();
     if (marked === undefined) return this.#read(members);
-    this.#markAhead();
+    this.#preregisterOpIds();
     // Register the opId first, to keep the time between the read and the write short.
     await marked;
     if (first.isSettled) return undefined;
-    const isCurrent = written?.receipt.level === first.plan.level && first.writesBefore < this.#writes;
+    const isCurrent = written?.receipt.level === first.plan.level && first.writesBefore < this.#sentWriteCount;
     return isCurrent && !this.context.contention.has(this.key) ? written : this.#read(members);
   }
 
-  #markAhead(): void {
+  #preregisterOpIds(): void {
     let count = 0;
     for (const update of this.#runnable()) {
       void update.mark();
-      if (++count === MARK_AHEAD) return;
+      if (++count === PREREGISTERED_OP_IDS_MAX) return;
     }
   }
 
-  /** A callback that outlasts a reservation would delay other clients and gain nothing. */
+  /**
+   * Returns whether to reserve a contended key before reading it. Slow callbacks do not reserve, because the
+   * reservation would delay other clients and expire before the write.
+   */
   #shouldReserve({ callbackMs }: PendingUpdate): boolean {
     const { contention, dispatch } = this.context;
     return contention.has(this.key) && callbackMs < RESERVATION_MS && dispatch.canReserve;
   }
 
-  /** Gives up a reservation that no write has ended. */
-  #release(): void {
+  /** Releases the key's reservation, unless a write has already released it. */
+  #releaseReservation(): void {
     if (!this.#isReserved) return;
     const { contention, dispatch } = this.context;
     this.#isReserved = false;
@@ -196,7 +206,7 @@ export class UpdateQueue {
   }
 
   /** Reads the key for a batch of updates. The read is cancelled once all of them have timed out or been aborted. */
-  async #read(members: readonly PendingUpdate[]): Promise<Snapshot> {
+  async #read(members: readonly PendingUpdate[]): Promise<EncodedReadResult> {
     const requests = new KeyRequests(this.context, members);
     let waiting = members.length;
     for (const update of members) {
@@ -218,8 +228,8 @@ export class UpdateQueue {
    * Runs the updates' callbacks in order and adds their results to the batch, until all are done or the time limit is
    * reached.
    */
-  async #fill(batch: UpdateBatch, members: readonly PendingUpdate[]): Promise<void> {
-    let dueMs = this.#nowMs + this.#sliceMs;
+  async #fillBatch(batch: UpdateBatch, members: readonly PendingUpdate[]): Promise<void> {
+    let dueMs = this.#nowMs + this.#batchWindowMs;
     for (const update of members) {
       const invocation = this.#invoke(update, batch.state);
       if (invocation === undefined) continue;
@@ -240,7 +250,7 @@ export class UpdateQueue {
    * Runs the update's callback, or reuses an earlier run that had the same input. Returns undefined if the update has
    * ended.
    */
-  #invoke(update: PendingUpdate, input: Snapshot): Invocation | undefined {
+  #invoke(update: PendingUpdate, input: EncodedReadResult): Invocation | undefined {
     if (!this.#checkDeadline(update)) return undefined;
     if (update.invocation?.inputVersion === expectedVersion(input)) return update.invocation;
     if (update.attempts < update.plan.attemptsMax) return update.invoke(input);
@@ -254,7 +264,7 @@ export class UpdateQueue {
    */
   async #awaitOrStall(update: PendingUpdate, invocation: Invocation): Promise<void> {
     do {
-      await pause(this.context.clock, SLICE_MAX_MS, undefined, invocation.ended);
+      await pause(this.context.clock, BATCH_WINDOW_MAX_MS, undefined, invocation.ended);
       if (update.isSettled || invocation.outcome !== undefined) return;
     } while (!this.#isBlocking(update, invocation));
     this.#stalled.add(update);
@@ -278,10 +288,10 @@ export class UpdateQueue {
     const [first] = this.#runnable();
     if (first === undefined) return;
     const boundMs = exponentialBackoffMs(first.attempts - 1, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
-    this.#sliceMs = Math.max(SLICE_MIN_MS, this.#sliceMs / 2);
+    this.#batchWindowMs = Math.max(BATCH_WINDOW_MIN_MS, this.#batchWindowMs / 2);
     // The reservation queue orders the retries. Repeated conflicts come from writers that do not use the queue.
     if (first.attempts <= IMMEDIATE_RETRIES && this.#shouldReserve(first)) return;
-    this.#release();
+    this.#releaseReservation();
     const emptied = new Promise<void>((resolve) => (this.#endBackoff = resolve));
     await pause(clock, random.unit() * boundMs, undefined, emptied);
   }
@@ -293,7 +303,7 @@ export class UpdateQueue {
   }
 
   #sendByMs({ deadlineMs, plan }: PendingUpdate): number {
-    return deadlineMs - Math.min(plan.timeoutMs * WRITE_RESERVE_SHARE, WRITE_RESERVE_MS + 2 * this.#lastWriteMs);
+    return deadlineMs - Math.min(plan.timeoutMs * WRITE_RESERVE_SHARE, WRITE_RESERVE_MS + 2 * this.#lastWriteLatencyMs);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The entry point of `client.update`: validates a call and adds it to the queue of its key. */
 import { checkOptions } from '../../core/options/option-names.js';
 import { Aborts } from '../calls/aborts.js';
-import { UPDATE, type UpdateOptions } from '../calls/options.js';
+import { UPDATE_OPTION_NAMES, type UpdateOptions } from '../calls/options.js';
 import { checkKey, checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
 import { checkIdempotencyKey, checkTtl, majorityLevel } from '../calls/writes.js';
 import { Contention } from './contention.js';
@@ -17,7 +17,7 @@ export class Updater {
   readonly #queues = new Map<string, UpdateQueue>();
   readonly #aborts = new Aborts<PendingUpdate>((update, reason) => update.interrupt(aborted(update.plan.key, reason)));
   private readonly context: UpdateContext;
-  #pending = 0;
+  #pendingCount = 0;
   #isClosed = false;
 
   constructor(
@@ -29,20 +29,21 @@ export class Updater {
 
   /** Queues an update. Throws synchronously if it is invalid or aborted, or if the client is closed or overloaded. */
   run<T>(key: string, change: Change<T>, options: UpdateOptions): Promise<UpdateResult<T>> {
-    const plan = this.#plan(key, change as Change<unknown>, options);
+    const plan = this.#buildPlan(key, change as Change<unknown>, options);
     const signal = signalOf(options);
     if (signal?.aborted === true) throw aborted(key, signal.reason);
     if (this.#isClosed) throw clientClosed(key);
-    if (this.#pending >= this.settings.maxInFlight + this.settings.maxWaiting) throw queueFull(key, this.#pending);
+    if (this.#pendingCount >= this.settings.maxInFlight + this.settings.maxWaiting)
+      throw queueFull(key, this.#pendingCount);
     this.context.dispatch.directWrites?.onWrite();
     const queue = this.#queues.get(key) ?? new UpdateQueue(this.context, key);
     const update = new PendingUpdate(this.context, plan, (settled) => {
-      this.#pending -= 1;
+      this.#pendingCount -= 1;
       this.#aborts.unwatch(settled);
       queue.remove(settled);
       if (queue.isEmpty) this.#queues.delete(key);
     });
-    this.#pending += 1;
+    this.#pendingCount += 1;
     if (signal !== undefined) this.#aborts.watch(update, signal);
     this.#queues.set(key, queue);
     queue.add(update);
@@ -55,9 +56,9 @@ export class Updater {
     return [...this.#queues.values()].flatMap(({ results }) => results);
   }
 
-  #plan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {
-    checkChange(change);
-    checkOptions('update', options, UPDATE, this.context.dispatch.warn);
+  #buildPlan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {
+    checkUpdateCallback(change);
+    checkOptions('update', options, UPDATE_OPTION_NAMES, this.context.dispatch.warn);
     checkKey(key);
     const { opId, ttlMs, attempts, timeoutMs = this.settings.timeoutMs } = options;
     return {
@@ -72,6 +73,6 @@ export class Updater {
   }
 }
 
-export function checkChange(change: unknown): void {
+export function checkUpdateCallback(change: unknown): void {
   if (typeof change !== 'function') refuse('update takes a function that computes the new value from the current one');
 }

@@ -7,7 +7,7 @@ import type { KeyListener } from './key-listener.js';
 export function cacheInvalidator(cache: Pick<NearCache, 'held' | 'invalidate'>): KeyListener {
   return {
     changed: (changes) => {
-      for (const change of changes) if (!isHeld(cache, change)) cache.invalidate(change.key);
+      for (const change of changes) if (!isVersionCached(cache, change)) cache.invalidate(change.key);
     },
     missed: () => cache.invalidate(),
     failed: () => cache.invalidate(),
@@ -15,7 +15,7 @@ export function cacheInvalidator(cache: Pick<NearCache, 'held' | 'invalidate'>):
 }
 
 /** Returns whether the cache already has the reported version, which is the case for this client's own writes. */
-function isHeld(cache: Pick<NearCache, 'held'>, { key, accepted }: KeyChange): boolean {
+function isVersionCached(cache: Pick<NearCache, 'held'>, { key, accepted }: KeyChange): boolean {
   const version = parseVersion(cache.held(key)?.version ?? '');
   if (version === undefined) return false;
   const { time, incarnation, sub } = accepted;

@@ -1,5 +1,5 @@
 /** Reads changed keys and drops duplicate or outdated states, so that a watch delivers each key's versions in order. */
-import { compareBallots, isNone, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import { compareBallots, isNoBallot, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GetResult } from '../results.js';
@@ -28,19 +28,19 @@ export type ReadOutcome =
   | { readonly kind: 'changed'; readonly result: GetResult }
   | { readonly kind: 'known' | 'early' | 'failed' };
 
-const KNOWN: ReadOutcome = { kind: 'known' };
-const EARLY: ReadOutcome = { kind: 'early' };
-const FAILED: ReadOutcome = { kind: 'failed' };
+const NOTHING_TO_DELIVER: ReadOutcome = { kind: 'known' };
+const NOT_YET_REPLICATED: ReadOutcome = { kind: 'early' };
+const READ_FAILED: ReadOutcome = { kind: 'failed' };
 
 export class ChangeDeduplicator {
-  #recent = new Map<string, DeliveredState>();
-  #earlier = new Map<string, DeliveredState>();
+  #recentDeliveries = new Map<string, DeliveredState>();
+  #olderDeliveries = new Map<string, DeliveredState>();
 
   constructor(private readonly reads: SharedReads) {}
 
   /** Returns whether the last delivered state of the key already includes this change. */
   shows({ key, accepted }: KeyChange): boolean {
-    const delivered = this.#of(key);
+    const delivered = this.#lastDeliveredState(key);
     return delivered !== undefined && compareBallots(delivered.accepted, accepted) >= 0;
   }
 
@@ -53,24 +53,24 @@ export class ChangeDeduplicator {
    */
   async readChange(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
     try {
-      const { result, stored, accepted } = await this.reads.read(key, isNone(change));
+      const { result, stored, accepted } = await this.reads.read(key, isNoBallot(change));
       const isBehind = compareBallots(accepted, change) < 0;
-      if (result.receipt.degraded && (isBehind || isNone(change))) return FAILED;
-      if (isBehind && !isLast) return EARLY;
+      if (result.receipt.degraded && (isBehind || isNoBallot(change))) return READ_FAILED;
+      if (isBehind && !isLast) return NOT_YET_REPLICATED;
       const isHidden = mayBeLockQueue(key) && (await this.#isHidden(key, stored));
-      return this.#outcome(result, { accepted, version: result.version, found: result.found, isHidden }, isBehind);
+      return this.#classifyRead(result, { accepted, version: result.version, found: result.found, isHidden }, isBehind);
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // The user lost read permission after the node reported the change.
-      if (error.code === 'PERMISSION_DENIED') return KNOWN;
-      if (error.retryable) return FAILED;
+      if (error.code === 'PERMISSION_DENIED') return NOTHING_TO_DELIVER;
+      if (error.retryable) return READ_FAILED;
       throw error;
     }
   }
 
   async #isHidden(key: string, stored: StoredValue): Promise<boolean> {
     if (stored.value !== null) return isLockQueue(key, stored);
-    const previous = this.#of(key);
+    const previous = this.#lastDeliveredState(key);
     if (previous?.found === true) return previous.isHidden;
     return belongsToLock(key, this.reads.readStored).catch((error: unknown) => {
       if (error instanceof FulcrumError && !error.retryable) return false;
@@ -78,32 +78,33 @@ export class ChangeDeduplicator {
     });
   }
 
-  #outcome(result: GetResult, state: DeliveredState, isBehind: boolean): ReadOutcome {
-    const previous = this.#of(result.key);
-    if (!(isBehind && !result.found) && !this.#isNewState(result.key, state)) return KNOWN;
+  #classifyRead(result: GetResult, state: DeliveredState, isBehind: boolean): ReadOutcome {
+    const previous = this.#lastDeliveredState(result.key);
+    if (!(isBehind && !result.found) && !this.#isNewState(result.key, state)) return NOTHING_TO_DELIVER;
     if (!state.isHidden) return { kind: 'changed', result };
-    if (previous?.found !== true || previous.isHidden) return KNOWN;
-    // A queue has replaced a value that the watch delivered, so that value was deleted in between.
+    if (previous?.found !== true || previous.isHidden) return NOTHING_TO_DELIVER;
+    // The key now holds an internal lock queue instead of the value that the watch last delivered, so report that value
+    // as deleted.
     return { kind: 'changed', result: { ...result, found: false, value: undefined, expiresAtMs: undefined } };
   }
 
   #isNewState(key: string, state: DeliveredState): boolean {
     const { accepted, version } = state;
-    const delivered = this.#of(key);
+    const delivered = this.#lastDeliveredState(key);
     const order = compareBallots(accepted, delivered?.accepted ?? NO_BALLOT);
-    if (order > 0 || delivered === undefined) this.#keep(key, state);
+    if (order > 0 || delivered === undefined) this.#recordDelivery(key, state);
     return delivered === undefined || (order >= 0 && delivered.version !== version);
   }
 
-  #of(key: string): DeliveredState | undefined {
-    return this.#recent.get(key) ?? this.#earlier.get(key);
+  #lastDeliveredState(key: string): DeliveredState | undefined {
+    return this.#recentDeliveries.get(key) ?? this.#olderDeliveries.get(key);
   }
 
-  #keep(key: string, delivered: DeliveredState): void {
-    if (this.#recent.size >= TRACKED_KEYS) {
-      this.#earlier = this.#recent;
-      this.#recent = new Map();
+  #recordDelivery(key: string, delivered: DeliveredState): void {
+    if (this.#recentDeliveries.size >= TRACKED_KEYS) {
+      this.#olderDeliveries = this.#recentDeliveries;
+      this.#recentDeliveries = new Map();
     }
-    this.#recent.set(key, delivered);
+    this.#recentDeliveries.set(key, delivered);
   }
 }

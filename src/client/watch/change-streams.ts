@@ -1,6 +1,11 @@
 /** Keeps a change stream open to every node, reconnecting after failures and following membership changes. */
 import type { KeyChange } from '../../core/watch/change-history.js';
-import { GapDetector, isLogOf, meetsMajorities, type ChangeLogPositions } from '../../core/watch/gap-detection.js';
+import {
+  GapDetector,
+  isLogOf,
+  intersectsAllMajorities,
+  type ChangeLogPositions,
+} from '../../core/watch/gap-detection.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
@@ -43,15 +48,15 @@ export class ChangeStreams {
   readonly #range: ChangedRange;
   readonly #events: ChangeStreamsEvents;
   readonly #streams = new Map<string, Stream>();
-  #coverage: GapDetector;
-  #isBegun = false;
+  #gapDetector: GapDetector;
+  #isEstablished = false;
   #timer: Timer | undefined;
   readonly #routes = new StreamRoutes();
   #probe: IsolationProbe | undefined;
   #lastError: Error | undefined;
   /** Whether enough streams are open to see every write that reaches a majority of its replicas. */
   #isConnected = false;
-  #heardAtMs: number | undefined;
+  #lastMessageAtMs: number | undefined;
 
   /** @param known - the change log positions to resume from */
   constructor(
@@ -63,24 +68,24 @@ export class ChangeStreams {
     this.#deps = deps;
     this.#range = range;
     this.#events = events;
-    this.#coverage = new GapDetector(known);
+    this.#gapDetector = new GapDetector(known);
   }
 
   /** The position in each node's change log up to which all changes have been reported. */
   get positions(): ChangeLogPositions {
-    return this.#coverage.positions;
+    return this.#gapDetector.positions;
   }
 
   /**
    * The wall-clock time of the last message received while the watch was connected to enough nodes to miss no change.
    */
   get heardAtMs(): number | undefined {
-    return this.#heardAtMs;
+    return this.#lastMessageAtMs;
   }
 
   /** Whether all changes made before the streams were opened have been reported. */
   get isCaughtUp(): boolean {
-    return this.#isBegun && this.#coverage.isRead(this.#deps.nodes.ring.userReplicaSets);
+    return this.#isEstablished && this.#gapDetector.isRead(this.#deps.nodes.ring.userReplicaSets);
   }
 
   /**
@@ -90,7 +95,7 @@ export class ChangeStreams {
     this.#timer?.cancel();
     this.#timer = this.#deps.clock.setTimer(POLL_MS, () => this.start());
     const { members } = this.#deps.nodes;
-    for (const node of [...this.#streams.keys()]) if (members.every(({ id }) => id !== node)) this.#leave(node);
+    for (const node of [...this.#streams.keys()]) if (members.every(({ id }) => id !== node)) this.#closeStream(node);
     const nowMs = this.#deps.clock.monotonicMs();
     // A connected node counts as reachable until opening its stream fails, because a busy process can be slow to open
     // streams.
@@ -98,11 +103,11 @@ export class ChangeStreams {
       .filter(({ id, pipe }) => !this.#isOpen(id) && (pipe?.open !== true || this.#routes.hasFailed(id)))
       .filter(({ pipe }) => pipe?.isDelayedByLookup !== true)
       .map(({ id }) => id);
-    const hasTooFew = unreachable.length > 0 && !this.#meetsMajorities((node) => !unreachable.includes(node));
+    const hasTooFew = unreachable.length > 0 && !this.#overlapsEveryMajority((node) => !unreachable.includes(node));
     for (const member of members) {
       if (this.#streams.has(member.id)) continue;
       const address = this.#routes.addressOf(member, members, hasTooFew, nowMs);
-      if (address !== undefined) this.#follow(member.id, address);
+      if (address !== undefined) this.#openStream(member.id, address);
     }
     this.#checkCoverage();
     if (hasTooFew) this.#checkIsolation(unreachable, nowMs);
@@ -111,14 +116,14 @@ export class ChangeStreams {
 
   stop(): void {
     this.#timer?.cancel();
-    for (const node of [...this.#streams.keys()]) this.#leave(node);
+    for (const node of [...this.#streams.keys()]) this.#closeStream(node);
   }
 
   /** Discards the stored positions and restarts at the current end of each change log. */
   restart(): void {
     this.stop();
-    this.#coverage = new GapDetector();
-    this.#isBegun = false;
+    this.#gapDetector = new GapDetector();
+    this.#isEstablished = false;
     this.start();
   }
 
@@ -126,17 +131,18 @@ export class ChangeStreams {
     return this.#streams.get(node)?.isOpen === true;
   }
 
-  #meetsMajorities(has: (node: string) => boolean): boolean {
-    return meetsMajorities(this.#deps.nodes.ring.userReplicaSets, has);
+  #overlapsEveryMajority(has: (node: string) => boolean): boolean {
+    return intersectsAllMajorities(this.#deps.nodes.ring.userReplicaSets, has);
   }
 
   #checkIsolation(unreachable: readonly string[], nowMs: number): void {
     this.#probe ??= new IsolationProbe(this.#deps.reads, this.#range.from, nowMs);
     void this.#probe.poll(unreachable, nowMs);
     if (!this.#probe.isIsolated) return;
-    // An attempt in flight may only be queued behind those of other watches.
+    // A stream that is still opening may yet succeed, because it could just be queued behind the streams of other
+    // watches.
     const mayOpen = (node: string): boolean => this.#streams.has(node) && !this.#routes.keepsFailing(node);
-    if (this.#meetsMajorities((node) => !unreachable.includes(node) || mayOpen(node))) return;
+    if (this.#overlapsEveryMajority((node) => !unreachable.includes(node) || mayOpen(node))) return;
     const message =
       `changes cannot be watched: this client cannot stream from ${unreachable.join(', ')} and would miss writes. ` +
       'Make those nodes reachable (connect without `discover: false`, or through `fulcrum balance`), or watch through ' +
@@ -145,57 +151,57 @@ export class ChangeStreams {
   }
 
   #recordActivity(): void {
-    this.#isConnected ||= this.#meetsMajorities((node) => this.#isOpen(node));
-    if (this.#isConnected) this.#heardAtMs = this.#deps.clock.physicalMicros() / 1_000;
+    this.#isConnected ||= this.#overlapsEveryMajority((node) => this.#isOpen(node));
+    if (this.#isConnected) this.#lastMessageAtMs = this.#deps.clock.physicalMicros() / 1_000;
   }
 
-  #follow(node: string, address: string): void {
+  #openStream(node: string, address: string): void {
     const stream: Stream = { end: () => undefined, isOpen: false };
     this.#streams.set(node, stream);
-    this.#coverage.asks(node);
+    this.#gapDetector.asks(node);
     const isCurrent = (): boolean => this.#streams.get(node) === stream;
     const listener: ChangeListener = {
       page: (page) => {
         if (!isCurrent()) return;
         if (stream.isOpen) return this.#onPage(node, page);
         // The stream reached the wrong node, through a load balancer. Close it; the periodic check will reconnect.
-        if (!isLogOf(page, node)) return this.#failed(node);
+        if (!isLogOf(page, node)) return this.#handleOpenFailure(node);
         stream.isOpen = true;
         this.#routes.opened(node, address);
-        this.#opened(node, page);
+        this.#handleStreamOpened(node, page);
       },
       ended: (reason, isDrained) => {
         if (!isCurrent()) return;
         if (isDrained === true) {
-          this.#leave(node);
-          return this.#follow(node, address);
+          this.#closeStream(node);
+          return this.#openStream(node, address);
         }
         this.#lastError = reason;
-        if (stream.isOpen) this.#leave(node);
-        else this.#failed(node);
+        if (stream.isOpen) this.#closeStream(node);
+        else this.#handleOpenFailure(node);
         if (isPermanent(reason)) this.#events.refused(reason);
       },
     };
-    stream.end = this.#deps.transport.follow(address, this.#range, this.#coverage.positionOf(node), listener, node);
+    stream.end = this.#deps.transport.follow(address, this.#range, this.#gapDetector.positionOf(node), listener, node);
   }
 
-  #failed(node: string): void {
+  #handleOpenFailure(node: string): void {
     this.#routes.failed(node, this.#deps.clock.monotonicMs());
-    this.#leave(node);
+    this.#closeStream(node);
   }
 
-  #leave(node: string): void {
+  #closeStream(node: string): void {
     this.#isConnected = false;
     const stream = this.#streams.get(node);
     this.#streams.delete(node);
     stream?.end();
   }
 
-  #opened(node: string, { log, position, end }: ChangePage): void {
+  #handleStreamOpened(node: string, { log, position, end }: ChangePage): void {
     // If this node's change log has a gap, the missed changes must come from the other nodes. Reopen their streams to
     // learn how far their logs must be read.
-    if (this.#coverage.opened(node, { log, position }, end)) {
-      for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
+    if (this.#gapDetector.opened(node, { log, position }, end)) {
+      for (const other of [...this.#streams.keys()]) if (other !== node) this.#closeStream(other);
       this.start();
     } else this.#checkCoverage();
     this.#recordActivity();
@@ -205,17 +211,17 @@ export class ChangeStreams {
   }
 
   #onPage(node: string, { changes, position }: ChangePage): void {
-    this.#coverage.reached(node, position);
+    this.#gapDetector.reached(node, position);
     this.#recordActivity();
     this.#events.changed(changes);
-    if (!this.#coverage.isComplete) this.#checkCoverage();
+    if (!this.#gapDetector.isComplete) this.#checkCoverage();
   }
 
   #checkCoverage(): void {
-    const verdict = this.#coverage.judge(this.#deps.nodes.ring.userReplicaSets);
+    const verdict = this.#gapDetector.judge(this.#deps.nodes.ring.userReplicaSets);
     if (verdict === 'broken') this.#events.broken();
-    else if (verdict === 'complete' && !this.#isBegun) {
-      this.#isBegun = true;
+    else if (verdict === 'complete' && !this.#isEstablished) {
+      this.#isEstablished = true;
       this.#events.begun();
     }
   }

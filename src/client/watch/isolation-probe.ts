@@ -10,7 +10,7 @@ const PROBE_INTERVAL_MS = 5_000;
  * How many probe reads must show that an unreachable node is running before the watch fails. Requiring several gives
  * the client time to reconnect to a restarted node.
  */
-const CONFIRMATIONS = 3;
+const REQUIRED_CONFIRMATIONS = 3;
 
 /**
  * Detects whether nodes that this client cannot stream from are still serving requests. Use a new instance per outage.
@@ -29,7 +29,7 @@ export class IsolationProbe {
   ) {}
 
   get isIsolated(): boolean {
-    return this.#confirmations >= CONFIRMATIONS;
+    return this.#confirmations >= REQUIRED_CONFIRMATIONS;
   }
 
   /** Sends a QUORUM read if one is due, and checks whether any of the `unreachable` nodes took part. Never rejects. */

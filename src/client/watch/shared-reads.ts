@@ -5,7 +5,7 @@ import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { toGetResult, type GetResult } from '../results.js';
-import type { ReadStored, StoredValue } from '../../core/requests/lock-queue.js';
+import type { StoredValueReader, StoredValue } from '../../core/requests/lock-queue.js';
 
 interface SharedRead {
   /** The result, decoded separately for each caller. */
@@ -30,9 +30,9 @@ export class SharedReads {
    * @param isFresh - do not join a read in flight, which may predate the caller's watch
    */
   async read(key: string, isFresh = false): Promise<SharedRead> {
-    let answer = isFresh ? this.#ask(key) : this.#inFlight.get(key);
+    let answer = isFresh ? this.#sendQuorumRead(key) : this.#inFlight.get(key);
     if (answer === undefined) {
-      answer = this.#ask(key).finally(() => this.#inFlight.delete(key));
+      answer = this.#sendQuorumRead(key).finally(() => this.#inFlight.delete(key));
       this.#inFlight.set(key, answer);
     }
     const reply = await answer;
@@ -42,9 +42,9 @@ export class SharedReads {
   }
 
   /** Reads a key's stored bytes at QUORUM, without joining a read in flight. */
-  readonly readStored: ReadStored = (key) => this.#ask(key);
+  readonly readStored: StoredValueReader = (key) => this.#sendQuorumRead(key);
 
-  #ask(key: string): Promise<ValueReply> {
+  #sendQuorumRead(key: string): Promise<ValueReply> {
     return new Promise((resolve, reject) => {
       this.context.run(() =>
         this.dispatch.get(key, { level: 'QUORUM' }, this.dispatch.deadline({}), {

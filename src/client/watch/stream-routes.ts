@@ -5,13 +5,13 @@ import type { NodePool } from '../nodes/node-pool.js';
 type Members = NodePool['members'];
 
 /** The number of consecutive failures to reach a node through a seed address before retries slow down. */
-const EAGER_ATTEMPTS = 10;
+const ATTEMPTS_BEFORE_BACKOFF = 10;
 const BACKOFF_MS = 5_000;
 
 export class StreamRoutes {
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
   /** The node that last answered at each address. */
-  readonly #answered = new Map<string, string>();
+  readonly #lastNodeByAddress = new Map<string, string>();
   #hasBalancer = false;
 
   /**
@@ -25,7 +25,7 @@ export class StreamRoutes {
     if (pipe !== undefined && (pipe.open || isAuthFailure(pipe.problem))) return pipe.address;
     if (!isNeeded && !this.#hasBalancer) return undefined;
     const { count = 0, atMs = 0 } = this.#failures.get(id) ?? {};
-    if (count >= EAGER_ATTEMPTS && nowMs - atMs < BACKOFF_MS) return undefined;
+    if (count >= ATTEMPTS_BEFORE_BACKOFF && nowMs - atMs < BACKOFF_MS) return undefined;
     const seeds = members.filter((member) => member.pipe?.fixed === true && member.pipe.open);
     return pipe?.fixed === true ? undefined : seeds[count % seeds.length]?.pipe?.address;
   }
@@ -37,13 +37,13 @@ export class StreamRoutes {
 
   /** Whether so many attempts in a row have failed that the next one is unlikely to succeed. */
   keepsFailing(node: string): boolean {
-    return (this.#failures.get(node)?.count ?? 0) >= EAGER_ATTEMPTS;
+    return (this.#failures.get(node)?.count ?? 0) >= ATTEMPTS_BEFORE_BACKOFF;
   }
 
   opened(node: string, address: string): void {
     this.#failures.delete(node);
-    if ((this.#answered.get(address) ?? node) !== node) this.#hasBalancer = true;
-    this.#answered.set(address, node);
+    if ((this.#lastNodeByAddress.get(address) ?? node) !== node) this.#hasBalancer = true;
+    this.#lastNodeByAddress.set(address, node);
   }
 
   failed(node: string, nowMs: number): void {

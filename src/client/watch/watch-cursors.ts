@@ -18,13 +18,13 @@ interface WatchCursor {
   readonly through: string | undefined;
 }
 
-export interface DatedCursor extends WatchCursor {
+export interface TimestampedCursor extends WatchCursor {
   /** Wall-clock time at which the watch was last connected. */
   readonly atMs: number;
 }
 
 /** The serialized form of a cursor. */
-type Written = readonly [
+type SerializedCursor = readonly [
   fingerprint: number,
   atMs: number,
   places: readonly (readonly [node: string, log: string, position: number])[],
@@ -46,23 +46,26 @@ export class WatchCursors {
 
   make({ positions, through }: WatchCursor, nowMs: number): string {
     const listed = [...positions].map(([node, { log, position }]) => [node, log, position] as const);
-    const written: Written = [rangeFingerprint(this.range), Math.round(nowMs), listed, through ?? null];
+    const written: SerializedCursor = [rangeFingerprint(this.range), Math.round(nowMs), listed, through ?? null];
     const encoded = new TextEncoder().encode(JSON.stringify(written));
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }
 
   /** Decodes a cursor. Throws INVALID_ARGUMENT if it is invalid, has expired, or was created for another range. */
-  read(text: unknown, nowMs: number): DatedCursor {
+  read(text: unknown, nowMs: number): TimestampedCursor {
     if (typeof text !== 'string') refuse(`a cursor must be a string, not ${typeof text}`);
     const bytes = this.seal.fromText(text);
     const sealed = bytes && splitMac(bytes);
-    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded))) refuse(NOT_OURS);
-    const [fingerprint, atMs, positions, through] = JSON.parse(new TextDecoder().decode(sealed.encoded)) as Written;
+    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded)))
+      refuse(INVALID_CURSOR_MESSAGE);
+    const [fingerprint, atMs, positions, through] = JSON.parse(
+      new TextDecoder().decode(sealed.encoded),
+    ) as SerializedCursor;
     if (fingerprint !== rangeFingerprint(this.range))
       refuse(
         'the cursor was made with another range: pass the same key, prefix, from and to, or begin without a cursor',
       );
-    if (nowMs - atMs > CURSOR_LIFETIME_MS) refuse(TOO_OLD);
+    if (nowMs - atMs > CURSOR_LIFETIME_MS) refuse(EXPIRED_CURSOR_MESSAGE);
     return {
       atMs,
       positions: new Map(positions.map(([node, log, position]) => [node, { log, position }])),
@@ -71,9 +74,9 @@ export class WatchCursors {
   }
 }
 
-const NOT_OURS =
+const INVALID_CURSOR_MESSAGE =
   'the watch cursor is invalid, was modified, or belongs to another cluster: pass `change.cursor` unmodified, or start ' +
   'without a cursor';
-const TOO_OLD =
+const EXPIRED_CURSOR_MESSAGE =
   'the cursor is more than three hours old, and deletions since then may have been purged: discard the state built from ' +
   'the watch, and start a new one with `snapshot: true`';

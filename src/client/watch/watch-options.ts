@@ -19,7 +19,7 @@ export interface WatchOptions extends Omit<RangeOptions, 'reverse'> {
   readonly signal?: AbortSignal | undefined;
 }
 
-export const WATCH: OptionNames<WatchOptions> = {
+export const WATCH_OPTION_NAMES: OptionNames<WatchOptions> = {
   key: true,
   prefix: true,
   from: true,

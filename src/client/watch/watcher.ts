@@ -3,7 +3,7 @@ import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
-import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
 import type { ChangeTransport } from '../../ports/changes.js';
@@ -15,11 +15,11 @@ import type { GetResult } from '../results.js';
 import { ChangeStreams } from './change-streams.js';
 import type { SharedReads } from './shared-reads.js';
 import { ChangeDeduplicator, type ReadOutcome } from './change-deduplicator.js';
-import { CURSOR_LIFETIME_MS, type DatedCursor, type WatchCursors } from './watch-cursors.js';
+import { CURSOR_LIFETIME_MS, type TimestampedCursor, type WatchCursors } from './watch-cursors.js';
 import type { DeliveredChange, WatchedChange } from './watch-options.js';
 
 /** Backpressure: the streams are paused while more than this many changed keys await delivery. */
-const WAITING_MAX = 10_000;
+const PENDING_CHANGES_MAX = 10_000;
 /** The number of values read concurrently, unless the link is slow. */
 const READ_CONCURRENCY = 100;
 /** The initial delay before re-reading a change that a majority does not have yet. It doubles with each retry. */
@@ -48,7 +48,7 @@ interface PromiseResolvers {
   readonly reject: (reason: Error) => void;
 }
 
-interface Waiting {
+interface PendingChange {
   readonly accepted: Ballot;
   /** The number of successful reads of the key that did not yet show the reported change. */
   readonly staleReads: number;
@@ -56,7 +56,7 @@ interface Waiting {
 }
 
 /** The progress of a scan over the watched range. */
-interface Snapshot {
+interface SnapshotProgress {
   readonly reportsDeletion: boolean;
   listing: KeyPages | undefined;
   /** The last key that the snapshot delivered. */
@@ -81,36 +81,36 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   readonly caughtUp: Promise<void>;
   readonly #deps: WatcherDeps;
   readonly #range: KeyRange;
-  readonly #nodes: ChangeStreams;
+  readonly #changeStreams: ChangeStreams;
   readonly #deduplicator: ChangeDeduplicator;
   readonly #changes: AsyncGenerator<WatchedChange<T>, undefined, undefined>;
-  readonly #end = new AbortController();
+  readonly #abortController = new AbortController();
   readonly #onEnd: () => void;
   readonly #startedAtMs: number;
-  #waiting = new Map<string, Waiting>();
+  #pendingChanges = new Map<string, PendingChange>();
   /**
    * Changed keys that must be read again, with their retry timers. The watch's cursor does not advance while any
    * remain.
    */
-  readonly #early = new Map<string, { readonly change: Waiting; readonly timer: Timer }>();
-  #snapshot: Snapshot | undefined;
+  readonly #scheduledRereads = new Map<string, { readonly change: PendingChange; readonly timer: Timer }>();
+  #snapshot: SnapshotProgress | undefined;
   /** The change log positions up to which all changes have been delivered. */
   #positions: ChangeLogPositions | undefined;
   #failure: Error | undefined;
   #isPaused = false;
   #batchSize = READ_CONCURRENCY;
   #wake: () => void = () => undefined;
-  #settle!: PromiseResolvers;
-  #settleCaughtUp!: PromiseResolvers;
+  #begunResolvers!: PromiseResolvers;
+  #caughtUpResolvers!: PromiseResolvers;
 
   /** Internal: use `client.watch`. */
-  constructor(deps: WatcherDeps, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
+  constructor(deps: WatcherDeps, range: KeyRange, from: TimestampedCursor | 'now' | 'snapshot', onEnd: () => void) {
     this.#deps = deps;
     this.#range = range;
     this.#onEnd = onEnd;
     this.#deduplicator = new ChangeDeduplicator(deps.reads);
-    this.begun = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
-    this.caughtUp = new Promise((resolve, reject) => (this.#settleCaughtUp = { resolve, reject }));
+    this.begun = new Promise((resolve, reject) => (this.#begunResolvers = { resolve, reject }));
+    this.caughtUp = new Promise((resolve, reject) => (this.#caughtUpResolvers = { resolve, reject }));
     for (const promise of [this.begun, this.caughtUp]) promise.catch(() => undefined);
     const known = typeof from === 'string' ? undefined : from;
     this.#positions = known?.positions;
@@ -118,14 +118,14 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (from === 'snapshot') this.#snapshot = { reportsDeletion: false, listing: undefined, through: '' };
     if (known?.through !== undefined)
       this.#snapshot = { reportsDeletion: true, listing: undefined, through: known.through };
-    this.#nodes = new ChangeStreams({ ...deps, nodes: deps.engine.nodes }, range, known?.positions, {
-      changed: (changes) => this.#changed(changes),
-      begun: () => this.#begun(),
-      broken: () => this.#broken(),
+    this.#changeStreams = new ChangeStreams({ ...deps, nodes: deps.engine.nodes }, range, known?.positions, {
+      changed: (changes) => this.#handleChanges(changes),
+      begun: () => this.#handleEstablished(),
+      broken: () => this.#recoverFromGap(),
       refused: (reason) => this.#fail(reason),
     });
     this.#changes = this.#run();
-    this.#nodes.start();
+    this.#changeStreams.start();
   }
 
   /**
@@ -138,7 +138,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   get #connectedAtMs(): number {
-    return this.#nodes.heardAtMs ?? this.#startedAtMs;
+    return this.#changeStreams.heardAtMs ?? this.#startedAtMs;
   }
 
   next(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
@@ -159,38 +159,39 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     await this.return();
   }
 
-  #changed(changes: readonly KeyChange[]): void {
+  #handleChanges(changes: readonly KeyChange[]): void {
     for (const change of changes) {
       if (this.#deduplicator.shows(change)) continue;
       const { key, accepted } = change;
       this.#enqueue(key, { accepted, staleReads: 0, failures: 0 });
     }
-    if (this.#waiting.size > WAITING_MAX) {
+    if (this.#pendingChanges.size > PENDING_CHANGES_MAX) {
       this.#isPaused = true;
-      this.#nodes.stop();
+      this.#changeStreams.stop();
     }
     this.#wake();
   }
 
   /** Queues a changed key for reading and delivery. If the key is already queued, the newer change is kept. */
-  #enqueue(key: string, change: Waiting): void {
-    const queued = this.#waiting.get(key);
-    if (queued === undefined || compareBallots(change.accepted, queued.accepted) > 0) this.#waiting.set(key, change);
+  #enqueue(key: string, change: PendingChange): void {
+    const queued = this.#pendingChanges.get(key);
+    if (queued === undefined || compareBallots(change.accepted, queued.accepted) > 0)
+      this.#pendingChanges.set(key, change);
   }
 
-  #begun(): void {
-    this.#positions ??= this.#nodes.positions;
-    this.#settle.resolve();
+  #handleEstablished(): void {
+    this.#positions ??= this.#changeStreams.positions;
+    this.#begunResolvers.resolve();
     this.#wake();
   }
 
   /** Recovers from a gap in the change logs by scanning the whole range, including deleted keys. */
-  #broken(): void {
+  #recoverFromGap(): void {
     if (this.#deps.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
       return this.#fail(permanentRefusal('UNAVAILABLE', DISCONNECTED_TOO_LONG));
     this.#positions = undefined;
     this.#snapshot = { reportsDeletion: true, listing: undefined, through: '' };
-    this.#nodes.restart();
+    this.#changeStreams.restart();
   }
 
   #fail(reason: Error): void {
@@ -199,12 +200,12 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   #stop(): void {
-    if (this.#end.signal.aborted) return;
-    this.#nodes.stop();
-    for (const { timer } of this.#early.values()) timer.cancel();
+    if (this.#abortController.signal.aborted) return;
+    this.#changeStreams.stop();
+    for (const { timer } of this.#scheduledRereads.values()) timer.cancel();
     const reason = this.#failure ?? new Error('the watch has ended');
-    for (const promise of [this.#settle, this.#settleCaughtUp]) promise.reject(reason);
-    this.#end.abort(new Error('the watch has ended'));
+    for (const promise of [this.#begunResolvers, this.#caughtUpResolvers]) promise.reject(reason);
+    this.#abortController.abort(new Error('the watch has ended'));
     this.#onEnd();
     this.#wake();
   }
@@ -212,15 +213,16 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   async *#run(): AsyncGenerator<WatchedChange<T>, undefined, undefined> {
     try {
       for (;;) {
-        await this.#work();
+        await this.#waitForWork();
         if (this.#failure !== undefined) throw this.#failure;
-        if (this.#end.signal.aborted) return undefined;
-        if (this.#snapshot !== undefined && this.#positions !== undefined) yield* this.#listed(this.#snapshot);
+        if (this.#abortController.signal.aborted) return undefined;
+        if (this.#snapshot !== undefined && this.#positions !== undefined)
+          yield* this.#deliverSnapshotPage(this.#snapshot);
         yield* this.#deliverChanges();
       }
     } catch (error) {
       // Ignore errors from requests that were in flight when the watch ended.
-      if (this.#failure === undefined && this.#end.signal.aborted) return undefined;
+      if (this.#failure === undefined && this.#abortController.signal.aborted) return undefined;
       throw this.#failure ?? error;
     } finally {
       this.#stop();
@@ -228,30 +230,30 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   #checkCaughtUp(): void {
-    const isBehind = this.#snapshot !== undefined || this.#waiting.size > 0 || this.#early.size > 0;
-    if (!isBehind && this.#positions !== undefined && this.#nodes.isCaughtUp) this.#settleCaughtUp.resolve();
+    const isBehind = this.#snapshot !== undefined || this.#pendingChanges.size > 0 || this.#scheduledRereads.size > 0;
+    if (!isBehind && this.#positions !== undefined && this.#changeStreams.isCaughtUp) this.#caughtUpResolvers.resolve();
   }
 
   /** Waits until there are changes or snapshot keys to deliver, or the watch ends. */
-  async #work(): Promise<void> {
+  async #waitForWork(): Promise<void> {
     const hasWork = (): boolean =>
-      this.#waiting.size > 0 ||
+      this.#pendingChanges.size > 0 ||
       (this.#snapshot !== undefined && this.#positions !== undefined) ||
-      this.#end.signal.aborted;
+      this.#abortController.signal.aborted;
     while (!hasWork()) {
-      this.#advanceCursor(this.#nodes.positions);
+      this.#advanceCursor(this.#changeStreams.positions);
       this.#checkCaughtUp();
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
   async *#deliverChanges(): AsyncGenerator<WatchedChange<T>, void, undefined> {
-    const positions = this.#positions === undefined ? undefined : this.#nodes.positions;
-    const waiting = [...this.#waiting];
-    this.#waiting = new Map();
+    const positions = this.#positions === undefined ? undefined : this.#changeStreams.positions;
+    const waiting = [...this.#pendingChanges];
+    this.#pendingChanges = new Map();
     if (this.#isPaused) this.#resume();
     for (let at = 0; at < waiting.length;) {
-      this.#end.signal.throwIfAborted();
+      this.#abortController.signal.throwIfAborted();
       const part = waiting.slice(at, at + this.#batchSize);
       at += part.length;
       const looks = await this.#awaitBatch(
@@ -279,21 +281,22 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
 
   #resume(): void {
     this.#isPaused = false;
-    if (!this.#end.signal.aborted) this.#nodes.start();
+    if (!this.#abortController.signal.aborted) this.#changeStreams.start();
   }
 
   /** Advances the cursor, unless a change is still waiting to be re-read. */
   #advanceCursor(positions: ChangeLogPositions | undefined): void {
-    if (positions !== undefined && this.#positions !== undefined && this.#early.size === 0) this.#positions = positions;
+    if (positions !== undefined && this.#positions !== undefined && this.#scheduledRereads.size === 0)
+      this.#positions = positions;
   }
 
   /** Schedules another read of the key if the last read failed or did not yet show the reported change. */
-  #scheduleReread(key: string, change: Waiting, { kind }: ReadOutcome): void {
-    const pending = this.#early.get(key);
+  #scheduleReread(key: string, change: PendingChange, { kind }: ReadOutcome): void {
+    const pending = this.#scheduledRereads.get(key);
     // A re-read is already scheduled for a newer change of this key, and it also covers this older change.
     if (pending !== undefined && compareBallots(pending.change.accepted, change.accepted) > 0) return;
     pending?.timer.cancel();
-    this.#early.delete(key);
+    this.#scheduledRereads.delete(key);
     const { staleReads, failures } = change;
     if (kind !== 'failed' && kind !== 'early') return;
     const timer = this.#deps.clock.setTimer(
@@ -306,12 +309,12 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         this.#wake();
       },
     );
-    this.#early.set(key, { change, timer });
+    this.#scheduledRereads.set(key, { change, timer });
   }
 
   /** Delivers the next page of the snapshot. */
-  async *#listed(snapshot: Snapshot): AsyncGenerator<WatchedChange<T>, void, undefined> {
-    const keys = await this.#keysOf(snapshot);
+  async *#deliverSnapshotPage(snapshot: SnapshotProgress): AsyncGenerator<WatchedChange<T>, void, undefined> {
+    const keys = await this.#fetchSnapshotKeys(snapshot);
     for (let at = 0; at < keys.length;) {
       const part = keys.slice(at, at + this.#batchSize);
       at += part.length;
@@ -323,29 +326,33 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         if (look.kind === 'changed' && (look.result.found || snapshot.reportsDeletion))
           yield this.#changeOf(look.result, true);
       }
-      if (unanswered >= 0) await this.#listAgain(snapshot);
+      if (unanswered >= 0) await this.#resetListingAndWait(snapshot);
       if (unanswered >= 0 || this.#snapshot !== snapshot) return;
     }
     if (this.#snapshot === snapshot && snapshot.listing?.isDone === true) this.#snapshot = undefined;
   }
 
-  async #keysOf(snapshot: Snapshot): Promise<readonly string[]> {
+  async #fetchSnapshotKeys(snapshot: SnapshotProgress): Promise<readonly string[]> {
     const { engine } = this.#deps;
-    const rest = snapshot.through === '' ? this.#range : restAfter(this.#range, snapshot.through);
+    const rest = snapshot.through === '' ? this.#range : rangeAfterKey(this.#range, snapshot.through);
     snapshot.listing ??= new KeyPages(this.#deps, rest, { deleted: snapshot.reportsDeletion });
     try {
-      return await snapshot.listing.next(LIST_BATCH_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
+      return await snapshot.listing.next(
+        LIST_BATCH_MAX,
+        engine.exactNow() + LISTING_TIMEOUT_MS,
+        this.#abortController.signal,
+      );
     } catch (error) {
-      if (!(error instanceof FulcrumError) || !error.retryable || this.#end.signal.aborted) throw error;
-      await this.#listAgain(snapshot);
+      if (!(error instanceof FulcrumError) || !error.retryable || this.#abortController.signal.aborted) throw error;
+      await this.#resetListingAndWait(snapshot);
       return [];
     }
   }
 
   /** Waits before retrying a failed scan of the watched range. The retry resumes after the last delivered key. */
-  #listAgain(snapshot: Snapshot): Promise<void> {
+  #resetListingAndWait(snapshot: SnapshotProgress): Promise<void> {
     snapshot.listing = undefined;
-    return pause(this.#deps.clock, REREAD_MAX_MS, this.#end.signal);
+    return pause(this.#deps.clock, REREAD_MAX_MS, this.#abortController.signal);
   }
 
   #changeOf({ key, value, version, found, expiresAtMs, receipt }: GetResult, isSnapshot: boolean): WatchedChange<T> {

@@ -13,7 +13,7 @@ import { ChangeStreams } from './change-streams.js';
 import type { KeyListener } from './key-listener.js';
 import { Watcher, type WatcherDeps } from './watcher.js';
 import { WatchCursors } from './watch-cursors.js';
-import { WATCH, watchedRange, type WatchOptions } from './watch-options.js';
+import { WATCH_OPTION_NAMES, watchedRange, type WatchOptions } from './watch-options.js';
 import { lockQueuesAmong, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 
@@ -29,16 +29,16 @@ interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {
 const EVERY_KEY = { from: '', to: '' };
 /** The maximum number of open watches per client. Each watch holds one stream to every node. */
 export const WATCHES_MAX = 16_000;
-const TOO_MANY =
+const TOO_MANY_WATCHES_MESSAGE =
   `this client has reached its limit of ${WATCHES_MAX} open watches. The watch was not started. ` +
   'End unused watches, or watch a common prefix';
-const CLOSED = 'the client is closed, so changes cannot be watched. Connect again';
+const CLIENT_CLOSED_MESSAGE = 'the client is closed, so changes cannot be watched. Connect again';
 
 export class Watches {
   readonly #deps: WatchesDeps;
   readonly #reads: SharedReads;
-  readonly #open = new Set<Watcher>();
-  readonly #followed = new Map<ChangeStreams, KeyListener>();
+  readonly #openWatchers = new Set<Watcher>();
+  readonly #keySubscriptions = new Map<ChangeStreams, KeyListener>();
   #isClosed = false;
 
   constructor(deps: WatchesDeps) {
@@ -51,10 +51,15 @@ export class Watches {
    * `close()`.
    */
   begin(options: WatchOptions): Watcher {
-    checkOptions('watch', options, WATCH, this.#deps.dispatch.warn);
-    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
-    if (this.#open.size >= WATCHES_MAX)
-      throw new FulcrumError({ code: 'OVERLOADED', message: TOO_MANY, definite: true, retryable: true });
+    checkOptions('watch', options, WATCH_OPTION_NAMES, this.#deps.dispatch.warn);
+    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
+    if (this.#openWatchers.size >= WATCHES_MAX)
+      throw new FulcrumError({
+        code: 'OVERLOADED',
+        message: TOO_MANY_WATCHES_MESSAGE,
+        definite: true,
+        retryable: true,
+      });
     const { cursor, snapshot = false } = options;
     const range = watchedRange(options);
     const signal = signalOf(options);
@@ -64,10 +69,10 @@ export class Watches {
     const from = cursor === undefined ? (snapshot ? 'snapshot' : 'now') : cursors.read(cursor, nowMs);
     let stopListening = (): void => undefined;
     const watcher: Watcher = new Watcher({ ...this.#deps, reads: this.#reads, cursors }, range, from, () => {
-      this.#open.delete(watcher);
+      this.#openWatchers.delete(watcher);
       stopListening();
     });
-    this.#open.add(watcher);
+    this.#openWatchers.add(watcher);
     if (signal?.aborted === true) void watcher.return();
     else stopListening = onAbort(signal, () => void watcher.return());
     return watcher;
@@ -75,7 +80,7 @@ export class Watches {
 
   /** Reports changed keys without their values. Returns a function that unsubscribes. */
   follow(listener: KeyListener): () => void {
-    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
+    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
     const deps = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads };
     const nodes = new ChangeStreams(deps, EVERY_KEY, undefined, {
       changed: (changes) => {
@@ -85,10 +90,10 @@ export class Watches {
       broken: () => nodes.restart(),
       refused: (reason) => listener.failed?.(reason),
     });
-    this.#followed.set(nodes, listener);
+    this.#keySubscriptions.set(nodes, listener);
     nodes.start();
     return () => {
-      this.#followed.delete(nodes);
+      this.#keySubscriptions.delete(nodes);
       nodes.stop();
     };
   }
@@ -121,12 +126,12 @@ export class Watches {
 
   close(): void {
     this.#isClosed = true;
-    for (const [nodes, listener] of this.#followed) {
+    for (const [nodes, listener] of this.#keySubscriptions) {
       nodes.stop();
-      listener.failed?.(permanentRefusal('UNAVAILABLE', CLOSED));
+      listener.failed?.(permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE));
     }
-    this.#followed.clear();
-    for (const watcher of [...this.#open]) void watcher.return();
+    this.#keySubscriptions.clear();
+    for (const watcher of [...this.#openWatchers]) void watcher.return();
   }
 
   #cursors(range: KeyRange): WatchCursors {

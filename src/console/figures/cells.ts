@@ -1,18 +1,18 @@
 /** Formats the cells of the level table. */
 import type { ExpectedGuarantee, LevelMetrics, Percentiles } from '../api.js';
 import { milliseconds, percent, plural } from '../page/format.js';
-import type { Figure } from '../figure-types.js';
+import type { Figure } from '../level-table-types.js';
 import { estimateStaleShare, type StaleShare } from '../stale-share.js';
 
 export const NO_FIGURE: Figure = { text: '–', remark: '' };
 /** With more unverified reads than this, the sample gives no useful upper bound. */
 const UNVERIFIED_SHARE_MAX = 0.1;
 
-export function estimated(figure: Figure | undefined): Figure | undefined {
+export function markAsEstimate(figure: Figure | undefined): Figure | undefined {
   return figure?.value === undefined ? figure : { ...figure, text: `est. ${figure.text}`, isEstimate: true };
 }
 
-export function unknown(remark: string): Figure {
+export function unknownCell(remark: string): Figure {
   return { text: 'unknown', remark };
 }
 
@@ -29,17 +29,20 @@ export function latencyCell({ p50Ms, p99Ms }: Percentiles = {}): Figure | undefi
 export function sampledStaleCell(estimate: StaleShare | undefined): Figure | undefined {
   if (estimate === undefined) return undefined;
   const { sampled, share, unverifiedShare, low, high } = estimate;
-  const [from, to] = [bound(low, Math.floor), bound(high, Math.ceil)];
+  const [from, to] = [toRoundedPercent(low, Math.floor), toRoundedPercent(high, Math.ceil)];
   if (unverifiedShare > UNVERIFIED_SHARE_MAX) {
     const remark = 'a replica did not reply';
-    return from === 0 ? unknown(remark) : { text: `above ${from} %`, remark, value: low };
+    return from === 0 ? unknownCell(remark) : { text: `above ${from} %`, remark, value: low };
   }
   if (share === 0) return { text: `below ${to} %`, remark: `0 of ${sampled} sampled`, value: 0 };
   if (share === 1) return { text: `above ${from} %`, remark: `${sampled} of ${sampled} sampled`, value: 1 };
   return { text: percent(share), remark: `${from}–${to} %, n = ${sampled}`, value: share };
 }
 
-/** The demo clients check every read, so their figure needs no interval. A count of 0 still gives only a bound. */
+/**
+ * Formats the stale-read share of the demo load. Its clients check every read, so no confidence interval is needed. If
+ * no read was stale, the cell shows an upper bound instead of 0.
+ */
 export function countedStaleCell({ reads, stale }: LevelMetrics): Figure | undefined {
   const remark = `${stale} of ${plural(reads, 'read')}`;
   if (stale > 0) return shareCell(stale, reads, remark);
@@ -58,13 +61,16 @@ export function shareCell(part: number, total: number, remark: string): Figure |
   return total === 0 ? undefined : { text: percent(part / total), remark, value: part / total };
 }
 
-/** A receipt with `mayDiverge` does not count: the other side of a partition may have overwritten its result. */
+/**
+ * Formats the share of linearizable receipts. A receipt with `mayDiverge` does not count, because the other side of a
+ * partition may have overwritten its result.
+ */
 export function linearizableCell(metrics: LevelMetrics, expected: ExpectedGuarantee['guarantee']): Figure {
   const { answered, guarantees, mayDiverge = 0 } = metrics;
   if (answered === 0) return NO_FIGURE;
   const receipts = Object.values(guarantees).reduce((sum, count) => sum + count, 0);
   const remark = weakerGuarantees(metrics, expected);
-  return shareCell((guarantees.linearizable ?? 0) - mayDiverge, receipts, remark) ?? unknown('not reported');
+  return shareCell((guarantees.linearizable ?? 0) - mayDiverge, receipts, remark) ?? unknownCell('not reported');
 }
 
 function weakerGuarantees(
@@ -80,6 +86,6 @@ function weakerGuarantees(
 }
 
 /** Converts the end of an interval to a percentage. Rounding must widen the interval. */
-function bound(share: number, round: (value: number) => number): number {
+function toRoundedPercent(share: number, round: (value: number) => number): number {
   return share < 0.1 ? round(share * 1_000) / 10 : round(share * 100);
 }

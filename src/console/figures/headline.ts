@@ -1,13 +1,13 @@
 /** Summarizes the level table in one sentence. The sentence quotes the cells, so it cannot contradict them. */
 import { LEVELS, type Level } from '../../core/level.js';
-import type { LevelFigures, SideFigures } from '../figure-types.js';
+import type { LevelFigures, SideFigures } from '../level-table-types.js';
 
 export function headlineOf(sides: readonly SideFigures[], measuredAt: 'node' | 'client'): string {
   if (sides.length > 1) return partitionHeadline(sides);
   const side = sides[0]!;
   const { readLatency: one, stale } = rowAt(side, 'ONE');
   const { readLatency: quorum } = rowAt(side, 'QUORUM');
-  if (one.value === undefined) return withoutReadsAtOne(side);
+  if (one.value === undefined) return fallbackHeadline(side);
   const place = one.isEstimate === true ? 'node' : measuredAt;
   const comparison = quorum.value === undefined ? '' : `, against ${quorum.text} at QUORUM`;
   const cost = stale.value === undefined ? 'their staleness is unknown' : `${stale.text} are stale`;
@@ -15,7 +15,7 @@ export function headlineOf(sides: readonly SideFigures[], measuredAt: 'node' | '
   return `Reads at ONE take ${one.text} at the ${place}${comparison}; ${cost}${evidence}.`;
 }
 
-function withoutReadsAtOne({ nodes, levels, transactions }: SideFigures): string {
+function fallbackHeadline({ nodes, levels, transactions }: SideFigures): string {
   if (nodes.length === 0) return 'No node is reporting statistics.';
   const shares = [
     ...levels

@@ -11,7 +11,7 @@ import type { TrafficStats } from '../traffic-stats.js';
 import { withZoneNames } from '../zones.js';
 import {
   countedStaleCell,
-  estimated,
+  markAsEstimate,
   latencyCell,
   linearizableCell,
   NO_FIGURE,
@@ -19,9 +19,9 @@ import {
   sampledStaleCell,
   shareCell,
   successCell,
-  unknown,
+  unknownCell,
 } from './cells.js';
-import type { Figure, LevelFigures, LevelTable, RowFigures, SideFigures } from '../figure-types.js';
+import type { Figure, LevelFigures, LevelTable, RowFigures, SideFigures } from '../level-table-types.js';
 import { headlineOf } from './headline.js';
 import { ifEnoughSamples } from '../sample-size.js';
 
@@ -41,20 +41,20 @@ export function trafficTable(source: TableSource): LevelTable {
         sampledRowOf(
           source,
           level,
-          withPolicyRisk(source, nodes, metrics[level]),
+          withInferredMayDiverge(source, nodes, metrics[level]),
           traffic.measuredStaleness(level, nodes),
         ),
       ),
       transactions: traffic
         .transactionsOf(nodes)
-        .map(([name, calls]) => ({ name, ...transactionRowOf(withPolicyRisk(source, nodes, calls)) })),
+        .map(([name, calls]) => ({ name, ...transactionRowOf(withInferredMayDiverge(source, nodes, calls)) })),
     };
   });
   const { seconds, sampledSeconds } = traffic;
   const scope = hasCalls(sides)
     ? `at the nodes, last ${seconds} s${sampledSeconds > seconds ? ` (stale reads: ${sampledSeconds} s)` : ''}`
     : 'no traffic';
-  return { headline: headlineOf(sides, 'node'), scope: scope + silentNodes(source), sides };
+  return { headline: headlineOf(sides, 'node'), scope: scope + silentNodesSuffix(source), sides };
 }
 
 /** Describes the demo load, measured at its clients. */
@@ -63,12 +63,12 @@ export function demoTable(source: TableSource, demo: LevelStats, nowMs: number):
   const sides = perSide(source, (nodes) => {
     const { levels } = demo.summary(nowMs, { nodes, sinceMs });
     const rows = LEVELS.map((level) =>
-      rowOf(source, level, withPolicyRisk(source, nodes, levels[level]), countedStaleCell(levels[level])),
+      rowOf(source, level, withInferredMayDiverge(source, nodes, levels[level]), countedStaleCell(levels[level])),
     );
     return { levels: rows, transactions: [] };
   });
   const scope = `at the demo clients, last ${demo.summary(nowMs, { nodes: [], sinceMs }).seconds} s`;
-  return { headline: headlineOf(sides, 'client'), scope: scope + silentNodes(source), sides };
+  return { headline: headlineOf(sides, 'client'), scope: scope + silentNodesSuffix(source), sides };
 }
 
 function perSide(
@@ -94,19 +94,24 @@ function rowOf(source: TableSource, level: Level, metrics: LevelMetrics, stale?:
     readLatency: readLatency ?? estimates.readLatency ?? NO_FIGURE,
     writeLatency: latencyCell(metrics.writeLatency) ?? estimates.writeLatency ?? NO_FIGURE,
     stale:
-      stale ?? estimates.stale ?? (readLatency === undefined ? NO_FIGURE : unsampled(counterfactual.share, sampled)),
+      stale ??
+      estimates.stale ??
+      (readLatency === undefined ? NO_FIGURE : tooFewSamplesCell(counterfactual.share, sampled)),
     success: successCell(metrics) ?? estimates.success ?? NO_FIGURE,
     linearizable: linearizableCell(metrics, expectedGuarantee(level, policy?.policy ?? 'PC/EC')),
   };
 }
 
-function unsampled(share: number, sampled: number): Figure {
-  if (share === 0) return unknown('sampling is off');
-  return unknown(sampled === 0 ? 'no read sampled' : `only ${plural(sampled, 'read')} sampled`);
+function tooFewSamplesCell(share: number, sampled: number): Figure {
+  if (share === 0) return unknownCell('sampling is off');
+  return unknownCell(sampled === 0 ? 'no read sampled' : `only ${plural(sampled, 'read')} sampled`);
 }
 
-/** A side that still runs a PC policy does not set `mayDiverge`, although a side that runs PA accepts writes. */
-function withPolicyRisk(
+/**
+ * Counts all linearizable receipts of one side of a partition as `mayDiverge` if only nodes outside that side run a PA
+ * policy. Those nodes accept writes, but a node that still runs PC does not set the flag.
+ */
+function withInferredMayDiverge(
   { live }: TableSource,
   side: readonly string[] | undefined,
   metrics: LevelMetrics,
@@ -129,21 +134,24 @@ function transactionRowOf(metrics: LevelMetrics): RowFigures {
 
 type Estimates = Partial<Record<'readLatency' | 'writeLatency' | 'stale' | 'success', Figure | undefined>>;
 
-/** There are no estimates while a node is unreachable: the samples may predate the fault, and ignore the policy. */
+/**
+ * Estimates a level's figures from sampled requests. Returns none while a node is unreachable, because the samples may
+ * predate the fault and do not account for the policy.
+ */
 function estimatesOf({ live, traffic }: TableSource, level: Level): Estimates {
   if (traffic.sides.length > 1 || live.links.some(({ state }) => state !== 'alive')) return {};
   const { reads, writes } = live.counterfactual.levels[LEVELS.indexOf(level)]!;
   const latency = (sampled: typeof reads | typeof writes, remark: string): Figure | undefined => {
     const figure = ifEnoughSamples(sampled.answered, latencyCell(sampled.latency));
-    return estimated(figure && { ...figure, remark });
+    return markAsEstimate(figure && { ...figure, remark });
   };
   const [answered, asked] = [reads.answered + writes.answered, reads.asked + writes.asked];
   const stale = traffic.estimatedStaleness(level);
   return {
     readLatency: latency(reads, 'at the node'),
     writeLatency: latency(writes, 'plain writes, at the node'),
-    stale: estimated(ifEnoughSamples(stale?.sampled ?? 0, sampledStaleCell(stale))),
-    success: estimated(ifEnoughSamples(asked, shareCell(answered, asked, `${answered} of ${asked} sampled`))),
+    stale: markAsEstimate(ifEnoughSamples(stale?.sampled ?? 0, sampledStaleCell(stale))),
+    success: markAsEstimate(ifEnoughSamples(asked, shareCell(answered, asked, `${answered} of ${asked} sampled`))),
   };
 }
 
@@ -153,7 +161,7 @@ function hasCalls(sides: readonly SideFigures[]): boolean {
   );
 }
 
-function silentNodes({ live }: TableSource): string {
+function silentNodesSuffix({ live }: TableSource): string {
   const silent = live.nodes.filter(({ state }) => state === 'silent').map(({ node, address }) => node ?? address);
   return silent.length === 0 ? '' : `; no data from ${silent.join(', ')}`;
 }

@@ -5,9 +5,9 @@ import type { ReplicaComparison, ReportedCopy } from '../../core/live/replica-co
 import type { KeyReplies, KeyRequest, ReplicaView } from './key-api.js';
 import { fromValueText, previewOf, toValueText } from './value-text.js';
 
-const PAGE_KEYS = 20;
+const KEYS_PER_PAGE = 20;
 
-interface Stored {
+interface StoredValue {
   readonly value: unknown;
   readonly version: string;
   readonly expiresAtMs?: number | undefined;
@@ -21,11 +21,11 @@ export interface KeyStore {
     cursor: string | undefined,
     limit: number,
   ): Promise<{
-    readonly items: readonly (Stored & { readonly key: string })[];
+    readonly items: readonly (StoredValue & { readonly key: string })[];
     readonly nextCursor: string | undefined;
   }>;
   /** Reads at ONE. Resolves with undefined if the key has no value. */
-  get(key: string): Promise<Stored | undefined>;
+  get(key: string): Promise<StoredValue | undefined>;
   inspect(key: string): Promise<ReplicaComparison>;
   /** Resolves with the new version. Without `ttlMs`, the key keeps its expiry; 0 removes it. */
   compareAndSet(key: string, value: unknown, expect: string, ttlMs: number | undefined): Promise<string>;
@@ -35,7 +35,7 @@ export interface KeyStore {
 export async function answerKeyRequest(store: KeyStore, request: KeyRequest): Promise<KeyReplies[keyof KeyReplies]> {
   switch (request.do) {
     case 'list': {
-      const { items, nextCursor } = await store.page(request.prefix, request.cursor, PAGE_KEYS);
+      const { items, nextCursor } = await store.page(request.prefix, request.cursor, KEYS_PER_PAGE);
       return {
         items: items.map(({ key, value, expiresAtMs }) => ({ key, preview: previewOf(value), expiresAtMs })),
         nextCursor,
@@ -50,12 +50,12 @@ export async function answerKeyRequest(store: KeyStore, request: KeyRequest): Pr
       return { verdict, summary, replicas: replicas.map(replicaView) };
     }
     case 'save':
-      return written(
+      return awaitWriteReply(
         store.compareAndSet(request.key, fromValueText(request), request.expect, request.ttlMs),
         request.expect,
       );
     case 'delete':
-      return written(store.delete(request.key, request.expect), request.expect);
+      return awaitWriteReply(store.delete(request.key, request.expect), request.expect);
   }
 }
 
@@ -63,7 +63,7 @@ export async function answerKeyRequest(store: KeyStore, request: KeyRequest): Pr
  * Prefers the copy that a majority holds, because a compare-and-set is checked against a majority. Falls back to a read
  * at ONE, which older nodes support too.
  */
-async function readForEditing(store: KeyStore, key: string): Promise<Stored | undefined> {
+async function readForEditing(store: KeyStore, key: string): Promise<StoredValue | undefined> {
   const inspected = await store.inspect(key).catch(() => undefined);
   const copies = inspected?.replicas.filter(({ isLearner }) => !isLearner).map(({ copy }) => copy) ?? [];
   const reported = copies.filter((copy) => copy !== undefined);
@@ -86,7 +86,7 @@ function replicaView({ copy, ...replica }: ReplicaComparison['replicas'][number]
   };
 }
 
-async function written(write: Promise<string>, expect: string): Promise<KeyReplies['save']> {
+async function awaitWriteReply(write: Promise<string>, expect: string): Promise<KeyReplies['save']> {
   try {
     return { version: await write };
   } catch (error) {

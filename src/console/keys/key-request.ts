@@ -5,7 +5,7 @@ import type { KeyRequest } from './key-api.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Far more than any prefix, cursor or version has. */
+/** Maximum length of a prefix, cursor or version in a request. Valid ones are far shorter. */
 const FIELD_LENGTH_MAX = 16 * 1024;
 
 /** Throws INVALID_ARGUMENT if the body is invalid. */
@@ -17,32 +17,32 @@ export function parseKeyRequest(body: unknown): KeyRequest {
       return { do: 'list', prefix: optionalText(fields, 'prefix') ?? '', cursor: optionalText(fields, 'cursor') };
     case 'read':
     case 'inspect':
-      return { do: fields['do'], key: keyIn(fields) };
+      return { do: fields['do'], key: parseKeyField(fields) };
     case 'delete':
-      return { do: 'delete', key: keyIn(fields), expect: expectIn(fields) };
+      return { do: 'delete', key: parseKeyField(fields), expect: parseExpectField(fields) };
     case 'save':
-      return saveRequest(fields);
+      return parseSaveRequest(fields);
     default:
       return refuse('"do" must be list, read, inspect, save or delete');
   }
 }
 
-function saveRequest(fields: Fields): KeyRequest {
+function parseSaveRequest(fields: Fields): KeyRequest {
   const { format, text, ttlMs } = fields;
   if (format !== 'text' && format !== 'json' && format !== 'bytes')
     return refuse('"format" must be text, json or bytes');
   if (typeof text !== 'string') return refuse('"text" must be a string');
   if (ttlMs !== undefined && (typeof ttlMs !== 'number' || !isTtl(ttlMs)))
     return refuse('the TTL must be a whole number of milliseconds, from 0 to 100 years');
-  return { do: 'save', key: keyIn(fields), expect: expectIn(fields), format, text, ttlMs };
+  return { do: 'save', key: parseKeyField(fields), expect: parseExpectField(fields), format, text, ttlMs };
 }
 
-function keyIn({ key }: Fields): string {
+function parseKeyField({ key }: Fields): string {
   const problem = keyProblem(key);
   return problem === undefined ? (key as string) : refuse(problem);
 }
 
-function expectIn(fields: Fields): string {
+function parseExpectField(fields: Fields): string {
   return optionalText(fields, 'expect') ?? refuse('"expect" must be the version that was read');
 }
 

@@ -6,7 +6,10 @@ import { JsonSizeBudget, toJson, valueFromJsonText } from '../../core/values/jso
 import type { ValueText } from './key-api.js';
 
 const PREVIEW_LENGTH = 200;
-/** Lower than the limit for one value, because a page converts many values. */
+/**
+ * Maximum size of the JSON generated for one preview. Lower than the limit for an opened value, because a page of keys
+ * needs many previews.
+ */
 const PREVIEWED_JSON_MAX = 8 * 1024 * 1024;
 /** Longer JSON is not indented, because indentation can multiply its size. */
 const INDENTED_LENGTH_MAX = 20_000;

@@ -1,14 +1,14 @@
 /** Browser client for the console's HTTP API. */
-import type { ConsoleView, Control, SecondView } from '../api.js';
+import type { ConsoleView, Control, ChartSample } from '../api.js';
 import type { KeyReplies, KeyRequest } from '../keys/key-api.js';
-import type { Source } from './source-switch.js';
+import type { MetricsSource } from './source-switch.js';
 
 const TOKEN_HEADER = 'x-fulcrum-token';
-const TOKEN_KEPT_AS = 'fulcrum-token';
+const TOKEN_STORAGE_KEY = 'fulcrum-token';
 
 interface Listener {
   view(view: ConsoleView): void;
-  seconds(source: Source, seconds: readonly SecondView[]): void;
+  seconds(source: MetricsSource, seconds: readonly ChartSample[]): void;
   /** Called when the event stream connects or disconnects. */
   connected(isConnected: boolean): void;
   notice(text: string): void;
@@ -24,8 +24,8 @@ export function subscribeToConsole(listener: Listener): void {
     source.addEventListener(name, (event: MessageEvent<string>) => use(JSON.parse(event.data)));
   };
   on('view', (data) => listener.view(data as ConsoleView));
-  on('seconds', (data) => listener.seconds('demo', data as SecondView[]));
-  on('traffic', (data) => listener.seconds('traffic', data as SecondView[]));
+  on('seconds', (data) => listener.seconds('demo', data as ChartSample[]));
+  on('traffic', (data) => listener.seconds('traffic', data as ChartSample[]));
   on('notice', (data) => {
     source.close();
     listener.notice((data as { readonly text: string }).text);
@@ -35,14 +35,14 @@ export function subscribeToConsole(listener: Listener): void {
 }
 
 /** Moves the token from the URL fragment to session storage, which hides it from the address bar. */
-export function takeToken(): void {
+export function storeTokenFromUrl(): void {
   // A restarted console's URL differs only in its fragment, and opening such a URL does not reload the page.
   addEventListener('hashchange', () => {
     if (tokenInUrl() !== undefined) location.reload();
   });
   const given = tokenInUrl();
   if (given === undefined) return;
-  sessionStorage.setItem(TOKEN_KEPT_AS, given);
+  sessionStorage.setItem(TOKEN_STORAGE_KEY, given);
   history.replaceState(null, '', location.pathname);
 }
 
@@ -51,30 +51,33 @@ function tokenInUrl(): string | undefined {
 }
 
 export function hasToken(): boolean {
-  return sessionStorage.getItem(TOKEN_KEPT_AS) !== null;
+  return sessionStorage.getItem(TOKEN_STORAGE_KEY) !== null;
 }
 
 /** Sends an operator action. Rejects with a message suitable for display. */
-export async function control(what: Control): Promise<void> {
+export async function sendControl(what: Control): Promise<void> {
   // `keepalive` delivers the request even if the page is closing.
-  await call('/api/control', { method: 'POST', body: JSON.stringify(what), keepalive: true });
+  await fetchApi('/api/control', { method: 'POST', body: JSON.stringify(what), keepalive: true });
 }
 
-export function askKeys<R extends KeyRequest>(request: R): Promise<KeyReplies[R['do']]> {
-  return call('/api/keys', { method: 'POST', body: JSON.stringify(request) });
+export function sendKeyRequest<R extends KeyRequest>(request: R): Promise<KeyReplies[R['do']]> {
+  return fetchApi('/api/keys', { method: 'POST', body: JSON.stringify(request) });
 }
 
 /** Fetches the state with the keys and values that the event stream hides. */
 export function fetchState(): Promise<ConsoleView> {
-  return call('/api/state', {});
+  return fetchApi('/api/state', {});
 }
 
 export function errorText(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-async function call<T>(path: string, request: RequestInit): Promise<T> {
-  const headers = { 'content-type': 'application/json', [TOKEN_HEADER]: sessionStorage.getItem(TOKEN_KEPT_AS) ?? '' };
+async function fetchApi<T>(path: string, request: RequestInit): Promise<T> {
+  const headers = {
+    'content-type': 'application/json',
+    [TOKEN_HEADER]: sessionStorage.getItem(TOKEN_STORAGE_KEY) ?? '',
+  };
   const answer = await fetch(path, { ...request, headers }).catch((cause: unknown) => {
     throw new Error('The console did not respond, so the outcome is unknown. Check that it is still running.', {
       cause,

@@ -1,23 +1,23 @@
 /** Converts per-second statistics to chart series, leaving gaps for unmeasured periods. */
 import type { Level } from '../../core/level.js';
-import type { LevelMetrics, SecondView } from '../api.js';
+import type { LevelMetrics, ChartSample } from '../api.js';
 
 /** Samples are about one second apart. An interval longer than this means that measurement was paused. */
-const GAP_FROM_MS = 2_500;
+const GAP_THRESHOLD_MS = 2_500;
 
 type Column = (number | null)[];
 
 /** Returns timestamps in Unix seconds, and one column per level and metric. Missing values are null. */
 export function columnsOf(
-  seconds: readonly SecondView[],
+  seconds: readonly ChartSample[],
   levels: readonly Level[],
   reads: readonly ((figures: LevelMetrics) => number | undefined)[],
-  select: (second: SecondView) => SecondView['levels'] | undefined = (second) => second.levels,
+  select: (second: ChartSample) => ChartSample['levels'] | undefined = (second) => second.levels,
 ): { readonly times: number[]; readonly columns: Column[] } {
   const rows = seconds.flatMap((second, index) => {
     const before = seconds[index - 1];
     // Insert an empty sample to break the line at a gap.
-    const isAfterGap = before !== undefined && second.atMs - before.atMs > GAP_FROM_MS;
+    const isAfterGap = before !== undefined && second.atMs - before.atMs > GAP_THRESHOLD_MS;
     const row = { atMs: second.atMs, levels: select(second) };
     return isAfterGap ? [{ atMs: before.atMs + 1, levels: undefined }, row] : [row];
   });

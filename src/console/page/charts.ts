@@ -1,11 +1,11 @@
 /** Charts of the last two minutes per consistency level, with faults shaded and labelled. */
 import type uPlotType from 'uplot';
 import type { Level } from '../../core/level.js';
-import type { ConsoleView, FaultView, LevelMetrics, SecondView } from '../api.js';
-import { byId, el, set, setText } from './dom.js';
+import type { ConsoleView, FaultView, LevelMetrics, ChartSample } from '../api.js';
+import { byId, el, setAttributes, setText } from './dom.js';
 import { milliseconds, share } from './format.js';
 import { columnsOf, isolatedPoints, staleShareOf } from './chart-series.js';
-import type { Source } from './source-switch.js';
+import type { MetricsSource } from './source-switch.js';
 
 /** Global defined by the /uplot.js script. */
 declare const uPlot: typeof uPlotType;
@@ -14,9 +14,9 @@ const LEVELS: readonly Level[] = ['ONE', 'QUORUM', 'ALL'];
 const DASHES: Readonly<Record<Level, number[]>> = { ONE: [2, 3], QUORUM: [], ALL: [9, 4] };
 const SHOWN_SECONDS = 120;
 /** Ticks of the time axis, in seconds ago. */
-const MOMENTS = [120, 60, 0];
+const TIME_TICKS_SECONDS = [120, 60, 0];
 const AXIS_WIDTH = 56;
-const RIGHT = 16;
+const RIGHT_PADDING_PX = 16;
 /** The bottom of the logarithmic axis. */
 const LATENCY_MS_MIN = 0.001;
 
@@ -24,33 +24,33 @@ const LATENCY_MS_MIN = 0.001;
 // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
 const LOGARITHMIC = 3 as uPlotType.Scale.Distr;
 
-type Read = (figures: LevelMetrics) => number | undefined;
+type MetricSelector = (figures: LevelMetrics) => number | undefined;
 
-interface Kind {
+interface ChartSpec {
   readonly target: string;
   readonly height: number;
-  readonly lines: readonly Read[];
+  readonly lines: readonly MetricSelector[];
   /** Selects the requests to chart. Default: those of all nodes. */
-  readonly select?: (second: SecondView) => SecondView['levels'] | undefined;
+  readonly select?: (second: ChartSample) => ChartSample['levels'] | undefined;
   readonly scale: uPlotType.Scale;
   readonly label: (value: number) => string;
   /** Default: zero, half and the top of the axis. */
   readonly ticks?: readonly number[];
 }
 
-const RATE_CHART: Omit<Kind, 'target' | 'lines'> = {
+const RATE_CHART: Omit<ChartSpec, 'target' | 'lines'> = {
   height: 104,
   scale: { range: (_, __, max) => [0, roundedUp(Math.max(10, max || 0))] },
   label: (value) => value.toLocaleString('en', { notation: 'compact' }),
 };
-const SHARE_CHART: Omit<Kind, 'target' | 'lines'> = {
+const SHARE_CHART: Omit<ChartSpec, 'target' | 'lines'> = {
   height: 104,
   scale: { range: [-0.02, 1.02] },
   label: (value) => `${Math.round(value * 100)} %`,
   ticks: [0, 0.5, 1],
 };
-const successRate: Read = ({ answered, failed }) => share(answered, answered + failed);
-const KINDS: readonly Kind[] = [
+const successRate: MetricSelector = ({ answered, failed }) => share(answered, answered + failed);
+const CHART_SPECS: readonly ChartSpec[] = [
   {
     target: 'chart-latency',
     height: 150,
@@ -75,70 +75,76 @@ const KINDS: readonly Kind[] = [
 ];
 
 export class Charts {
-  readonly #seconds: Record<Source, SecondView[]> = { traffic: [], demo: [] };
-  #source: Source = 'traffic';
+  readonly #samplesBySource: Record<MetricsSource, ChartSample[]> = { traffic: [], demo: [] };
+  #source: MetricsSource = 'traffic';
   #faults: readonly FaultView[] = [];
   #plots: uPlotType[] = [];
   readonly #timeline = byId('timeline');
   /** Server time minus browser time. Lets the charts scroll between updates, even if the clocks differ. */
-  #offsetMs = 0;
+  #serverClockOffsetMs = 0;
 
   constructor() {
     byId('legend').append(
       ...LEVELS.map((level) => el('span', { class: `key level-${level}` }, el('i', { class: `dash-${level}` }), level)),
     );
-    this.#make();
+    this.#createPlots();
     const observer = new ResizeObserver(() => this.#resize());
-    for (const { target } of KINDS) observer.observe(byId(target));
+    for (const { target } of CHART_SPECS) observer.observe(byId(target));
   }
 
   /** Rebuilds the charts with the current theme's colours. */
   restyle(): void {
     for (const plot of this.#plots) plot.destroy();
-    this.#make();
+    this.#createPlots();
     this.#draw();
   }
 
-  add(source: Source, seconds: readonly SecondView[]): void {
-    const known = this.#seconds[source];
+  add(source: MetricsSource, seconds: readonly ChartSample[]): void {
+    const known = this.#samplesBySource[source];
     const last = known.at(-1)?.atMs ?? 0;
-    this.#seconds[source] = [...known, ...seconds.filter(({ atMs }) => atMs > last)].slice(-2 * SHOWN_SECONDS);
+    this.#samplesBySource[source] = [...known, ...seconds.filter(({ atMs }) => atMs > last)].slice(-2 * SHOWN_SECONDS);
   }
 
-  show({ faults, nowMs }: ConsoleView, source: Source): void {
-    this.#offsetMs = nowMs - Date.now();
+  show({ faults, nowMs }: ConsoleView, source: MetricsSource): void {
+    this.#serverClockOffsetMs = nowMs - Date.now();
     this.#faults = faults;
     this.#source = source;
-    const hasPartition = this.#seconds[source].some(
+    const hasPartition = this.#samplesBySource[source].some(
       ({ atMs, partition }) => partition !== undefined && nowMs - atMs < SHOWN_SECONDS * 1_000,
     );
-    set(byId('chart-cut-off').parentElement!, { hidden: !hasPartition });
-    set(byId('chart-scans').parentElement!, { hidden: source === 'demo' });
+    setAttributes(byId('chart-cut-off').parentElement!, { hidden: !hasPartition });
+    setAttributes(byId('chart-scans').parentElement!, { hidden: source === 'demo' });
     setText(byId('success-caption'), hasPartition ? 'Success, largest side' : 'Success rate');
     setText(byId('latency-place'), source === 'demo' ? 'clients' : 'nodes');
     this.#draw();
   }
 
-  #make(): void {
-    this.#plots = KINDS.map((kind) => {
+  #createPlots(): void {
+    this.#plots = CHART_SPECS.map((kind) => {
       const target = byId(kind.target);
       return new uPlot(this.#options(kind, target.clientWidth), [[]] as unknown as uPlotType.AlignedData, target);
     });
   }
 
-  #options({ lines, scale, height, label, ticks }: Kind, width: number): uPlotType.Options {
+  #options({ lines, scale, height, label, ticks }: ChartSpec, width: number): uPlotType.Options {
     const axis = { stroke: colour('--muted'), grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false } };
     const font = `11px ${getComputedStyle(document.body).fontFamily}`;
     const isPair = lines.length === 2;
     return {
       width,
       height,
-      padding: [6, RIGHT, 0, 0],
+      padding: [6, RIGHT_PADDING_PX, 0, 0],
       legend: { show: false },
       cursor: { sync: { key: 'levels' }, drag: { x: false, y: false }, points: { show: false } },
       scales: { x: { range: () => this.#range() }, y: scale },
       axes: [
-        { ...axis, font, size: 22, splits: () => this.#moments(), values: () => MOMENTS.map(momentText) },
+        {
+          ...axis,
+          font,
+          size: 22,
+          splits: () => this.#timeTicks(),
+          values: () => TIME_TICKS_SECONDS.map(timeTickLabel),
+        },
         {
           ...axis,
           font,
@@ -175,15 +181,15 @@ export class Charts {
   }
 
   #draw(): void {
-    for (const [index, { lines, select }] of KINDS.entries()) {
-      const { times, columns } = columnsOf(this.#seconds[this.#source], LEVELS, lines, select);
+    for (const [index, { lines, select }] of CHART_SPECS.entries()) {
+      const { times, columns } = columnsOf(this.#samplesBySource[this.#source], LEVELS, lines, select);
       this.#plots[index]?.setData([times, ...columns] as uPlotType.AlignedData);
     }
     this.#drawTimeline();
   }
 
   #resize(): void {
-    for (const [index, { target, height }] of KINDS.entries()) {
+    for (const [index, { target, height }] of CHART_SPECS.entries()) {
       const width = byId(target).clientWidth;
       if (width > 0) this.#plots[index]?.setSize({ width, height });
     }
@@ -191,13 +197,13 @@ export class Charts {
   }
 
   #range(): [number, number] {
-    const now = (Date.now() + this.#offsetMs) / 1_000;
+    const now = (Date.now() + this.#serverClockOffsetMs) / 1_000;
     return [now - SHOWN_SECONDS, now];
   }
 
-  #moments(): number[] {
+  #timeTicks(): number[] {
     const [, now] = this.#range();
-    return MOMENTS.map((before) => now - before);
+    return TIME_TICKS_SECONDS.map((before) => now - before);
   }
 
   #drawFaults(plot: uPlotType): void {
@@ -243,7 +249,7 @@ function roundedUp(value: number): number {
   return Math.ceil(value / unit) * unit;
 }
 
-function momentText(before: number): string {
+function timeTickLabel(before: number): string {
   return before === 0 ? 'now' : `−${before} s`;
 }
 

@@ -1,7 +1,7 @@
 import { el } from './dom.js';
 
 /** Asks the user to confirm an action in a modal dialog. Escape cancels it. */
-export function confirmed(question: string, action: string): Promise<boolean> {
+export function askConfirmation(question: string, action: string): Promise<boolean> {
   const choices = el(
     'form',
     { method: 'dialog', class: 'fields' },

@@ -3,7 +3,7 @@
 type Attributes = Readonly<Record<string, string | number | boolean | undefined>>;
 type Child = Node | string | undefined;
 
-const SVG = 'http://www.w3.org/2000/svg';
+const SVG_NAMESPACE = 'http://www.w3.org/2000/svg';
 
 /** Returns the element with this id. Throws unless it is an instance of `kind` (HTMLElement by default). */
 export function byId(id: string): HTMLElement;
@@ -27,10 +27,10 @@ export function svg<K extends keyof SVGElementTagNameMap>(
   attributes: Attributes = {},
   ...children: readonly Child[]
 ): SVGElementTagNameMap[K] {
-  return populate(document.createElementNS(SVG, name), attributes, children);
+  return populate(document.createElementNS(SVG_NAMESPACE, name), attributes, children);
 }
 
-export function set(element: Element, attributes: Attributes): void {
+export function setAttributes(element: Element, attributes: Attributes): void {
   for (const [name, value] of Object.entries(attributes)) {
     if (value === undefined || value === false) element.removeAttribute(name);
     else element.setAttribute(name, value === true ? '' : String(value));
@@ -57,7 +57,7 @@ export function button(label: string, act: () => void, attributes: Attributes = 
 }
 
 /** Makes an SVG element respond to click, Enter and Space like a button. */
-export function pressable(element: SVGElement, act: () => void): void {
+export function makePressable(element: SVGElement, act: () => void): void {
   element.addEventListener('click', act);
   element.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return;
@@ -67,7 +67,7 @@ export function pressable(element: SVGElement, act: () => void): void {
 }
 
 function populate<E extends Element>(element: E, attributes: Attributes, children: readonly Child[]): E {
-  set(element, attributes);
+  setAttributes(element, attributes);
   element.append(...children.filter((child) => child !== undefined));
   return element;
 }

@@ -1,45 +1,53 @@
 /** Page header: a one-line health summary and the heal button. */
 import type { ConsoleView, NodeView } from '../api.js';
-import { byId, setText, set } from './dom.js';
+import { byId, setText, setAttributes } from './dom.js';
 import { plural } from './format.js';
 
 export class HealthSummary {
-  readonly #where = byId('where');
-  readonly #health = byId('health');
-  readonly #heal = byId('heal', HTMLButtonElement);
+  readonly #clusterLabel = byId('where');
+  readonly #healthLabel = byId('health');
+  readonly #healButton = byId('heal', HTMLButtonElement);
   #isConnected = false;
 
   show(view: ConsoleView): void {
     const { cluster, nodes, zones } = view;
     const inZones = zones.length === 0 ? '' : ` in ${plural(zones.length, 'zone')}`;
     const size = `${plural(nodes.length, 'node')}${inZones} · ${plural(cluster.replicas, 'replica')} per key`;
-    setText(this.#where, `${cluster.name} · ${cluster.canMonitor ? size : 'monitoring needs the admin permission'}`);
-    this.#say(problemOf(view));
-    set(this.#heal, { hidden: !cluster.canKill || faultsNow(view).length === 0 });
+    setText(
+      this.#clusterLabel,
+      `${cluster.name} · ${cluster.canMonitor ? size : 'monitoring needs the admin permission'}`,
+    );
+    this.#showHealth(problemOf(view));
+    setAttributes(this.#healButton, { hidden: !cluster.canKill || activeFaultLabels(view).length === 0 });
   }
 
   connected(isConnected: boolean): void {
     this.#isConnected = isConnected;
-    if (!isConnected) this.#say(undefined);
+    if (!isConnected) this.#showHealth(undefined);
   }
 
-  #say(problem: string | undefined): void {
-    setText(this.#health, this.#isConnected ? (problem ?? 'Healthy') : 'Disconnected from the console. Reconnecting …');
-    set(this.#health, { class: `health ${this.#isConnected && problem === undefined ? 'good' : 'bad'}` });
+  #showHealth(problem: string | undefined): void {
+    setText(
+      this.#healthLabel,
+      this.#isConnected ? (problem ?? 'Healthy') : 'Disconnected from the console. Reconnecting …',
+    );
+    setAttributes(this.#healthLabel, {
+      class: `health ${this.#isConnected && problem === undefined ? 'good' : 'bad'}`,
+    });
   }
 }
 
 /** Summarizes the current problems, injected faults first. Returns undefined if the cluster is healthy. */
 function problemOf(view: ConsoleView): string | undefined {
   const { cluster, nodes, links, sides } = view;
-  const partition = sides.length > 1 ? faultsNow(view).find((label) => label.includes(' | ')) : undefined;
+  const partition = sides.length > 1 ? activeFaultLabels(view).find((label) => label.includes(' | ')) : undefined;
   // During a partition, unready nodes and lost links are expected, so they are not listed.
   const isUnhealthy = ({ state }: NodeView): boolean =>
     ['silent', 'starting', 'learning', 'joining'].includes(state) || (state === 'not-ready' && partition === undefined);
   const isUp = (id: string): boolean => nodes.some((node) => node.id === id && node.state === 'up');
   const lost = links.filter(({ a, b, state }) => state === 'lost' && isUp(a) && isUp(b));
   const parts = [
-    ...faultsNow(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
+    ...activeFaultLabels(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
     ...(cluster.policyDiffers && !cluster.settling ? ['The nodes disagree on the policy'] : []),
     ...nodes.filter(isUnhealthy).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
     ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} cannot reach each other`) : []),
@@ -48,6 +56,6 @@ function problemOf(view: ConsoleView): string | undefined {
   return parts.slice(0, 3).join(' · ') + (parts.length > 3 ? ` and ${parts.length - 3} more` : '');
 }
 
-function faultsNow({ faults }: ConsoleView): string[] {
+function activeFaultLabels({ faults }: ConsoleView): string[] {
   return faults.filter(({ kind, toMs }) => kind === 'fault' && toMs === undefined).map(({ label }) => label);
 }

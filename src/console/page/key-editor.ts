@@ -1,13 +1,16 @@
 /** Edits one key. Saving and deleting succeed only if the key still has the version that was loaded. */
 import type { ValueText } from '../keys/key-api.js';
-import { askKeys, errorText } from './api-client.js';
-import { confirmed } from './confirm.js';
-import { byId, set, setText } from './dom.js';
+import { sendKeyRequest, errorText } from './api-client.js';
+import { askConfirmation } from './confirm.js';
+import { byId, setAttributes, setText } from './dom.js';
 import type { ReplicaList } from './replica-list.js';
 
 const ABSENT = 'absent';
 
-/** One opening of the editor. Replies that belong to an earlier one are not shown. */
+/**
+ * The key being edited and its loaded version. Opening a key creates a new draft, and replies for an earlier draft are
+ * not shown.
+ */
 interface Draft {
   /** Undefined for a new key. */
   key: string | undefined;
@@ -17,10 +20,10 @@ interface Draft {
 export class KeyEditor {
   readonly #root = byId('key-detail');
   readonly #form = byId('key-editor', HTMLFormElement);
-  readonly #name = byId('key-name', HTMLInputElement);
-  readonly #value = byId('key-value', HTMLTextAreaElement);
-  readonly #format = byId('key-format', HTMLSelectElement);
-  readonly #ttl = byId('key-ttl', HTMLInputElement);
+  readonly #nameInput = byId('key-name', HTMLInputElement);
+  readonly #valueInput = byId('key-value', HTMLTextAreaElement);
+  readonly #formatSelect = byId('key-format', HTMLSelectElement);
+  readonly #ttlInput = byId('key-ttl', HTMLInputElement);
   #draft: Draft = { key: undefined, version: ABSENT };
 
   constructor(
@@ -34,7 +37,7 @@ export class KeyEditor {
     byId('key-reload').addEventListener('click', () => void this.#run((draft) => this.#load(draft)));
     byId('key-delete').addEventListener('click', () => void this.#run((draft) => this.#delete(draft)));
     byId('key-close').addEventListener('click', () => {
-      set(this.#root, { hidden: true });
+      setAttributes(this.#root, { hidden: true });
       replicas.follow(undefined);
     });
   }
@@ -45,26 +48,26 @@ export class KeyEditor {
     this.#form.reset();
     this.replicas.follow(key);
     this.#show('idle', '');
-    set(this.#root, { hidden: false });
+    setAttributes(this.#root, { hidden: false });
     this.#root.scrollIntoView({ block: 'nearest' });
-    if (key === undefined) this.#name.focus();
+    if (key === undefined) this.#nameInput.focus();
     else void this.#run((draft) => this.#load(draft));
   }
 
   async #load(draft: Draft): Promise<string> {
-    const { format, text, version } = await askKeys({ do: 'read', key: draft.key! });
+    const { format, text, version } = await sendKeyRequest({ do: 'read', key: draft.key! });
     draft.version = version;
-    if (draft === this.#draft) [this.#format.value, this.#value.value] = [format, text];
+    if (draft === this.#draft) [this.#formatSelect.value, this.#valueInput.value] = [format, text];
     return version === ABSENT ? 'The key has no value.' : '';
   }
 
   async #save(draft: Draft): Promise<string> {
-    const key = draft.key ?? this.#name.value;
-    const value = { format: this.#format.value as ValueText['format'], text: this.#value.value };
-    const ttlMs = this.#ttl.value === '' ? undefined : Math.ceil(this.#ttl.valueAsNumber * 1_000);
-    const { version } = await askKeys({ do: 'save', key, expect: draft.version, ...value, ttlMs });
+    const key = draft.key ?? this.#nameInput.value;
+    const value = { format: this.#formatSelect.value as ValueText['format'], text: this.#valueInput.value };
+    const ttlMs = this.#ttlInput.value === '' ? undefined : Math.ceil(this.#ttlInput.valueAsNumber * 1_000);
+    const { version } = await sendKeyRequest({ do: 'save', key, expect: draft.version, ...value, ttlMs });
     if (draft === this.#draft) {
-      this.#ttl.value = '';
+      this.#ttlInput.value = '';
       if (draft.key === undefined) this.replicas.follow(key);
     }
     Object.assign(draft, { key, version });
@@ -73,8 +76,8 @@ export class KeyEditor {
   }
 
   async #delete(draft: Draft): Promise<string> {
-    if (!(await confirmed(`Delete ${draft.key!}? This cannot be undone.`, 'Delete key'))) return '';
-    await askKeys({ do: 'delete', key: draft.key!, expect: draft.version });
+    if (!(await askConfirmation(`Delete ${draft.key!}? This cannot be undone.`, 'Delete key'))) return '';
+    await sendKeyRequest({ do: 'delete', key: draft.key!, expect: draft.version });
     draft.version = ABSENT;
     this.written();
     return 'Deleted.';
@@ -95,11 +98,11 @@ export class KeyEditor {
   #show(state: 'idle' | 'busy' | 'failed', status: string): void {
     const { key, version } = this.#draft;
     setText(byId('key-title'), key ?? 'New key');
-    set(this.#name, { hidden: key !== undefined });
-    set(byId('key-fields'), { disabled: state === 'busy' });
-    set(byId('key-reload'), { hidden: key === undefined });
-    set(byId('key-delete'), { hidden: version === ABSENT });
-    set(byId('key-status'), { class: state === 'failed' ? 'problem' : 'hint' });
+    setAttributes(this.#nameInput, { hidden: key !== undefined });
+    setAttributes(byId('key-fields'), { disabled: state === 'busy' });
+    setAttributes(byId('key-reload'), { hidden: key === undefined });
+    setAttributes(byId('key-delete'), { hidden: version === ABSENT });
+    setAttributes(byId('key-status'), { class: state === 'failed' ? 'problem' : 'hint' });
     setText(byId('key-status'), status);
   }
 }

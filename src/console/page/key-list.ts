@@ -1,15 +1,15 @@
 /** The key browser's list: one page of the keys with a prefix. */
 import type { NodeView } from '../api.js';
 import type { KeyRow } from '../keys/key-api.js';
-import { askKeys, errorText } from './api-client.js';
-import { button, byId, el, set, setText } from './dom.js';
+import { sendKeyRequest, errorText } from './api-client.js';
+import { button, byId, el, setAttributes, setText } from './dom.js';
 import { duration, plural } from './format.js';
 
 export class KeyList {
   readonly #rows = byId('key-rows');
   readonly #status = byId('key-page');
-  readonly #previous = byId('key-previous');
-  readonly #next = byId('key-next');
+  readonly #previousButton = byId('key-previous');
+  readonly #nextButton = byId('key-next');
   #prefix = '';
   /** The cursors that led to the current page. Empty on the first page. */
   #cursors: readonly string[] = [];
@@ -17,7 +17,7 @@ export class KeyList {
   #items: readonly KeyRow[] = [];
   #nowMs = Date.now();
   /** Counts requests, so that a late reply cannot replace a newer one. */
-  #requests = 0;
+  #latestRequestId = 0;
   #isLoading = false;
   #clusterState = '';
 
@@ -29,8 +29,8 @@ export class KeyList {
       this.#prefix = field.value;
       void this.load([]);
     });
-    this.#previous.addEventListener('click', () => void this.load(this.#cursors.slice(0, -1)));
-    this.#next.addEventListener('click', () => void this.load([...this.#cursors, this.#nextCursor!]));
+    this.#previousButton.addEventListener('click', () => void this.load(this.#cursors.slice(0, -1)));
+    this.#nextButton.addEventListener('click', () => void this.load([...this.#cursors, this.#nextCursor!]));
   }
 
   /** Reloads the current page if the nodes' key counts or states have changed. An idle cluster is not scanned. */
@@ -43,19 +43,19 @@ export class KeyList {
 
   /** Loads a page, by default the current one. Shows an error instead of rejecting. */
   async load(cursors = this.#cursors): Promise<void> {
-    const request = (this.#requests += 1);
+    const request = (this.#latestRequestId += 1);
     this.#isLoading = true;
-    const page = await askKeys({ do: 'list', prefix: this.#prefix, cursor: cursors.at(-1) }).catch(errorText);
-    if (request !== this.#requests) return;
+    const page = await sendKeyRequest({ do: 'list', prefix: this.#prefix, cursor: cursors.at(-1) }).catch(errorText);
+    if (request !== this.#latestRequestId) return;
     this.#isLoading = false;
     const hasFailed = typeof page === 'string';
     this.#cursors = cursors;
     this.#nextCursor = hasFailed ? undefined : page.nextCursor;
     this.#showItems(hasFailed ? [] : page.items);
     this.showTtls(this.#nowMs);
-    set(this.#previous, { disabled: cursors.length === 0 });
-    set(this.#next, { disabled: this.#nextCursor === undefined });
-    set(this.#status, { class: hasFailed ? 'problem' : 'hint' });
+    setAttributes(this.#previousButton, { disabled: cursors.length === 0 });
+    setAttributes(this.#nextButton, { disabled: this.#nextCursor === undefined });
+    setAttributes(this.#status, { class: hasFailed ? 'problem' : 'hint' });
     setText(this.#status, hasFailed ? page : `Page ${cursors.length + 1}: ${plural(this.#items.length, 'key')}`);
   }
 

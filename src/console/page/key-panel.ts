@@ -1,7 +1,7 @@
 /** The key browser: a list of keys, and an editor with the replica view of the open key. */
 import type { ConsoleView } from '../api.js';
 import { hasToken } from './api-client.js';
-import { byId, set } from './dom.js';
+import { byId, setAttributes } from './dom.js';
 import { KeyEditor } from './key-editor.js';
 import { KeyList } from './key-list.js';
 import { ReplicaList } from './replica-list.js';
@@ -13,8 +13,8 @@ export class KeyPanel {
 
   start(): void {
     byId('key-new').addEventListener('click', () => this.#editor.open(undefined));
-    set(byId('keys-locked'), { hidden: hasToken() });
-    set(byId('key-browser'), { hidden: !hasToken() });
+    setAttributes(byId('keys-locked'), { hidden: hasToken() });
+    setAttributes(byId('key-browser'), { hidden: !hasToken() });
     if (hasToken()) void this.#list.load();
   }
 

@@ -1,11 +1,11 @@
 /** Table that compares the consistency levels by latency, staleness and success rate, on shared axes. */
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, CounterfactualView, ExpectedGuarantee, LevelMetrics, PerLevel } from '../api.js';
-import type { RowFigures, SideFigures } from '../figure-types.js';
+import type { RowFigures, SideFigures } from '../level-table-types.js';
 import { byId, el, setChildren, setText } from './dom.js';
 import { milliseconds, percent, plural } from './format.js';
 import { latencyPosition, Meter } from './meter.js';
-import type { Source } from './source-switch.js';
+import type { MetricsSource } from './source-switch.js';
 
 const LEVELS: readonly Level[] = ['ONE', 'QUORUM', 'ALL'];
 const COLUMNS = [
@@ -20,12 +20,12 @@ const TICKS = {
   share: { '0 %': 0, '100 %': 1 },
 };
 
-export class Levels {
+export class LevelTablePanel {
   /** The rows of each side of a partition. */
   #rows: readonly (readonly Row[])[] = [];
-  #layout = '';
+  #renderedLayoutJson = '';
 
-  show(view: ConsoleView, source: Source): void {
+  show(view: ConsoleView, source: MetricsSource): void {
     const { figures, promises, levels } = source === 'demo' ? view : view.traffic;
     this.#layOut(figures.sides, source);
     for (const [side, { levels: byLevel, transactions }] of figures.sides.entries())
@@ -35,7 +35,7 @@ export class Levels {
     setText(byId('trade-off'), figures.headline);
     setChildren(
       byId('levels-why'),
-      [...reasonsIn(promises)].map(([reason, affected]) => listItem(affected.join(', '), reason)),
+      [...groupLevelsByReason(promises)].map(([reason, affected]) => listItem(affected.join(', '), reason)),
     );
     setChildren(
       byId('levels-details'),
@@ -43,10 +43,10 @@ export class Levels {
     );
   }
 
-  #layOut(sides: readonly SideFigures[], source: Source): void {
+  #layOut(sides: readonly SideFigures[], source: MetricsSource): void {
     const layout = JSON.stringify([source, sides.map((side) => [side.name, rowNames(side)])]);
-    if (layout === this.#layout) return;
-    this.#layout = layout;
+    if (layout === this.#renderedLayoutJson) return;
+    this.#renderedLayoutJson = layout;
     const place = source === 'demo' ? 'client' : 'node';
     const captions = COLUMNS.map(({ kind, caption }) => (kind === 'latency' ? `${place} ${caption}` : caption));
     this.#rows = sides.map((side) => rowNames(side).map((name) => new Row(name, captions)));
@@ -79,8 +79,8 @@ function rowNames({ transactions }: SideFigures): RowName[] {
 
 class Row {
   readonly root;
-  readonly #copies = el('small');
-  readonly #rate = el('small', { class: 'rate' });
+  readonly #copiesLabel = el('small');
+  readonly #rateLabel = el('small', { class: 'rate' });
   readonly #meters: readonly Meter[];
   readonly #level: Level;
 
@@ -91,21 +91,21 @@ class Row {
     this.root = el(
       'div',
       { class: `row level-${this.#level}`, role: 'row', 'data-level': title },
-      el('span', { class: 'level', role: 'rowheader' }, el('strong', {}, title), this.#copies, this.#rate),
+      el('span', { class: 'level', role: 'rowheader' }, el('strong', {}, title), this.#copiesLabel, this.#rateLabel),
       ...this.#meters.map(({ root }) => root),
     );
   }
 
   show(figures: RowFigures, replicas: number): void {
     const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.#level];
-    setText(this.#copies, `${needed} of ${replicas} copies`);
-    setText(this.#rate, figures.rate.replace(', ', '\n'));
+    setText(this.#copiesLabel, `${needed} of ${replicas} copies`);
+    setText(this.#rateLabel, figures.rate.replace(', ', '\n'));
     for (const [index, { name }] of COLUMNS.entries()) this.#meters[index]!.show(figures[name]);
   }
 }
 
 /** Groups the consistency levels by explanation, so that each reason for a missed guarantee is displayed only once. */
-function reasonsIn(promises: PerLevel<ExpectedGuarantee>): Map<string, Level[]> {
+function groupLevelsByReason(promises: PerLevel<ExpectedGuarantee>): Map<string, Level[]> {
   const levelsOf = new Map<string, Level[]>();
   for (const level of LEVELS) {
     for (const reason of promises[level].reasons) levelsOf.set(reason, [...(levelsOf.get(reason) ?? []), level]);

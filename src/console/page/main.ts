@@ -1,63 +1,66 @@
 /** Browser entry point: renders server updates in the panels and sends user actions to the server. */
-import { byId, setText, set } from './dom.js';
+import { byId, setText, setAttributes } from './dom.js';
 import type { ConsoleView, Control, LinkView } from '../api.js';
 import type { Policy } from '../../core/policy.js';
 import { CanaryPanel } from './canary.js';
 import { Charts } from './charts.js';
-import { confirmed } from './confirm.js';
+import { askConfirmation } from './confirm.js';
 import { HealthSummary } from './health-summary.js';
 import { KeyPanel } from './key-panel.js';
-import { Levels } from './levels.js';
-import { Lists } from './lists.js';
-import { LoadForm } from './load.js';
-import { NodePanel, type Picked } from './node-panel.js';
+import { LevelTablePanel } from './levels.js';
+import { EventAndConflictLists } from './event-and-conflict-lists.js';
+import { LoadForm } from './demo-load-form.js';
+import { NodePanel, type DiagramSelection } from './node-panel.js';
 import { showNodeTable } from './node-table.js';
 import { PolicySelector } from './policy-selector.js';
 import { RingDiagram } from './ring.js';
-import { control, errorText, hasToken, subscribeToConsole, takeToken } from './api-client.js';
+import { sendControl, errorText, hasToken, subscribeToConsole, storeTokenFromUrl } from './api-client.js';
 import { SourceSwitch } from './source-switch.js';
 import { TourPanel } from './tour.js';
 import { ZoneDiagram } from './zone-diagram.js';
 
 const TOAST_MS = 8_000;
-const THEME_KEPT_AS = 'fulcrum-theme';
+const THEME_STORAGE_KEY = 'fulcrum-theme';
 
 class Page {
-  readonly #headline = new HealthSummary();
+  readonly #healthSummary = new HealthSummary();
   readonly #ring = new RingDiagram({
     pick: (node) => this.#pick({ node }),
-    toggleLink: (link) => this.#toggle(link),
-    isolate: (apart) => this.#ask({ do: 'partition', apart }),
+    toggleLink: (link) => this.#toggleLink(link),
+    isolate: (apart) => this.#sendAction({ do: 'partition', apart }),
   });
-  readonly #zones = new ZoneDiagram({ pick: (picked) => this.#pick(picked), toggleLink: (link) => this.#toggle(link) });
-  readonly #picked = new NodePanel((what) => this.#do(what));
-  readonly #quadrant = new PolicySelector((policy) => void this.#changePolicy(policy));
-  readonly #load = new LoadForm((settings) => this.#ask({ do: 'load', settings }));
-  readonly #source = new SourceSwitch(() => this.#redraw());
-  readonly #keys = new KeyPanel();
-  readonly #levels = new Levels();
+  readonly #zones = new ZoneDiagram({
+    pick: (picked) => this.#pick(picked),
+    toggleLink: (link) => this.#toggleLink(link),
+  });
+  readonly #nodePanel = new NodePanel((what) => this.#sendActionInBackground(what));
+  readonly #policySelector = new PolicySelector((policy) => void this.#changePolicy(policy));
+  readonly #loadForm = new LoadForm((settings) => this.#sendAction({ do: 'load', settings }));
+  readonly #sourceSwitch = new SourceSwitch(() => this.#redraw());
+  readonly #keyPanel = new KeyPanel();
+  readonly #levels = new LevelTablePanel();
   readonly #charts = new Charts();
-  readonly #lists = new Lists();
+  readonly #lists = new EventAndConflictLists();
   readonly #canary = new CanaryPanel();
   readonly #tour = new TourPanel({
-    perform: (step, page) => this.#do({ do: 'tour', step, page }),
-    leave: (page) => this.#do({ do: 'tour-leave', page }),
+    perform: (step, page) => this.#sendActionInBackground({ do: 'tour', step, page }),
+    leave: (page) => this.#sendActionInBackground({ do: 'tour-leave', page }),
     // Ignore failed heartbeats: the header already reports a lost connection.
-    stay: (page) => void control({ do: 'tour-stay', page }).catch(() => undefined),
+    stay: (page) => void sendControl({ do: 'tour-stay', page }).catch(() => undefined),
   });
   #view: ConsoleView | undefined;
-  #selection: Picked = {};
+  #selection: DiagramSelection = {};
   #toastTimer: number | undefined;
 
   start(): void {
-    takeToken();
-    this.#keys.start();
+    storeTokenFromUrl();
+    this.#keyPanel.start();
     startTheme(() => this.#charts.restyle());
-    byId('heal').addEventListener('click', () => this.#do({ do: 'heal' }));
+    byId('heal').addEventListener('click', () => this.#sendActionInBackground({ do: 'heal' }));
     subscribeToConsole({
       view: (view) => this.#show(view),
       seconds: (source, seconds) => this.#charts.add(source, seconds),
-      connected: (isConnected) => this.#headline.connected(isConnected),
+      connected: (isConnected) => this.#healthSummary.connected(isConnected),
       notice: (text) => this.#toast(text),
     });
     if (!hasToken()) this.#toast('Read-only mode. To make changes, open the URL printed at startup, with its token.');
@@ -65,17 +68,17 @@ class Page {
 
   #show(view: ConsoleView): void {
     this.#view = view;
-    this.#headline.show(view);
-    this.#keys.show(view);
+    this.#healthSummary.show(view);
+    this.#keyPanel.show(view);
     document.body.classList.toggle('keys-only', !view.cluster.canMonitor);
     if (!view.cluster.canMonitor) return;
     this.#ring.show(view, this.#selection.node);
     this.#zones.show(view, this.#selection);
     showNodeTable(view);
-    this.#picked.show(view, this.#selection);
-    this.#quadrant.show(view);
-    this.#load.show(view);
-    const source = this.#source.show(view);
+    this.#nodePanel.show(view, this.#selection);
+    this.#policySelector.show(view);
+    this.#loadForm.show(view);
+    const source = this.#sourceSwitch.show(view);
     this.#levels.show(view, source);
     this.#charts.show(view, source);
     this.#lists.show(view);
@@ -87,56 +90,59 @@ class Page {
     if (this.#view !== undefined) this.#show(this.#view);
   }
 
-  #pick(picked: Picked): void {
+  #pick(picked: DiagramSelection): void {
     const isSame = picked.node === this.#selection.node && picked.zone === this.#selection.zone;
     this.#selection = isSame ? {} : picked;
     this.#redraw();
   }
 
-  #toggle({ a, b, fault }: LinkView): void {
+  #toggleLink({ a, b, fault }: LinkView): void {
     if (this.#view?.cluster.canCut !== true) return;
     const ends = this.#view.zones.length > 0 ? { zone: a, otherZone: b } : { a, b };
-    this.#do({ do: fault === undefined ? 'cut' : 'mend', ...ends });
+    this.#sendActionInBackground({ do: fault === undefined ? 'cut' : 'mend', ...ends });
   }
 
-  /** A standalone console may show a production cluster, where one stray click must not weaken the guarantees. */
+  /**
+   * Changes the policy. A standalone console asks for confirmation first, because it may show a production cluster,
+   * where a stray click must not weaken the guarantees.
+   */
   async #changePolicy(policy: Policy): Promise<void> {
     const question = `Change the policy to ${policy}? This affects every client of the cluster.`;
-    if (this.#view?.cluster.isStandalone === false || (await confirmed(question, 'Change policy')))
-      this.#do({ do: 'policy', policy });
+    if (this.#view?.cluster.isStandalone === false || (await askConfirmation(question, 'Change policy')))
+      this.#sendActionInBackground({ do: 'policy', policy });
   }
 
-  #do(what: Control): void {
-    void this.#ask(what);
+  #sendActionInBackground(what: Control): void {
+    void this.#sendAction(what);
   }
 
   /** Sends an action to the server and shows any error as a toast. Never rejects. */
-  #ask(what: Control): Promise<void> {
-    set(document.body, { 'aria-busy': 'true' });
-    return control(what)
+  #sendAction(what: Control): Promise<void> {
+    setAttributes(document.body, { 'aria-busy': 'true' });
+    return sendControl(what)
       .catch((error: unknown) => this.#toast(errorText(error)))
-      .finally(() => set(document.body, { 'aria-busy': undefined }));
+      .finally(() => setAttributes(document.body, { 'aria-busy': undefined }));
   }
 
   #toast(text: string): void {
     const toast = byId('toast');
     setText(toast, text);
-    set(toast, { hidden: false });
+    setAttributes(toast, { hidden: false });
     clearTimeout(this.#toastTimer);
-    this.#toastTimer = setTimeout(() => set(toast, { hidden: true }), TOAST_MS);
+    this.#toastTimer = setTimeout(() => setAttributes(toast, { hidden: true }), TOAST_MS);
   }
 }
 
 /** Follows the system's light or dark theme until the user picks one. */
 function startTheme(changed: () => void): void {
-  const kept = localStorage.getItem(THEME_KEPT_AS);
+  const kept = localStorage.getItem(THEME_STORAGE_KEY);
   const system = matchMedia('(prefers-color-scheme: dark)');
   if (kept === 'light' || kept === 'dark') document.documentElement.dataset['theme'] = kept;
   byId('theme').addEventListener('click', () => {
     const isDark = (document.documentElement.dataset['theme'] ?? (system.matches ? 'dark' : 'light')) === 'dark';
     const next = isDark ? 'light' : 'dark';
     document.documentElement.dataset['theme'] = next;
-    localStorage.setItem(THEME_KEPT_AS, next);
+    localStorage.setItem(THEME_STORAGE_KEY, next);
     changed();
   });
   system.addEventListener('change', changed);

@@ -1,5 +1,5 @@
-import type { Figure } from '../figure-types.js';
-import { el, set, setText } from './dom.js';
+import type { Figure } from '../level-table-types.js';
+import { el, setAttributes, setText } from './dom.js';
 
 /** The latency axis is logarithmic. */
 const AXIS_FROM_MS = 0.01;
@@ -8,8 +8,8 @@ const AXIS_TO_MS = 5_000;
 /** A table cell with a bar, a number and a remark. */
 export class Meter {
   readonly #bar = el('i', { class: 'bar' });
-  readonly #mark = el('i', { class: 'mark', hidden: true });
-  readonly #number = el('b');
+  readonly #medianMarker = el('i', { class: 'mark', hidden: true });
+  readonly #valueLabel = el('b');
   readonly #remark = el('small', { class: 'remark' });
   readonly root;
 
@@ -23,22 +23,22 @@ export class Meter {
       'span',
       { class: `meter ${kind}`, role: 'cell', 'data-column': column },
       el('small', { class: 'caption' }, caption),
-      el('span', { class: 'track', 'aria-hidden': 'true' }, this.#bar, this.#mark),
-      this.#number,
+      el('span', { class: 'track', 'aria-hidden': 'true' }, this.#bar, this.#medianMarker),
+      this.#valueLabel,
       ' ',
       this.#remark,
     );
   }
 
   show({ text, remark, value, p99, isEstimate = false }: Figure): void {
-    setText(this.#number, text);
+    setText(this.#valueLabel, text);
     setText(this.#remark, remark);
     this.root.classList.toggle('estimate', isEstimate);
     const isRange = this.kind === 'latency' && value !== undefined;
     const left = isRange ? latencyPosition(value) : 0;
     const width = isRange ? Math.max(0.012, latencyPosition(p99 ?? value) - left) : (value ?? 0);
-    set(this.#mark, { hidden: !isRange });
-    this.#mark.style.left = `${left * 100}%`;
+    setAttributes(this.#medianMarker, { hidden: !isRange });
+    this.#medianMarker.style.left = `${left * 100}%`;
     this.#bar.style.left = `${left * 100}%`;
     this.#bar.style.width = `${width * 100}%`;
   }

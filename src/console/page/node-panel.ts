@@ -2,15 +2,15 @@
 import type { ConsoleView, Control, NodeDisplayState, ProcessAction } from '../api.js';
 import { button, byId, el } from './dom.js';
 
-const SLOW_MS = 200;
+const INJECTED_LATENCY_MS = 200;
 
 /** The selection in the cluster diagram. Empty if nothing is selected. */
-export interface Picked {
+export interface DiagramSelection {
   readonly node?: string;
   readonly zone?: string;
 }
 
-interface Subject {
+interface SelectionDetails {
   readonly target: { readonly node: string } | { readonly zone: string };
   readonly title: string;
   readonly facts: string;
@@ -21,28 +21,28 @@ interface Subject {
 
 export class NodePanel {
   readonly #root = byId('picked');
-  #shown = '';
+  #renderedStateJson = '';
 
   constructor(private readonly act: (control: Control) => void) {}
 
-  show(view: ConsoleView, picked: Picked): void {
-    const subject = subjectOf(view, picked);
+  show(view: ConsoleView, picked: DiagramSelection): void {
+    const subject = selectionDetailsOf(view, picked);
     const hint = hintOf(view);
     // Skip unchanged renders, so that buttons keep the focus.
     const shown = JSON.stringify([subject, view.apart, hint]);
-    if (shown === this.#shown) return;
+    if (shown === this.#renderedStateJson) return;
     const active = document.activeElement;
     const focused = this.#root.contains(active) ? active?.textContent : undefined;
-    this.#shown = shown;
+    this.#renderedStateJson = shown;
     this.#root.replaceChildren(
-      ...(subject === undefined ? [el('p', { class: 'hint' }, hint)] : this.#about(subject, view)),
+      ...(subject === undefined ? [el('p', { class: 'hint' }, hint)] : this.#renderDetails(subject, view)),
     );
     if (typeof focused !== 'string') return;
     const buttons = [...this.#root.querySelectorAll('button')];
     (buttons.find((one) => one.textContent === focused) ?? buttons[0])?.focus();
   }
 
-  #about(subject: Subject, { cluster, apart }: ConsoleView): HTMLElement[] {
+  #renderDetails(subject: SelectionDetails, { cluster, apart }: ConsoleView): HTMLElement[] {
     return [
       el('p', { class: 'facts' }, el('strong', {}, subject.title), ` ${subject.facts}`),
       el(
@@ -54,12 +54,12 @@ export class NodePanel {
     ];
   }
 
-  #linkButtons({ target, nodes, slowMs }: Subject, apart: readonly string[]): HTMLElement[] {
+  #linkButtons({ target, nodes, slowMs }: SelectionDetails, apart: readonly string[]): HTMLElement[] {
     const isApart = nodes.every((id) => apart.includes(id));
     const others = apart.filter((id) => !nodes.includes(id));
     return [
-      button(slowMs > 0 ? 'Remove delay' : `Delay ${SLOW_MS} ms`, () =>
-        this.act({ do: 'slow', ...target, ms: slowMs > 0 ? 0 : SLOW_MS }),
+      button(slowMs > 0 ? 'Remove delay' : `Delay ${INJECTED_LATENCY_MS} ms`, () =>
+        this.act({ do: 'slow', ...target, ms: slowMs > 0 ? 0 : INJECTED_LATENCY_MS }),
       ),
       button(isApart ? 'Reconnect' : 'Isolate', () =>
         this.act({ do: 'partition', apart: isApart ? others : [...others, ...nodes] }),
@@ -67,7 +67,7 @@ export class NodePanel {
     ];
   }
 
-  #processButtons({ target, states }: Subject): HTMLElement[] {
+  #processButtons({ target, states }: SelectionDetails): HTMLElement[] {
     if (states.includes('starting')) return [el('span', { class: 'hint' }, 'starting …')];
     const offer = (isOffered: boolean, label: string, action: ProcessAction, kind = ''): HTMLElement[] =>
       isOffered ? [button(label, () => this.act({ do: action, ...target }), { class: `button ${kind}` })] : [];
@@ -82,7 +82,7 @@ export class NodePanel {
   }
 }
 
-function subjectOf(view: ConsoleView, picked: Picked): Subject | undefined {
+function selectionDetailsOf(view: ConsoleView, picked: DiagramSelection): SelectionDetails | undefined {
   const zone = view.zones.find(({ name }) => name === picked.zone);
   if (zone !== undefined) {
     const { name, nodes, slowMs } = zone;

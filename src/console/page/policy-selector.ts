@@ -1,7 +1,7 @@
 /** Policy selector: the four PACELC policies in a 2×2 grid. */
 import type { Policy } from '../../core/policy.js';
 import type { ConsoleView } from '../api.js';
-import { button, byId, el, setText, set } from './dom.js';
+import { button, byId, el, setText, setAttributes } from './dom.js';
 
 /** Rows choose the behaviour during a partition (PC or PA), columns the behaviour otherwise (EL or EC). */
 const COLUMNS = ['latency', 'consistency'] as const;
@@ -12,7 +12,7 @@ const ROWS: readonly { readonly side: string; readonly policies: readonly [Polic
 
 export class PolicySelector {
   readonly #note = byId('policy-note');
-  readonly #choices = new Map<Policy, HTMLButtonElement>();
+  readonly #policyButtons = new Map<Policy, HTMLButtonElement>();
   /** Names the nodes that run each policy, while they disagree. */
   readonly #nodeLists = new Map<Policy, HTMLElement>();
 
@@ -22,32 +22,35 @@ export class PolicySelector {
       root.append(el('span', { class: 'axis' }, side));
       for (const [index, policy] of policies.entries()) {
         const cell = button('', () => choose(policy), { class: 'choice', role: 'radio', 'data-policy': policy });
-        set(cell, { 'aria-label': `${policy}. ${side}. Else ${COLUMNS[index]!}` });
+        setAttributes(cell, { 'aria-label': `${policy}. ${side}. Else ${COLUMNS[index]!}` });
         const nodeList = el('b', { hidden: true });
         cell.append(el('strong', {}, policy), el('span', {}, `else ${COLUMNS[index]!}`), nodeList);
         this.#nodeLists.set(policy, nodeList);
-        this.#choices.set(policy, cell);
+        this.#policyButtons.set(policy, cell);
         root.append(cell);
       }
     }
-    root.addEventListener('keydown', (event) => this.#move(event));
+    root.addEventListener('keydown', (event) => this.#moveFocus(event));
   }
 
   show(view: ConsoleView): void {
     const { policy: newest, policyDiffers, nodesByPolicy } = view.cluster;
-    for (const [policy, cell] of this.#choices) {
+    for (const [policy, cell] of this.#policyButtons) {
       const ids = policyDiffers ? nodesByPolicy[policy] : undefined;
-      set(cell, { 'aria-checked': String(policy === newest && !policyDiffers), tabindex: policy === newest ? 0 : -1 });
+      setAttributes(cell, {
+        'aria-checked': String(policy === newest && !policyDiffers),
+        tabindex: policy === newest ? 0 : -1,
+      });
       cell.classList.toggle('partial', ids !== undefined);
-      set(this.#nodeLists.get(policy)!, { hidden: ids === undefined });
+      setAttributes(this.#nodeLists.get(policy)!, { hidden: ids === undefined });
       setText(this.#nodeLists.get(policy)!, ids === undefined ? '' : `on ${ids.join(', ')}`);
     }
     setText(this.#note, noteOf(view));
   }
 
   /** Arrow keys only move the focus. Selecting needs Enter or Space, because a policy change is expensive. */
-  #move(event: KeyboardEvent): void {
-    const cells = [...this.#choices.values()];
+  #moveFocus(event: KeyboardEvent): void {
+    const cells = [...this.#policyButtons.values()];
     const at = cells.indexOf(document.activeElement as HTMLButtonElement);
     const step = { ArrowLeft: at % 2 === 1 ? -1 : 0, ArrowRight: at % 2 === 0 ? 1 : 0, ArrowUp: -2, ArrowDown: 2 }[
       event.key

@@ -1,7 +1,7 @@
 /** The replica view: what each replica holds for the open key, refreshed every second. */
 import type { ReplicaView } from '../keys/key-api.js';
-import { askKeys, errorText } from './api-client.js';
-import { byId, el, set, setChildren, setText } from './dom.js';
+import { sendKeyRequest, errorText } from './api-client.js';
+import { byId, el, setAttributes, setChildren, setText } from './dom.js';
 
 const REFRESH_MS = 1_000;
 
@@ -10,21 +10,24 @@ export class ReplicaList {
   zones: ReadonlyMap<string, string | undefined> = new Map();
   readonly #summary = byId('replica-summary');
   readonly #list = byId('replica-list');
-  /** Increases with each key, which ends the refresh loop of the previous one. */
-  #round = 0;
+  /**
+   * Identifies the current refresh loop. Opening another key increments this number, which stops the previous key's
+   * loop.
+   */
+  #refreshLoopId = 0;
 
   /** Shows the replicas of a key until the next call. */
   follow(key: string | undefined): void {
-    this.#round += 1;
-    set(byId('replicas'), { hidden: key === undefined });
+    this.#refreshLoopId += 1;
+    setAttributes(byId('replicas'), { hidden: key === undefined });
     this.#show('hint', 'Asking the replicas …', []);
-    if (key !== undefined) void this.#refresh(key, this.#round);
+    if (key !== undefined) void this.#refresh(key, this.#refreshLoopId);
   }
 
   async #refresh(key: string, round: number): Promise<void> {
-    while (round === this.#round) {
-      const reply = document.hidden ? undefined : await askKeys({ do: 'inspect', key }).catch(errorText);
-      if (round !== this.#round) return;
+    while (round === this.#refreshLoopId) {
+      const reply = document.hidden ? undefined : await sendKeyRequest({ do: 'inspect', key }).catch(errorText);
+      if (round !== this.#refreshLoopId) return;
       if (typeof reply === 'string') this.#show('problem', reply, []);
       else if (reply !== undefined) this.#show(reply.verdict, reply.summary, reply.replicas);
       await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
@@ -32,7 +35,7 @@ export class ReplicaList {
   }
 
   #show(kind: string, summary: string, replicas: readonly ReplicaView[]): void {
-    set(this.#summary, { class: kind });
+    setAttributes(this.#summary, { class: kind });
     setText(this.#summary, summary);
     setChildren(
       this.#list,

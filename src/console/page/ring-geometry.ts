@@ -9,19 +9,19 @@ export const CENTRE: Point = { x: 220, y: 190 };
 export const NODE_RADIUS = 32;
 export const RING_RADIUS = 108;
 /** Distance of an isolated node from the centre. */
-const APART_RADIUS = 150;
+const ISOLATED_RADIUS = 150;
 /** Dragging a node farther than this from the centre isolates it. */
-const APART_FROM = 136;
+const ISOLATION_THRESHOLD_PX = 136;
 
 export function restingPosition(index: number, count: number, isApart: boolean): Point {
   const angle = (index / count) * 2 * Math.PI - Math.PI / 2;
-  const radius = isApart ? APART_RADIUS : RING_RADIUS;
+  const radius = isApart ? ISOLATED_RADIUS : RING_RADIUS;
   // Stretch horizontally, because the diagram is wider than it is tall.
   return { x: CENTRE.x + radius * 1.12 * Math.cos(angle), y: CENTRE.y + radius * Math.sin(angle) };
 }
 
-export function isApartAt({ x, y }: Point): boolean {
-  return Math.hypot((x - CENTRE.x) / 1.12, y - CENTRE.y) > APART_FROM;
+export function isInIsolationArea({ x, y }: Point): boolean {
+  return Math.hypot((x - CENTRE.x) / 1.12, y - CENTRE.y) > ISOLATION_THRESHOLD_PX;
 }
 
 /** The ends of a link, from the edge of one node to the edge of the other. */
@@ -37,7 +37,7 @@ export function partitionLine(
   others: readonly Point[],
 ): { from: Point; to: Point } | undefined {
   if (apart.length === 0 || others.length === 0) return undefined;
-  const [one, other] = [middle(apart), middle(others)];
+  const [one, other] = [centroid(apart), centroid(others)];
   const centre = { x: (one.x + other.x) / 2, y: (one.y + other.y) / 2 };
   const length = Math.hypot(other.x - one.x, other.y - one.y) || 1;
   const across = { x: (-(other.y - one.y) / length) * 150, y: ((other.x - one.x) / length) * 150 };
@@ -47,7 +47,7 @@ export function partitionLine(
   };
 }
 
-function middle(points: readonly Point[]): Point {
+function centroid(points: readonly Point[]): Point {
   const sum = points.reduce((total, { x, y }) => ({ x: total.x + x, y: total.y + y }));
   return { x: sum.x / points.length, y: sum.y / points.length };
 }

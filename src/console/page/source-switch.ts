@@ -1,9 +1,9 @@
 /** Selects the requests that the level table and the charts show. */
 import type { ConsoleView } from '../api.js';
-import { button, byId, set } from './dom.js';
+import { button, byId, setAttributes } from './dom.js';
 
 /** `traffic` is every client's requests, measured at the nodes. `demo` is the demo load, measured at its clients. */
-export type Source = 'traffic' | 'demo';
+export type MetricsSource = 'traffic' | 'demo';
 
 const LABELS = [
   ['traffic', 'All traffic'],
@@ -12,8 +12,8 @@ const LABELS = [
 
 export class SourceSwitch {
   readonly #root = byId('source');
-  readonly #buttons = new Map<Source, HTMLElement>();
-  #chosen: Source = 'demo';
+  readonly #buttons = new Map<MetricsSource, HTMLElement>();
+  #chosen: MetricsSource = 'demo';
 
   constructor(changed: () => void) {
     for (const [source, label] of LABELS) {
@@ -27,10 +27,10 @@ export class SourceSwitch {
   }
 
   /** Returns the source to show. There is a choice only while the demo load runs. */
-  show({ load }: ConsoleView): Source {
+  show({ load }: ConsoleView): MetricsSource {
     const shown = load.running ? this.#chosen : 'traffic';
-    set(this.#root, { hidden: !load.running });
-    for (const [source, element] of this.#buttons) set(element, { 'aria-pressed': String(source === shown) });
+    setAttributes(this.#root, { hidden: !load.running });
+    for (const [source, element] of this.#buttons) setAttributes(element, { 'aria-pressed': String(source === shown) });
     return shown;
   }
 }

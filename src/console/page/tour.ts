@@ -1,9 +1,9 @@
 /** Panel for the guided tour. Each step runs on the real cluster when the user clicks its button. */
 import type { ConsoleView, TourView } from '../api.js';
-import { button, byId, el, set } from './dom.js';
+import { button, byId, el, setAttributes } from './dom.js';
 
 /** Interval between this browser tab's heartbeats. The server ends the guided tour when no tab sends any. */
-const STAY_EVERY_MS = 3_000;
+const HEARTBEAT_INTERVAL_MS = 3_000;
 
 /** Requests that control the guided tour on the server. `page` is a random id for this browser tab. */
 interface TourActions {
@@ -14,17 +14,17 @@ interface TourActions {
 
 export class TourPanel {
   readonly #root = byId('tour');
-  readonly #open = byId('tour-open');
-  readonly #page = Math.random().toString(36).slice(2);
-  #saidMs = 0;
+  readonly #openButton = byId('tour-open');
+  readonly #tabId = Math.random().toString(36).slice(2);
+  #lastHeartbeatAtMs = 0;
   #view: ConsoleView | undefined;
   /** Index of the tour step on screen. The user may not have run that step yet. */
   #step = 0;
-  #shown = '';
+  #renderedStateJson = '';
 
   constructor(private readonly actions: TourActions) {
     window.addEventListener('pagehide', () => this.#leave());
-    this.#open.addEventListener('click', () => this.#toggle());
+    this.#openButton.addEventListener('click', () => this.#toggle());
     this.#root.addEventListener('keydown', (event) => {
       if (event.key === 'Escape') this.#toggle();
     });
@@ -32,26 +32,26 @@ export class TourPanel {
 
   show(view: ConsoleView): void {
     this.#view = view;
-    set(this.#open, { hidden: !view.cluster.canCut });
+    setAttributes(this.#openButton, { hidden: !view.cluster.canCut });
     if (view.tour.isBusy && view.tour.step !== undefined) this.#step = view.tour.step;
     if (this.#root.hidden) return;
     this.#draw();
     // Send heartbeats on server updates, because browsers throttle timers in background tabs.
-    if (!isTourRunning(view) || Date.now() - this.#saidMs < STAY_EVERY_MS) return;
-    this.#saidMs = Date.now();
-    this.actions.stay(this.#page);
+    if (!isTourRunning(view) || Date.now() - this.#lastHeartbeatAtMs < HEARTBEAT_INTERVAL_MS) return;
+    this.#lastHeartbeatAtMs = Date.now();
+    this.actions.stay(this.#tabId);
   }
 
   #leave(): void {
-    if (!this.#root.hidden && this.#view !== undefined && isTourRunning(this.#view)) this.actions.leave(this.#page);
+    if (!this.#root.hidden && this.#view !== undefined && isTourRunning(this.#view)) this.actions.leave(this.#tabId);
   }
 
   #toggle(): void {
     this.#leave();
-    set(this.#root, { hidden: !this.#root.hidden });
-    set(this.#open, { 'aria-expanded': String(!this.#root.hidden) });
-    this.#shown = '';
-    if (this.#root.hidden) this.#open.focus();
+    setAttributes(this.#root, { hidden: !this.#root.hidden });
+    setAttributes(this.#openButton, { 'aria-expanded': String(!this.#root.hidden) });
+    this.#renderedStateJson = '';
+    if (this.#root.hidden) this.#openButton.focus();
     else this.#draw();
   }
 
@@ -61,14 +61,18 @@ export class TourPanel {
     const { tour, cluster, load } = view;
     const mayWrite = load.running || !cluster.isStandalone;
     const shown = JSON.stringify([tour, this.#step, mayWrite]);
-    if (shown === this.#shown) return;
-    const hadFocus = this.#shown === '' || this.#root.contains(document.activeElement);
-    this.#shown = shown;
-    this.#root.replaceChildren(this.#dots(tour), this.#story(tour), this.#facts(tour, mayWrite));
+    if (shown === this.#renderedStateJson) return;
+    const hadFocus = this.#renderedStateJson === '' || this.#root.contains(document.activeElement);
+    this.#renderedStateJson = shown;
+    this.#root.replaceChildren(
+      this.#renderStepButtons(tour),
+      this.#renderStepIntro(tour),
+      this.#renderStepResults(tour, mayWrite),
+    );
     if (hadFocus) this.#root.querySelector<HTMLElement>('.button.strong:not(:disabled)')?.focus();
   }
 
-  #dots({ steps, isBusy }: TourView): HTMLElement {
+  #renderStepButtons({ steps, isBusy }: TourView): HTMLElement {
     const dots = steps.map(({ title }, index) => {
       const at = { 'aria-current': index === this.#step ? 'step' : undefined, 'aria-label': `${index + 1}. ${title}` };
       return button(String(index + 1), () => this.#goTo(index), { class: 'dot', disabled: isBusy, ...at });
@@ -77,7 +81,7 @@ export class TourPanel {
     return el('div', { class: 'dots' }, ...dots, close);
   }
 
-  #story({ steps }: TourView): HTMLElement {
+  #renderStepIntro({ steps }: TourView): HTMLElement {
     const { title, lead } = steps[this.#step]!;
     const hint = 'Every step runs on this cluster. Closing the tour heals the network and restores the policy.';
     return el(
@@ -89,7 +93,7 @@ export class TourPanel {
     );
   }
 
-  #facts(tour: TourView, mayWrite: boolean): HTMLElement {
+  #renderStepResults(tour: TourView, mayWrite: boolean): HTMLElement {
     if (!mayWrite) {
       const text = 'The tour writes keys. Turn on the demo load to run it.';
       return el('div', { class: 'facts' }, el('p', { class: 'hint' }, text));
@@ -102,14 +106,14 @@ export class TourPanel {
       { class: 'facts', 'aria-live': 'polite' },
       ...(list.length > 0 ? [el('ul', {}, ...list)] : []),
       ...(tour.step === this.#step && tour.problem !== undefined ? [el('p', { class: 'weak' }, tour.problem)] : []),
-      this.#button(tour, isDone),
+      this.#renderMainButton(tour, isDone),
     );
   }
 
-  #button({ isBusy, steps }: TourView, isDone: boolean): HTMLElement {
+  #renderMainButton({ isBusy, steps }: TourView, isDone: boolean): HTMLElement {
     if (isBusy) return button('Running …', () => undefined, { class: 'button strong', disabled: true });
     if (!isDone)
-      return button('Run step', () => this.actions.perform(this.#step, this.#page), { class: 'button strong' });
+      return button('Run step', () => this.actions.perform(this.#step, this.#tabId), { class: 'button strong' });
     if (this.#step === steps.length - 1) return button('Done', () => this.#toggle(), { class: 'button strong' });
     return button(`Next: ${steps[this.#step + 1]!.title}`, () => this.#goTo(this.#step + 1), {
       class: 'button strong',

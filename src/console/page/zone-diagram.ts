@@ -1,41 +1,41 @@
 /** Diagram of a cluster with zones. Click a zone or node to select it, or a link to cut it. */
 import type { ConsoleView, LinkView, ZoneView } from '../api.js';
-import { LinkMark, NodeMark } from './diagram-marks.js';
-import { byId, pressable, set, svg } from './dom.js';
-import type { Picked } from './node-panel.js';
+import { LinkShape, NodeShape } from './diagram-shapes.js';
+import { byId, makePressable, setAttributes, svg } from './dom.js';
+import type { DiagramSelection } from './node-panel.js';
 import { linkBetween, ZoneLayout } from './zone-layout.js';
 
 interface ZoneActions {
-  pick(picked: Picked): void;
+  pick(picked: DiagramSelection): void;
   /** The ends of `link` are zones. */
   toggleLink(link: LinkView): void;
 }
 
-type Update = (view: ConsoleView, picked: Picked) => void;
+type ElementUpdater = (view: ConsoleView, picked: DiagramSelection) => void;
 
 export class ZoneDiagram {
   readonly #root = byId('zones', SVGSVGElement);
-  #shape = '';
+  #renderedZonesJson = '';
   /** One function per element of the diagram. */
-  #updates: Update[] = [];
+  #elementUpdaters: ElementUpdater[] = [];
 
   constructor(private readonly actions: ZoneActions) {}
 
-  show(view: ConsoleView, picked: Picked): void {
-    set(this.#root, { hidden: view.zones.length === 0 });
+  show(view: ConsoleView, picked: DiagramSelection): void {
+    setAttributes(this.#root, { hidden: view.zones.length === 0 });
     if (view.zones.length === 0) return;
     const shape = JSON.stringify(view.zones.map(({ name, nodes }) => [name, nodes]));
-    if (shape !== this.#shape) this.#build(view.zones);
-    this.#shape = shape;
+    if (shape !== this.#renderedZonesJson) this.#build(view.zones);
+    this.#renderedZonesJson = shape;
     this.#root.classList.toggle('direct', !view.cluster.canCut);
-    for (const update of this.#updates) update(view, picked);
+    for (const update of this.#elementUpdaters) update(view, picked);
   }
 
   #build(zones: readonly ZoneView[]): void {
     const layout = new ZoneLayout(zones.map(({ nodes }) => nodes.length));
     this.#root.replaceChildren();
-    set(this.#root, { viewBox: layout.viewBox });
-    this.#updates = [
+    setAttributes(this.#root, { viewBox: layout.viewBox });
+    this.#elementUpdaters = [
       ...zones.flatMap((_, other) => zones.slice(0, other).map((__, one) => this.#addLink(layout, one, other))),
       ...zones.flatMap((zone, at) => [
         this.#addZone(layout, at, zone),
@@ -44,11 +44,11 @@ export class ZoneDiagram {
     ];
   }
 
-  #addLink(layout: ZoneLayout, one: number, other: number): Update {
-    const mark = new LinkMark();
+  #addLink(layout: ZoneLayout, one: number, other: number): ElementUpdater {
+    const mark = new LinkShape();
     let link: LinkView;
     mark.moveTo(layout.linkEnds(one, other));
-    pressable(mark.root, () => this.actions.toggleLink(link));
+    makePressable(mark.root, () => this.actions.toggleLink(link));
     this.#root.append(mark.root);
     return ({ zones, links, cluster }) => {
       link = linkBetween(zones[one]!, zones[other]!, links);
@@ -56,7 +56,7 @@ export class ZoneDiagram {
     };
   }
 
-  #addZone({ width, height, corners }: ZoneLayout, at: number, { name, nodes }: ZoneView): Update {
+  #addZone({ width, height, corners }: ZoneLayout, at: number, { name, nodes }: ZoneView): ElementUpdater {
     const { x, y } = corners[at]!;
     const box = svg(
       'g',
@@ -64,21 +64,21 @@ export class ZoneDiagram {
       svg('rect', { x, y, width, height, rx: 18 }),
       svg('text', { x: x + width / 2, y: y + 25 }, name),
     );
-    pressable(box, () => this.actions.pick({ zone: name }));
+    makePressable(box, () => this.actions.pick({ zone: name }));
     this.#root.append(box);
     return ({ apart }, picked) => {
       box.classList.toggle(
         'apart',
         nodes.every((id) => apart.includes(id)),
       );
-      set(box, { 'aria-pressed': String(picked.zone === name) });
+      setAttributes(box, { 'aria-pressed': String(picked.zone === name) });
     };
   }
 
-  #addNode(layout: ZoneLayout, zone: number, index: number, id: string): Update {
-    const mark = new NodeMark(id);
+  #addNode(layout: ZoneLayout, zone: number, index: number, id: string): ElementUpdater {
+    const mark = new NodeShape(id);
     mark.moveTo(layout.nodeAt(zone, index));
-    pressable(mark.root, () => this.actions.pick({ node: id }));
+    makePressable(mark.root, () => this.actions.pick({ node: id }));
     this.#root.append(mark.root);
     return ({ nodes, apart }, picked) =>
       mark.show(

@@ -2,12 +2,12 @@
 import type { ConsoleView, LinkView, ZoneView } from '../api.js';
 import type { Point } from './ring-geometry.js';
 
-const CELL = 76;
+const NODE_CELL_PX = 76;
 const PADDING = 8;
 const TITLE_HEIGHT = 32;
 const WIDTH_MIN = 180;
 /** Space between neighbouring boxes, for the label of their link. */
-const GAP = 120;
+const ZONE_GAP_PX = 120;
 
 export class ZoneLayout {
   readonly width: number;
@@ -20,12 +20,15 @@ export class ZoneLayout {
   constructor(sizes: readonly number[]) {
     const max = Math.max(...sizes);
     this.#columns = Math.ceil(Math.sqrt(max));
-    this.width = Math.max(WIDTH_MIN, this.#columns * CELL + 2 * PADDING);
-    this.height = TITLE_HEIGHT + Math.ceil(max / this.#columns) * CELL + PADDING;
+    this.width = Math.max(WIDTH_MIN, this.#columns * NODE_CELL_PX + 2 * PADDING);
+    this.height = TITLE_HEIGHT + Math.ceil(max / this.#columns) * NODE_CELL_PX + PADDING;
     const radius = sizes.length === 1 ? 0 : 0.5 / Math.sin(Math.PI / sizes.length);
     this.corners = sizes.map((_, index) => {
       const angle = (index / sizes.length) * 2 * Math.PI;
-      return { x: radius * (this.width + GAP) * Math.sin(angle), y: -radius * (this.height + GAP) * Math.cos(angle) };
+      return {
+        x: radius * (this.width + ZONE_GAP_PX) * Math.sin(angle),
+        y: -radius * (this.height + ZONE_GAP_PX) * Math.cos(angle),
+      };
     });
   }
 
@@ -44,8 +47,8 @@ export class ZoneLayout {
     const { x, y } = this.corners[zone]!;
     const [column, row] = [index % this.#columns, Math.floor(index / this.#columns)];
     return {
-      x: x + this.width / 2 + (column + 0.5 - this.#columns / 2) * CELL,
-      y: y + TITLE_HEIGHT + (row + 0.5) * CELL,
+      x: x + this.width / 2 + (column + 0.5 - this.#columns / 2) * NODE_CELL_PX,
+      y: y + TITLE_HEIGHT + (row + 0.5) * NODE_CELL_PX,
     };
   }
 

@@ -6,17 +6,17 @@ import type { Receipt } from '../../core/receipt.js';
 import { percentile } from '../level-stats.js';
 import { KEY_PREFIX, KEY_TTL_MS } from '../load-generator.js';
 import { failureOf } from '../event-format.js';
-import type { Read } from '../ports.js';
+import type { ReadOutcome } from '../ports.js';
 import type { TourFact, TourState, TourCluster } from './step-types.js';
 
 const POLL_MS = 50;
 /** Polling timeout. Failure detection takes about a second, but much longer on a loaded machine. */
 const TIMEOUT_MS = 30_000;
-const CALLS = 24;
+const LATENCY_SAMPLE_COUNT = 24;
 /** Maximum number of keys to try when searching for one that is replicated on a given node. */
 const KEYS_MAX = 64;
 
-interface Costs {
+interface LevelLatencies {
   readonly putMs: number;
   readonly getMs: number;
   /** The distinct guarantees in the receipts. */
@@ -41,12 +41,12 @@ export async function timed<T>(
 }
 
 /** Measures median write and read latency at a level, sending sequential requests to the nodes in rotation. */
-export async function costsOf(stage: TourCluster, level: Level): Promise<Costs> {
+export async function measureLatencies(stage: TourCluster, level: Level): Promise<LevelLatencies> {
   const puts: number[] = [];
   const gets: number[] = [];
   const guarantees = new Set<string>();
   const record = (receipt: Receipt): unknown => guarantees.add(receipt.guarantee);
-  for (let i = 0; i < CALLS; i += 1) {
+  for (let i = 0; i < LATENCY_SAMPLE_COUNT; i += 1) {
     const caller = stage.caller(stage.nodes[i % stage.nodes.length]!);
     const key = `${KEY_PREFIX}tour/${level}/${i % 6}`;
     const put = await timed(stage, () => caller.put(key, i, { level, ttlMs: KEY_TTL_MS }));
@@ -60,7 +60,7 @@ export async function costsOf(stage: TourCluster, level: Level): Promise<Costs> 
 }
 
 /** Polls until the condition holds. Rejects with a TIMEOUT error that quotes `what`. */
-export async function until(stage: TourCluster, what: string, holds: () => Promise<boolean>): Promise<void> {
+export async function pollUntil(stage: TourCluster, what: string, holds: () => Promise<boolean>): Promise<void> {
   const deadline = stage.clock.monotonicMs() + TIMEOUT_MS;
   while (!(await holds())) {
     if (stage.clock.monotonicMs() > deadline) {
@@ -85,17 +85,19 @@ export async function keyHeldBy(stage: TourCluster, node: string, state: TourSta
 }
 
 /** Waits until a read at ALL succeeds on every node and returns the same version. */
-export async function untilConverged(stage: TourCluster, key: string): Promise<Read[]> {
-  let reads: Read[] = [];
-  await until(stage, 'all nodes can reach each other', async () => {
-    const asked = await Promise.all(stage.nodes.map((node) => attempt(stage.caller(node).get(key, { level: 'ALL' }))));
+export async function untilConverged(stage: TourCluster, key: string): Promise<ReadOutcome[]> {
+  let reads: ReadOutcome[] = [];
+  await pollUntil(stage, 'all nodes can reach each other', async () => {
+    const asked = await Promise.all(
+      stage.nodes.map((node) => resultOrError(stage.caller(node).get(key, { level: 'ALL' }))),
+    );
     reads = asked.flatMap((one) => (one instanceof FulcrumError ? [] : [one]));
     return reads.length === stage.nodes.length && new Set(reads.map(({ version }) => version)).size === 1;
   });
   return reads;
 }
 
-export async function attempt<T>(call: Promise<T>): Promise<T | FulcrumError> {
+export async function resultOrError<T>(call: Promise<T>): Promise<T | FulcrumError> {
   return call.catch(failureOf);
 }
 

@@ -5,21 +5,21 @@ import { LEVELS } from '../../core/level.js';
 import type { Receipt } from '../../core/receipt.js';
 import { KEY_TTL_MS } from '../load-generator.js';
 import {
-  attempt,
-  costsOf,
+  resultOrError,
+  measureLatencies,
   fact,
   keyHeldBy,
   timeText,
   quoted,
   timed,
-  until,
+  pollUntil,
   untilConverged,
   warning,
 } from './measurements.js';
 import type { TourFact, TourState, TourCluster, TourStep } from './step-types.js';
 
 /** Delay between the conflicting writes on the two sides of the partition. */
-const BETWEEN_SIDES_MS = 600;
+const CONFLICTING_WRITE_GAP_MS = 600;
 
 /** Picks the node to isolate and a node on the majority side. */
 function sidesOf({ nodes }: TourCluster): { readonly alone: string; readonly other: string; readonly others: string } {
@@ -28,10 +28,10 @@ function sidesOf({ nodes }: TourCluster): { readonly alone: string; readonly oth
 }
 
 function write(stage: TourCluster, node: string, key: string, value: string) {
-  return timed(stage, () => attempt(stage.caller(node).put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS })));
+  return timed(stage, () => resultOrError(stage.caller(node).put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS })));
 }
 
-const healthy: TourStep = {
+const healthyClusterStep: TourStep = {
   title: 'A healthy cluster',
   lead: 'Every key is replicated on several nodes, and any node accepts requests. Under PC/EC, a QUORUM request waits for a majority of the replicas. Its receipt states the guarantee that it received.',
   async perform(stage, state) {
@@ -39,7 +39,7 @@ const healthy: TourStep = {
     if ((await stage.operator.policy()).policy !== 'PC/EC') await stage.changePolicy('PC/EC');
     const key = await keyHeldBy(stage, sidesOf(stage).alone, state);
     await untilConverged(stage, key);
-    const { putMs, getMs, guarantees } = await costsOf(stage, 'QUORUM');
+    const { putMs, getMs, guarantees } = await measureLatencies(stage, 'QUORUM');
     const { value: read } = await timed(stage, () => stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' }));
     return [
       fact(`At QUORUM a write takes ${timeText(putMs)} and a read ${timeText(getMs)} (medians over all nodes).`, {
@@ -47,18 +47,18 @@ const healthy: TourStep = {
         getMs,
       }),
       fact(`Guarantee in the receipts: ${guarantees.join(', ')}.`, { guarantees: guarantees.join(',') }),
-      fact(`${stage.nodes.at(-1)!} returns ${quoted(read.value)}: ${agreement(read.receipt)}.`),
+      fact(`${stage.nodes.at(-1)!} returns ${quoted(read.value)}: ${describeReceipt(read.receipt)}.`),
     ];
   },
 };
 
-const less: TourStep = {
+const compareLevelsStep: TourStep = {
   title: 'Compare consistency levels',
   lead: 'Each request can trade consistency for latency. ONE waits for a single durable copy, and ALL waits for the slowest replica. The receipt reports only the guarantee that was achieved.',
   async perform(stage) {
     const facts: TourFact[] = [];
     for (const level of LEVELS) {
-      const { putMs, getMs, guarantees } = await costsOf(stage, level);
+      const { putMs, getMs, guarantees } = await measureLatencies(stage, level);
       const text = `${level.padEnd(6)}  write ${timeText(putMs)}, read ${timeText(getMs)}: ${guarantees.join(', ')}.`;
       facts.push(fact(text, { level, putMs, getMs, guarantees: guarantees.join(',') }));
     }
@@ -66,20 +66,20 @@ const less: TourStep = {
   },
 };
 
-const cutUnderPc: TourStep = {
+const pcPartitionStep: TourStep = {
   title: 'Cut the network under PC',
   lead: 'One node is isolated. PC puts consistency first: the minority side rejects requests immediately, applies nothing and names the unreachable nodes. The majority side keeps working.',
   async perform(stage, state) {
     const { alone, other, others } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, state);
     await stage.isolate([alone]);
-    await until(stage, `${alone} detects the partition`, async () => {
-      const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
+    await pollUntil(stage, `${alone} detects the partition`, async () => {
+      const read = await resultOrError(stage.caller(alone).get(key, { level: 'QUORUM' }));
       return read instanceof FulcrumError && read.code === 'UNAVAILABLE';
     });
     const refused = await write(stage, alone, key, `from ${alone}, alone`);
     const served = await write(stage, other, key, `from ${others}, the majority`);
-    const stale = await attempt(stage.caller(alone).get(key, { level: 'ONE', allowStale: true }));
+    const stale = await resultOrError(stage.caller(alone).get(key, { level: 'ONE', allowStale: true }));
     return [
       fact(`The network is partitioned: ${alone} | ${others}.`),
       outcomeOf(`A write at ${alone}`, refused.value, refused.ms),
@@ -96,7 +96,7 @@ const cutUnderPc: TourStep = {
   },
 };
 
-const cutUnderPa: TourStep = {
+const paPartitionStep: TourStep = {
   title: 'The same cut under PA',
   lead: 'PA/EC puts availability first, so both sides accept requests. The side that cannot meet the level marks its receipts as degraded and eventual. In this step, both sides write the same key.',
   async perform(stage, state) {
@@ -106,18 +106,18 @@ const cutUnderPa: TourStep = {
     await untilConverged(stage, key);
     await stage.changePolicy('PA/EC');
     await stage.isolate([alone]);
-    await until(stage, `${alone} serves degraded reads`, async () => {
-      const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
+    await pollUntil(stage, `${alone} serves degraded reads`, async () => {
+      const read = await resultOrError(stage.caller(alone).get(key, { level: 'QUORUM' }));
       return !(read instanceof FulcrumError) && read.receipt.degraded;
     });
     const sides = { alone: `written at ${alone}`, others: `written at ${other}` };
     const first = await write(stage, alone, key, sides.alone);
     // Wait longer than the maximum clock skew, so that the second write has the higher timestamp.
-    await sleep(BETWEEN_SIDES_MS);
+    await sleep(CONFLICTING_WRITE_GAP_MS);
     const second = await write(stage, other, key, sides.others);
     state.sides = sides;
     const [here, there] = await Promise.all(
-      [alone, other].map((node) => attempt(stage.caller(node).get(key, { level: 'QUORUM' }))),
+      [alone, other].map((node) => resultOrError(stage.caller(node).get(key, { level: 'QUORUM' }))),
     );
     return [
       fact(`The network is partitioned: ${alone} | ${others}. The policy is PA/EC.`),
@@ -131,7 +131,7 @@ const cutUnderPa: TourStep = {
   },
 };
 
-const heal: TourStep = {
+const healNetworkStep: TourStep = {
   title: 'Heal the network',
   lead: 'The links are restored. The replicas compare their data automatically and converge on the newest write of each key.',
   async perform(stage, state) {
@@ -145,7 +145,7 @@ const heal: TourStep = {
   },
 };
 
-const ledger: TourStep = {
+const conflictLedgerStep: TourStep = {
   title: 'Read the ledger',
   lead: 'Only one of the two acknowledged writes can survive. The conflict ledger records the losing write and the winner. The cluster then returns to PC/EC, which every node must confirm.',
   async perform(stage, state) {
@@ -165,7 +165,14 @@ const ledger: TourStep = {
   },
 };
 
-export const TOUR_STEPS: readonly TourStep[] = [healthy, less, cutUnderPc, cutUnderPa, heal, ledger];
+export const TOUR_STEPS: readonly TourStep[] = [
+  healthyClusterStep,
+  compareLevelsStep,
+  pcPartitionStep,
+  paPartitionStep,
+  healNetworkStep,
+  conflictLedgerStep,
+];
 
 const LEDGER_LIMIT = 1_000;
 
@@ -173,7 +180,7 @@ async function listedConflicts(stage: TourCluster, { key, sides }: TourState): P
   if (sides === undefined) return [fact('There are no conflicting writes to list yet. Run the steps in order.')];
   const find = async () => (await stage.operator.conflicts(LEDGER_LIMIT)).conflicts.find((one) => one.key === key);
   let found = await find();
-  await until(stage, 'the losing write is in the ledger', async () => (found = await find()) !== undefined);
+  await pollUntil(stage, 'the losing write is in the ledger', async () => (found = await find()) !== undefined);
   const { lost, kept, certainty } = found!;
   return [warning(`${key!}: ${lost} lost to ${kept} (${certainty}).`, { key: key!, lost, kept, certainty })];
 }
@@ -186,11 +193,11 @@ function outcomeOf(what: string, outcome: { readonly receipt: Receipt } | Fulcru
     return warning(`${what} is refused after ${timeText(ms)}: ${code}, ${meaning}${who}.`, { code, definite, ms });
   }
   const { guarantee, degraded, mayDiverge = false } = outcome.receipt;
-  const text = `${what} succeeds after ${timeText(ms)}: ${agreement(outcome.receipt)}.`;
+  const text = `${what} succeeds after ${timeText(ms)}: ${describeReceipt(outcome.receipt)}.`;
   return fact(text, { guarantee, degraded, mayDiverge, ms }, degraded || mayDiverge);
 }
 
-function agreement({ guarantee, acks, required, degraded, mayDiverge, replicas }: Receipt): string {
+function describeReceipt({ guarantee, acks, required, degraded, mayDiverge, replicas }: Receipt): string {
   const weak = degraded ? ', degraded' : mayDiverge === true ? ' but may diverge' : '';
   return `${guarantee}${weak}, ${acks} of ${required} required replicas (${replicas.join(', ')})`;
 }

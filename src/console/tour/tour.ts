@@ -27,41 +27,41 @@ interface TourDeps {
 
 export class Tour {
   /** Time of each browser tab's last heartbeat, in monotonic milliseconds. */
-  readonly #pages = new Map<string, number>();
+  readonly #lastHeartbeatByTab = new Map<string, number>();
   #changes: TourUndo | undefined;
   #state: TourState = {};
-  #now: Omit<TourView, 'steps'> = { isBusy: false, facts: [] };
+  #stepStatus: Omit<TourView, 'steps'> = { isBusy: false, facts: [] };
   #timer: Timer | undefined;
   #ending: Promise<void> | undefined;
 
   constructor(private readonly deps: TourDeps) {}
 
   view(): TourView {
-    return { steps: TOUR_STEPS.map(({ title, lead }) => ({ title, lead })), ...this.#now };
+    return { steps: TOUR_STEPS.map(({ title, lead }) => ({ title, lead })), ...this.#stepStatus };
   }
 
   /** Records that the browser tab with id `page` still has the tour open. */
   heartbeat(page: string): void {
-    this.#pages.set(page, this.deps.clock.monotonicMs());
+    this.#lastHeartbeatByTab.set(page, this.deps.clock.monotonicMs());
   }
 
   /** Runs one step of the guided tour. A failure is displayed in the console instead of being thrown. */
   async perform(step: number): Promise<void> {
     const { stage, clock, savedPolicy, changed } = this.deps;
     const changes = (this.#changes ??= new TourUndo(stage, savedPolicy));
-    this.#timer ??= clock.every(CHECK_INTERVAL_MS, () => this.#expirePages());
-    this.#now = { step, isBusy: true, facts: [] };
+    this.#timer ??= clock.every(CHECK_INTERVAL_MS, () => this.#expireSilentTabs());
+    this.#stepStatus = { step, isBusy: true, facts: [] };
     changed();
     try {
       const facts = await TOUR_STEPS[step]!.perform(changes.stage, this.#state);
-      this.#now = { step, isBusy: false, facts };
+      this.#stepStatus = { step, isBusy: false, facts };
     } catch (error) {
       const { message } = failureOf(error);
       const after = await changes.undo().then(
         () => RESTORED_MESSAGE,
         (problem: unknown) => `${failureOf(problem).message} Heal the cluster before continuing.`,
       );
-      this.#now = { step, isBusy: false, facts: [], problem: `${message} ${after}` };
+      this.#stepStatus = { step, isBusy: false, facts: [], problem: `${message} ${after}` };
     }
   }
 
@@ -70,12 +70,12 @@ export class Tour {
    * be undone.
    */
   async leave(page: string): Promise<void> {
-    if (this.#pages.delete(page) && this.#pages.size === 0) await this.end();
+    if (this.#lastHeartbeatByTab.delete(page) && this.#lastHeartbeatByTab.size === 0) await this.end();
   }
 
   /** Aborts the running step and undoes the tour's changes. If that fails, rejects and retries in the background. */
   async end(): Promise<void> {
-    this.#pages.clear();
+    this.#lastHeartbeatByTab.clear();
     if (this.#changes === undefined) return this.#ending;
     this.#changes.abort();
     this.#ending ??= this.deps.inTurn(() => this.#undo()).finally(() => (this.#ending = undefined));
@@ -87,12 +87,13 @@ export class Tour {
     this.#timer?.cancel();
     this.#timer = this.#changes = undefined;
     this.#state = {};
-    this.#now = { isBusy: false, facts: [] };
+    this.#stepStatus = { isBusy: false, facts: [] };
   }
 
-  #expirePages(): void {
+  #expireSilentTabs(): void {
     const silentSince = this.deps.clock.monotonicMs() - HEARTBEAT_TIMEOUT_MS;
-    for (const [page, heardMs] of this.#pages) if (heardMs < silentSince) this.#pages.delete(page);
-    if (this.#pages.size === 0) this.end().catch(() => undefined);
+    for (const [page, heardMs] of this.#lastHeartbeatByTab)
+      if (heardMs < silentSince) this.#lastHeartbeatByTab.delete(page);
+    if (this.#lastHeartbeatByTab.size === 0) this.end().catch(() => undefined);
   }
 }

@@ -7,9 +7,9 @@ import type { TourCluster } from './step-types.js';
 export class TourUndo {
   /** Wrapper around the cluster that records the changes made by the steps. */
   readonly stage: TourCluster;
-  #isCut = false;
+  #isPartitioned = false;
   #policy: { readonly before: Policy; readonly now: Policy } | undefined;
-  #isOver = false;
+  #isAborted = false;
 
   constructor(
     private readonly cluster: TourCluster,
@@ -18,33 +18,33 @@ export class TourUndo {
     this.stage = {
       nodes: cluster.nodes,
       clock: cluster.clock,
-      caller: (node) => this.#unlessOver().caller(node),
+      caller: (node) => this.#clusterUnlessAborted().caller(node),
       isolate: async (apart) => {
-        const here = this.#unlessOver();
-        this.#isCut = true;
+        const here = this.#clusterUnlessAborted();
+        this.#isPartitioned = true;
         await here.isolate(apart);
       },
       heal: async () => {
-        await this.#unlessOver().heal();
-        this.#isCut = false;
+        await this.#clusterUnlessAborted().heal();
+        this.#isPartitioned = false;
       },
       changePolicy: (policy) => this.#changePolicy(policy),
       operator: {
-        policy: () => this.#unlessOver().operator.policy(),
-        conflicts: (limit) => this.#unlessOver().operator.conflicts(limit),
+        policy: () => this.#clusterUnlessAborted().operator.policy(),
+        conflicts: (limit) => this.#clusterUnlessAborted().operator.conflicts(limit),
       },
     };
   }
 
   /** Aborts the running step by making its next cluster call throw. */
   abort(): void {
-    this.#isOver = true;
+    this.#isAborted = true;
   }
 
   /** Undoes the tour's changes, but keeps a policy that an operator set meanwhile. Safe to retry after a failure. */
   async undo(): Promise<void> {
-    if (this.#isCut) await this.cluster.heal();
-    this.#isCut = false;
+    if (this.#isPartitioned) await this.cluster.heal();
+    this.#isPartitioned = false;
     if (this.#policy === undefined) return;
     const { before, now } = this.#policy;
     const { policy } = await this.cluster.operator.policy();
@@ -54,7 +54,7 @@ export class TourUndo {
   }
 
   async #changePolicy(policy: Policy): Promise<void> {
-    const cluster = this.#unlessOver();
+    const cluster = this.#clusterUnlessAborted();
     const before = this.#policy?.before ?? (await cluster.operator.policy()).policy;
     // Save the original policy first, in case the process exits right after the change.
     await this.savedPolicy?.write(before);
@@ -62,8 +62,8 @@ export class TourUndo {
     await cluster.changePolicy(policy);
   }
 
-  #unlessOver(): TourCluster {
-    if (!this.#isOver) return this.cluster;
+  #clusterUnlessAborted(): TourCluster {
+    if (!this.#isAborted) return this.cluster;
     throw permanentRefusal('UNAVAILABLE', 'The tour was closed.');
   }
 }

@@ -18,7 +18,7 @@ interface Sender {
 }
 
 /** Returns the request unchanged unless it has an idempotency key and an authenticated sender. */
-export function attributedTo(request: Request, sender: Sender | undefined): Request {
+export function attributeToUser(request: Request, sender: Sender | undefined): Request {
   if (request.kind !== 'mutate' || request.idempotencyKey === null) return request;
   if (sender === undefined || sender.isUnverified === true) return request;
   const { operation } = request;

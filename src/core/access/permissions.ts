@@ -3,7 +3,7 @@
  * is a single atomic consensus write.
  */
 import { RESERVED_PREFIX } from '../idempotency/idempotency-record.js';
-import { compareKeys, endOfPrefix, narrowed, type KeyPage, type KeyRange } from '../scan/key-range.js';
+import { compareKeys, endOfPrefix, intersectRanges, type KeyPage, type KeyRange } from '../scan/key-range.js';
 
 export const USERS_KEY = `${RESERVED_PREFIX}users`;
 
@@ -44,27 +44,29 @@ const TOKEN_HASH = /^[0-9a-f]{64}$/;
 export const ALL_RIGHTS: Grants = { read: [], write: [], admin: [''] };
 
 /** Whether `grants` includes the permission on `key`, which may also be a prefix. */
-export function may(grants: Grants, right: Right, key: string): boolean {
-  return prefixFor(grants, right, key) !== undefined;
+export function hasPermission(grants: Grants, right: Right, key: string): boolean {
+  return findGrantingPrefix(grants, right, key) !== undefined;
 }
 
 /** Returns the prefix that grants the permission on `key`, if any. */
-export function prefixFor(grants: Grants, right: Right, key: string): string | undefined {
-  return covering(grants[right], key) ?? (right === 'admin' ? undefined : covering(grants.admin, key));
+export function findGrantingPrefix(grants: Grants, right: Right, key: string): string | undefined {
+  return (
+    findMatchingPrefix(grants[right], key) ?? (right === 'admin' ? undefined : findMatchingPrefix(grants.admin, key))
+  );
 }
 
-function covering(prefixes: readonly string[], key: string): string | undefined {
+function findMatchingPrefix(prefixes: readonly string[], key: string): string | undefined {
   for (const prefix of prefixes) if (key.startsWith(prefix)) return prefix;
   return undefined;
 }
 
 /** Returns the readable parts of a range as disjoint subranges, in scan order. */
-export function readableParts(grants: Grants, range: KeyRange): readonly KeyRange[] {
+export function readableSubranges(grants: Grants, range: KeyRange): readonly KeyRange[] {
   const prefixes = [...grants.read, ...grants.admin].toSorted(compareKeys);
-  const outer = prefixes.filter((prefix, index) => covering(prefixes.slice(0, index), prefix) === undefined);
+  const outer = prefixes.filter((prefix, index) => findMatchingPrefix(prefixes.slice(0, index), prefix) === undefined);
   const parts: { from: string; to: string; reverse: boolean }[] = [];
   for (const prefix of outer) {
-    const part = narrowed(range, { from: prefix, to: endOfPrefix(prefix) });
+    const part = intersectRanges(range, { from: prefix, to: endOfPrefix(prefix) });
     if (part.to !== '' && compareKeys(part.from, part.to) >= 0) continue;
     const last = parts.at(-1);
     if (last?.to === part.from && last.to !== '') last.to = part.to;
@@ -74,7 +76,11 @@ export function readableParts(grants: Grants, range: KeyRange): readonly KeyRang
 }
 
 /** Adjusts the last page of a readable subrange so that the scan continues with the next subrange. */
-export function pageOfPart<Page extends Pick<KeyPage, 'through'>>(page: Page, part: KeyRange, isLast: boolean): Page {
+export function continueAtNextSubrange<Page extends Pick<KeyPage, 'through'>>(
+  page: Page,
+  part: KeyRange,
+  isLast: boolean,
+): Page {
   if (page.through !== null || isLast) return page;
   return { ...page, through: part.reverse ? part.from : part.to };
 }
@@ -121,9 +127,9 @@ function isUser(value: unknown): value is User {
   if (typeof value !== 'object' || value === null) return false;
   const { name, token, ...grants } = value as Partial<User>;
   const isHash = typeof token === 'string' && TOKEN_HASH.test(token);
-  return typeof name === 'string' && isHash && RIGHTS.every((right) => isTexts(grants[right]));
+  return typeof name === 'string' && isHash && RIGHTS.every((right) => isStringArray(grants[right]));
 }
 
-function isTexts(value: unknown): boolean {
+function isStringArray(value: unknown): boolean {
   return Array.isArray(value) && value.every((one) => typeof one === 'string');
 }

@@ -15,7 +15,7 @@ export const REQUIRED_RIGHTS = {
   increment: ['read', 'write'],
   readItem: ['read'],
   writtenItem: ['write'],
-  // A node refuses the remaining uses from every client.
+  // No client may make the following requests, whatever its permissions.
   writtenSnapshotItem: ['read', 'write'],
   lock: ['write'],
   release: ['write'],
@@ -24,12 +24,15 @@ export const REQUIRED_RIGHTS = {
 /** What a request does with one key. */
 export type KeyUse = keyof typeof REQUIRED_RIGHTS;
 
-export function itemUse(action: TransactionAction, isWritten: boolean): KeyUse {
+export function transactionItemUse(action: TransactionAction, isWritten: boolean): KeyUse {
   if (!isWritten) return 'readItem';
   return action === 'snapshot' ? 'writtenSnapshotItem' : 'writtenItem';
 }
 
-/** Returns the result of the first `check` that has one. A transaction's own key is its slot, which is not checked. */
+/**
+ * Calls `check` for each key that the request uses, and returns the first result other than undefined. For a
+ * transaction, only the keys of its items are checked: the request's own key is an internal slot.
+ */
 export function findInKeyUses<T>(
   request: GetRequest | MutateRequest,
   check: (use: KeyUse, key: string) => T | undefined,
@@ -38,15 +41,15 @@ export function findInKeyUses<T>(
   const { mutation } = request.operation;
   if (mutation.kind !== 'transaction') return check(mutation.kind, request.key);
   for (const { key, write } of mutation.items) {
-    const found = check(isAddition(write) ? 'increment' : itemUse(mutation.action, write !== null), key);
+    const found = check(isAddition(write) ? 'increment' : transactionItemUse(mutation.action, write !== null), key);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
 /**
- * Whether the request needs `write` on at least one prefix, whatever its keys are. Such a transaction records an
- * outcome, which can keep a write from being applied.
+ * Whether the caller needs the `write` permission on at least one prefix, regardless of the request's keys. This
+ * applies to transactions that record an outcome, because a recorded outcome can prevent a write from being applied.
  */
 export function needsAnyWriteRight(request: GetRequest | MutateRequest): boolean {
   if (request.kind === 'get') return false;

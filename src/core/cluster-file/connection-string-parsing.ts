@@ -2,7 +2,7 @@
 import { invalidArgument, type FulcrumError } from '../errors.js';
 
 /** Parses the query string. Throws INVALID_ARGUMENT for a parameter that is not in `known`. */
-export function parametersOf(query: string | undefined, known: readonly string[]): URLSearchParams {
+export function parseQueryParameters(query: string | undefined, known: readonly string[]): URLSearchParams {
   const parameters = new URLSearchParams(query);
   const unknown = [...parameters.keys()].find((name) => !known.includes(name));
   if (unknown !== undefined)
@@ -11,7 +11,7 @@ export function parametersOf(query: string | undefined, known: readonly string[]
 }
 
 /** Percent-decodes a user name or secret. */
-export function decodedPart(part: string): string {
+export function decodeCredential(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {

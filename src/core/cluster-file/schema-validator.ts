@@ -36,14 +36,14 @@ export interface Problem {
 }
 
 /** Yields every validation error in document order. Undefined fields count as absent. */
-export function* problemsIn(value: unknown, schema: Schema, path: Path = []): Generator<Problem> {
-  if (!fits(value, schema)) {
+export function* findSchemaProblems(value: unknown, schema: Schema, path: Path = []): Generator<Problem> {
+  if (!meetsConstraints(value, schema)) {
     const [example] = schema.examples ?? [];
     const such = example === undefined ? '' : `, such as ${JSON.stringify(example)}`;
-    yield { path, text: `${nameOf(path)} must be ${schema.description}${such}, not ${show(value)}` };
+    yield { path, text: `${formatFieldPath(path)} must be ${schema.description}${such}, not ${previewValue(value)}` };
   } else if (schema.type === 'array') {
     for (const [index, item] of (value as readonly unknown[]).entries()) {
-      yield* problemsIn(item, schema.items!, [...path, index]);
+      yield* findSchemaProblems(item, schema.items!, [...path, index]);
     }
   } else if (schema.type === 'object') {
     yield* fieldProblems(value as Fields, schema, path);
@@ -57,9 +57,9 @@ function* fieldProblems(value: Fields, schema: Schema, path: Path): Generator<Pr
   for (const [name, item] of Object.entries(value)) {
     if (item === undefined) continue;
     const known = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
-    if (known) yield* problemsIn(item, known, [...path, name]);
+    if (known) yield* findSchemaProblems(item, known, [...path, name]);
     else {
-      const text = `${nameOf([...path, name])} is not known; the fields here are ${Object.keys(properties).join(', ')}`;
+      const text = `${formatFieldPath([...path, name])} is not known; the fields here are ${Object.keys(properties).join(', ')}`;
       yield { path: [...path, name], text, isUnknownField: true };
     }
   }
@@ -67,11 +67,11 @@ function* fieldProblems(value: Fields, schema: Schema, path: Path): Generator<Pr
     if (value[name] !== undefined) continue;
     const { description, examples: [example] = [] } = properties[name]!;
     const such = example === undefined ? '' : `, such as ${JSON.stringify(example)}`;
-    yield { path, text: `${nameOf([...path, name])} is missing: ${description}${such}` };
+    yield { path, text: `${formatFieldPath([...path, name])} is missing: ${description}${such}` };
   }
 }
 
-function fits(value: unknown, schema: Schema): boolean {
+function meetsConstraints(value: unknown, schema: Schema): boolean {
   switch (schema.type) {
     case 'object':
       return typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -105,16 +105,16 @@ function isWithin(number: number, min = -Infinity, max = Infinity): boolean {
 }
 
 /** Formats a path in JavaScript notation, such as "nodes[0].dial.n2". */
-export function nameOf(path: Path): string {
+export function formatFieldPath(path: Path): string {
   if (path.length === 0) return 'the file';
   const name = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${part}`)).join('');
   return `"${name.replace(/^\./, '')}"`;
 }
 
-const SHOWN_MAX = 60;
+const PREVIEW_LENGTH_MAX = 60;
 
-function show(value: unknown): string {
+function previewValue(value: unknown): string {
   // JSON.stringify returns undefined for a function, which an API caller could pass.
   const text = (JSON.stringify(value) as string | undefined) ?? typeof value;
-  return text.length <= SHOWN_MAX ? text : `${text.slice(0, SHOWN_MAX)}…`;
+  return text.length <= PREVIEW_LENGTH_MAX ? text : `${text.slice(0, PREVIEW_LENGTH_MAX)}…`;
 }

@@ -18,15 +18,15 @@ import type { Schema } from './schema-validator.js';
 export const NAME_PATTERN = '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$';
 const HOST_NAME_PATTERN = '^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$';
 
-function address(description: string, port: number): Schema {
+function addressSchema(description: string, port: number): Schema {
   return { type: 'string', pattern: ADDRESS_PATTERN, description, examples: [`10.0.0.1:${port}`] };
 }
 
-function file(description: string, example: string): Schema {
+function filePathSchema(description: string, example: string): Schema {
   return { type: 'string', minLength: 1, description, examples: [example] };
 }
 
-const NODE: Schema = {
+const NODE_SCHEMA: Schema = {
   type: 'object',
   description: 'a node: { id, address, http }',
   required: ['id', 'address', 'http'],
@@ -44,9 +44,9 @@ const NODE: Schema = {
       description: 'the name of a rack or availability zone, 1 to 64 letters, digits, "-" or "_"',
       examples: ['eu-west-1a'],
     },
-    address: address('host:port for gRPC, where clients and the other nodes reach this node', GRPC_PORT_FIRST),
-    http: address('host:port for HTTP: /healthz, /readyz, /metrics and /live', HTTP_PORT_FIRST),
-    redis: address("host:port of the node's Redis endpoint", REDIS_PORT),
+    address: addressSchema('host:port for gRPC, where clients and the other nodes reach this node', GRPC_PORT_FIRST),
+    http: addressSchema('host:port for HTTP: /healthz, /readyz, /metrics and /live', HTTP_PORT_FIRST),
+    redis: addressSchema("host:port of the node's Redis endpoint", REDIS_PORT),
     redisStrictTransactions: {
       type: 'boolean',
       description: "true if the node's Redis endpoint refuses MULTI/EXEC on several keys, otherwise false",
@@ -57,18 +57,24 @@ const NODE: Schema = {
       description: 'the local address to bind to, if it differs from the host in "address"',
       examples: ['0.0.0.0'],
     },
-    folder: file("the node's data folder, relative to the cluster file (default: the node id)", '/var/lib/fulcrum'),
-    advertise: address('host:port of a proxy or load balancer through which clients reach this node', GRPC_PORT_FIRST),
+    folder: filePathSchema(
+      "the node's data folder, relative to the cluster file (default: the node id)",
+      '/var/lib/fulcrum',
+    ),
+    advertise: addressSchema(
+      'host:port of a proxy or load balancer through which clients reach this node',
+      GRPC_PORT_FIRST,
+    ),
     dial: {
       type: 'object',
       description: 'the proxies through which this node reaches its peers, { peer id: host:port }',
       examples: [{ n2: `10.0.0.9:${GRPC_PORT_FIRST}` }],
-      additionalProperties: address('host:port of a proxy to that peer', GRPC_PORT_FIRST),
+      additionalProperties: addressSchema('host:port of a proxy to that peer', GRPC_PORT_FIRST),
     },
   },
 };
 
-const CLIENT_LIMIT: Schema = {
+const CLIENT_LIMIT_SCHEMA: Schema = {
   type: 'object',
   description: 'the rate limit per client and node, { ratePerSecond, burst, perByte }',
   required: ['ratePerSecond'],
@@ -85,23 +91,23 @@ const CLIENT_LIMIT: Schema = {
   },
 };
 
-const TLS: Schema = {
+const TLS_SCHEMA: Schema = {
   type: 'object',
   description: 'an object { ca, cert, key, client: { cert, key } } that names files in PEM form',
   required: ['ca', 'cert', 'key', 'client'],
   additionalProperties: false,
   properties: {
-    ca: file('the CA certificate file, relative to the cluster file', 'certs/ca.pem'),
-    cert: file("each node's certificate file; {id} is replaced by the node id", 'certs/{id}.pem'),
-    key: file("each node's private key file; {id} is replaced by the node id", 'certs/{id}.key'),
+    ca: filePathSchema('the CA certificate file, relative to the cluster file', 'certs/ca.pem'),
+    cert: filePathSchema("each node's certificate file; {id} is replaced by the node id", 'certs/{id}.pem'),
+    key: filePathSchema("each node's private key file; {id} is replaced by the node id", 'certs/{id}.key'),
     client: {
       type: 'object',
       description: 'the credentials of clients, including the fulcrum command: { cert, key }',
       required: ['cert', 'key'],
       additionalProperties: false,
       properties: {
-        cert: file('the client certificate file', 'certs/client.pem'),
-        key: file('the client private key file', 'certs/client.key'),
+        cert: filePathSchema('the client certificate file', 'certs/client.pem'),
+        key: filePathSchema('the client private key file', 'certs/client.key'),
       },
     },
     name: {
@@ -148,12 +154,12 @@ export const CLUSTER_SCHEMA: Schema = {
       type: 'array',
       minItems: 1,
       maxItems: NODES_MAX,
-      items: NODE,
+      items: NODE_SCHEMA,
       anyOf: [{ items: { required: ['zone'] } }, { items: { not: { required: ['zone'] } } }],
       description: `a list of 1 to ${NODES_MAX} nodes`,
     },
-    tls: TLS,
-    clientLimit: CLIENT_LIMIT,
+    tls: TLS_SCHEMA,
+    clientLimit: CLIENT_LIMIT_SCHEMA,
     insecure: {
       type: 'boolean',
       default: false,

@@ -6,7 +6,7 @@ import type { LayoutChange, MemberAddress } from '../members/rebalance-plan.js';
 import { POLICY_DEFAULT, type Policy } from '../policy.js';
 import { parseAddress } from './address.js';
 import { CLUSTER_SCHEMA } from './schema.js';
-import { nameOf, problemsIn, type Problem } from './schema-validator.js';
+import { formatFieldPath, findSchemaProblems, type Problem } from './schema-validator.js';
 import type { Zones } from '../placement/zones.js';
 
 export interface NodeTopology {
@@ -77,7 +77,7 @@ export function memberAddress(node: NodeTopology): MemberAddress {
 }
 
 /** Returns the membership change that adds this node. */
-export function additionOf(node: NodeTopology): LayoutChange {
+export function toAddNodeChange(node: NodeTopology): LayoutChange {
   return { kind: 'add', node: node.id, at: memberAddress(node), zone: node.zone };
 }
 
@@ -112,8 +112,8 @@ export function parseTopology(document: unknown): Topology {
 }
 
 export function topologyProblems(document: unknown): readonly Problem[] {
-  const problems = [...problemsIn(document, CLUSTER_SCHEMA)];
-  return problems.some(isFatal) ? problems : [...problems, ...contradictionsIn(document as RawTopology)];
+  const problems = [...findSchemaProblems(document, CLUSTER_SCHEMA)];
+  return problems.some(isFatal) ? problems : [...problems, ...findCrossFieldProblems(document as RawTopology)];
 }
 
 export function isFatal(problem: Problem): boolean {
@@ -121,7 +121,7 @@ export function isFatal(problem: Problem): boolean {
 }
 
 /** Checks the cross-field constraints, which the schema validator does not cover. */
-function* contradictionsIn({ replicas = 1, nodes }: RawTopology): Generator<Problem> {
+function* findCrossFieldProblems({ replicas = 1, nodes }: RawTopology): Generator<Problem> {
   if (replicas > nodes.length) {
     const text = `"replicas": ${replicas} replicas need at least ${replicas} nodes, and there are ${nodes.length}`;
     yield { path: ['replicas'], text };
@@ -135,13 +135,16 @@ function* contradictionsIn({ replicas = 1, nodes }: RawTopology): Generator<Prob
     for (const [field, claim] of uniqueFieldsOf(node)) {
       const path = ['nodes', index, field];
       const holder = seen.get(claim);
-      if (holder === undefined) seen.set(claim, nameOf(path));
-      else yield { path, text: `${nameOf(path)} and ${holder} are both ${claim}; each must be unique` };
+      if (holder === undefined) seen.set(claim, formatFieldPath(path));
+      else yield { path, text: `${formatFieldPath(path)} and ${holder} are both ${claim}; each must be unique` };
     }
     for (const id of Object.keys(node.dial ?? {})) {
       const path = ['nodes', index, 'dial', id];
       if (!ids.has(id))
-        yield { path, text: `${nameOf(path)} names no node of this cluster; the node ids are ${[...ids].join(', ')}` };
+        yield {
+          path,
+          text: `${formatFieldPath(path)} names no node of this cluster; the node ids are ${[...ids].join(', ')}`,
+        };
     }
   }
 }
@@ -164,16 +167,16 @@ function uniqueFieldsOf({
 }
 
 function applyDefaults({ $schema, name, policy = POLICY_DEFAULT, replicas, nodes, ...rest }: RawTopology): Topology {
-  return defined({
+  return omitUndefined({
     $schema,
     name,
     policy,
     replicas: replicas ?? Math.min(REPLICAS_DEFAULT, nodes.length),
-    nodes: nodes.map(({ id, folder = id, ...where }) => defined({ id, ...where, folder })),
+    nodes: nodes.map(({ id, folder = id, ...where }) => omitUndefined({ id, ...where, folder })),
     ...rest,
   });
 }
 
-function defined<T extends object>(fields: T): T {
+function omitUndefined<T extends object>(fields: T): T {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as T;
 }

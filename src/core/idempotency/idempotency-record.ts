@@ -3,7 +3,7 @@
  * outcome for 24 hours, so that any process can retry the write safely.
  */
 import { IDEMPOTENCY_LIFETIME_MS } from '../defaults.js';
-import { isIncarnation, isNone, isWellFormed, type Ballot } from '../register/ballot.js';
+import { isIncarnation, isNoBallot, isWellFormedBallot, type Ballot } from '../register/ballot.js';
 import { GUARANTEES, type Guarantee } from '../receipt.js';
 import type { Expectation, Mutation } from '../register/operation.js';
 import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../register/slab-allocator.js';
@@ -12,7 +12,7 @@ import type { CounterFailure, CounterResult } from '../register/counter.js';
 
 /** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
 export const RESERVED_PREFIX = '\u0000';
-const CLAIM_PREFIX = `${RESERVED_PREFIX}claim/`;
+const RECORD_KEY_PREFIX = `${RESERVED_PREFIX}claim/`;
 
 const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 
@@ -40,7 +40,8 @@ export interface IdempotencyRecord {
   /** The operation id that every attempt with this idempotency key uses. */
   readonly operation: Ballot;
   /**
-   * True if unlisted attempts may run the operation, as those of releases before 0.3.0 do. `operation` is then final.
+   * True if attempts that are not listed in `attempts` may also run the operation, as in releases before 0.3.0. The id
+   * in `operation` can then no longer be replaced.
    */
   readonly shared: boolean;
   /** The attempts that may have applied `operation`, or may still apply it. Default: the record's creator. */
@@ -63,14 +64,14 @@ export function otherAttempts(
 }
 
 export function idempotencyRecordKey(idempotencyKey: string): string {
-  return CLAIM_PREFIX + idempotencyKey;
+  return RECORD_KEY_PREFIX + idempotencyKey;
 }
 
 export function isIdempotencyRecordKey(key: string): boolean {
-  return key.startsWith(CLAIM_PREFIX);
+  return key.startsWith(RECORD_KEY_PREFIX);
 }
 
-export function isReserved(key: string): boolean {
+export function isReservedKey(key: string): boolean {
   return key.startsWith(RESERVED_PREFIX);
 }
 
@@ -135,7 +136,7 @@ function parseStoredRecord(text: string): IdempotencyRecord | undefined {
   if (typeof claim !== 'object' || claim === null) return undefined;
   const { key, fingerprint, operation, shared, outcome, attempts } = claim;
   if (typeof key !== 'string' || typeof fingerprint !== 'number' || typeof shared !== 'boolean') return undefined;
-  if (typeof operation !== 'object' || (operation as Ballot | null) === null || !isWellFormed(operation))
+  if (typeof operation !== 'object' || (operation as Ballot | null) === null || !isWellFormedBallot(operation))
     return undefined;
   if (outcome === undefined || (outcome !== null && !isOutcome(outcome))) return undefined;
   if (attempts === undefined) return { key, fingerprint, operation, shared, outcome };
@@ -146,5 +147,5 @@ function parseStoredRecord(text: string): IdempotencyRecord | undefined {
 function isOutcome(outcome: Partial<RecordedOutcome>): boolean {
   const { version, guarantee, accepted } = outcome;
   const isValid = isIncarnation(version?.incarnation) && GUARANTEES.includes(guarantee as Guarantee);
-  return isValid && accepted !== undefined && (isNone(accepted) || isWellFormed(accepted));
+  return isValid && accepted !== undefined && (isNoBallot(accepted) || isWellFormedBallot(accepted));
 }

@@ -5,8 +5,11 @@
 import { KEY_BYTES_MAX } from '../defaults.js';
 import type { TokenBucket } from './token-bucket.js';
 
-/** A page uses at most the tokens of this period, so that the next call does not wait long. */
-const PAGE_SECONDS = 0.25;
+/**
+ * A scan page may cost at most the tokens that the rate limiter adds in this many seconds, so that the next call does
+ * not wait long.
+ */
+const PAGE_TOKEN_BUDGET_SECONDS = 0.25;
 
 interface PageReservation {
   /** The number of items that the page may have. */
@@ -21,7 +24,7 @@ export function reservePage(
   perByte: number,
 ): PageReservation {
   const perItem = 1 + KEY_BYTES_MAX * perByte;
-  const allowed = Math.max(1, Math.min(burst, ratePerSecond * PAGE_SECONDS));
+  const allowed = Math.max(1, Math.min(burst, ratePerSecond * PAGE_TOKEN_BUDGET_SECONDS));
   const items = Math.max(1, Math.min(wanted, Math.floor(allowed / perItem)));
   return { items, tokens: Math.min(allowed, items * perItem) };
 }
@@ -35,8 +38,8 @@ export function pageCost(keys: readonly string[], perByte: number): number {
 }
 
 /**
- * Returns the cost of a request for `keys` keys whose size costs `sizeTokens`. A transaction cannot shrink like a page,
- * so its further keys never raise the cost above the burst size.
+ * Returns the token cost of a request with several keys: one token per key, plus `sizeTokens`. Unlike a scan page, a
+ * transaction cannot be shortened to fit the limit, so keys after the first are charged only up to the burst size.
  */
 export function keysCost(keys: number, sizeTokens: number, burst: number): number {
   return Math.max(1 + sizeTokens, Math.min(keys + sizeTokens, burst));

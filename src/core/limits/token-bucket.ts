@@ -1,5 +1,5 @@
 /** Token bucket rate limiting. */
-import { checked } from '../options/numeric-options.js';
+import { checkNumericOption } from '../options/numeric-options.js';
 import { checkOptions, type OptionNames } from '../options/option-names.js';
 
 /** The result of admitting a call. A rejected call gets a {@link Refusal}. */
@@ -16,7 +16,7 @@ export interface Refusal {
 /** A shared instance, so that admitting a call allocates nothing. */
 const GRANTED: Grant = { granted: true };
 
-export function refusedFor(retryAfterMs: number): Refusal {
+export function refusalWithRetryAfter(retryAfterMs: number): Refusal {
   return { granted: false, retryAfterMs };
 }
 
@@ -33,17 +33,17 @@ export interface ClientLimit extends TokenBucketOptions {
   readonly perByte?: number | undefined;
 }
 
-export const TOKEN_BUCKET: OptionNames<TokenBucketOptions> = { ratePerSecond: true, burst: true };
+export const TOKEN_BUCKET_OPTION_NAMES: OptionNames<TokenBucketOptions> = { ratePerSecond: true, burst: true };
 /**
  * The option names that TokenBucket accepts. The extra two let callers pass throttle or client limit options unchanged.
  */
-const ACCEPTED_OPTIONS = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const;
+const ACCEPTED_OPTIONS = { ...TOKEN_BUCKET_OPTION_NAMES, maxWaiting: true, perByte: true } as const;
 
 /**
  * Allowed overdraft, as a fraction of `burst`, so that rounding cannot reject a retry made exactly after
  * `retryAfterMs`.
  */
-const ROUNDING = 1e-9;
+const ROUNDING_TOLERANCE = 1e-9;
 /** The minimum retry delay. A shorter one could be lost to clock rounding and cause an endless retry loop. */
 const WAIT_MIN_MS = 0.001;
 
@@ -56,7 +56,7 @@ export class TokenBucket {
   readonly ratePerSecond: number;
   #tokens: number;
   /** The time of the last refill. */
-  #filledMs = -Infinity;
+  #refilledAtMs = -Infinity;
 
   constructor(options: TokenBucketOptions) {
     checkOptions<TokenBucketOptions & { maxWaiting?: unknown; perByte?: unknown }>(
@@ -64,17 +64,17 @@ export class TokenBucket {
       options,
       ACCEPTED_OPTIONS,
     );
-    this.ratePerSecond = checked('ratePerSecond', options.ratePerSecond, { above: 0 });
-    this.burst = checked('burst', options.burst ?? Math.max(1, options.ratePerSecond), { above: 0 });
+    this.ratePerSecond = checkNumericOption('ratePerSecond', options.ratePerSecond, { above: 0 });
+    this.burst = checkNumericOption('burst', options.burst ?? Math.max(1, options.ratePerSecond), { above: 0 });
     this.#tokens = this.burst;
   }
 
   /** Takes `cost` tokens if all are available. Throws INVALID_ARGUMENT if `cost` exceeds `burst`. */
   tryTake(cost: number, nowMs: number): Grant | Refusal {
-    if (!(cost >= 0 && cost <= this.burst)) checked('cost', cost, { min: 0, max: this.burst });
-    this.#fill(nowMs);
+    if (!(cost >= 0 && cost <= this.burst)) checkNumericOption('cost', cost, { min: 0, max: this.burst });
+    this.#refill(nowMs);
     const left = this.#tokens - cost;
-    if (left < -ROUNDING * this.burst) return refusedFor(this.#untilHolds(cost, nowMs));
+    if (left < -ROUNDING_TOLERANCE * this.burst) return refusalWithRetryAfter(this.#timeUntilAvailableMs(cost, nowMs));
     this.#tokens = left;
     return GRANTED;
   }
@@ -88,19 +88,19 @@ export class TokenBucket {
 
   /** Returns the milliseconds until `cost` tokens are available, or 0 if they already are. */
   waitMs(cost: number, nowMs: number): number {
-    this.#fill(nowMs);
-    return this.#tokens >= cost ? 0 : this.#untilHolds(cost, nowMs);
+    this.#refill(nowMs);
+    return this.#tokens >= cost ? 0 : this.#timeUntilAvailableMs(cost, nowMs);
   }
 
-  #fill(nowMs: number): void {
-    if (!(nowMs > this.#filledMs)) return;
-    const filled = this.#tokens + ((nowMs - this.#filledMs) / 1_000) * this.ratePerSecond;
+  #refill(nowMs: number): void {
+    if (!(nowMs > this.#refilledAtMs)) return;
+    const filled = this.#tokens + ((nowMs - this.#refilledAtMs) / 1_000) * this.ratePerSecond;
     this.#tokens = Math.min(this.burst, filled);
-    this.#filledMs = nowMs;
+    this.#refilledAtMs = nowMs;
   }
 
-  #untilHolds(cost: number, nowMs: number): number {
+  #timeUntilAvailableMs(cost: number, nowMs: number): number {
     const fillingMs = ((cost - this.#tokens) / this.ratePerSecond) * 1_000;
-    return this.#filledMs - nowMs + Math.max(fillingMs, WAIT_MIN_MS);
+    return this.#refilledAtMs - nowMs + Math.max(fillingMs, WAIT_MIN_MS);
   }
 }

@@ -12,71 +12,78 @@ export interface AcknowledgedWrite {
   readonly at: Micros;
 }
 
-const SLOTS = 2 ** 14;
+const HASH_SLOT_COUNT = 2 ** 14;
 /** Acknowledged writes kept per key. */
-export const ACKNOWLEDGED_KEPT = 8;
+export const ACKED_WRITES_PER_KEY = 8;
 
 /** Field offsets of a write in a typed array, which avoids allocating an object for every write. */
-const AT = 0;
-const TIME = 1;
-const SUB = 2;
-const INDEX = 3;
-const FIELDS = 4;
+const ACKED_AT_FIELD = 0;
+const VERSION_TIME_FIELD = 1;
+const VERSION_SUB_FIELD = 2;
+const VERSION_INDEX_FIELD = 3;
+const FIELDS_PER_WRITE = 4;
 
 export class AcknowledgedWrites {
   /** Two words per slot: a second hash of the key, and the key's write count. */
-  readonly #slots = new Uint32Array(SLOTS * 2);
+  readonly #slotHeaders = new Uint32Array(HASH_SLOT_COUNT * 2);
   /** One ring buffer of writes per slot. */
-  readonly #numbers = new Float64Array(SLOTS * ACKNOWLEDGED_KEPT * FIELDS);
-  readonly #incarnations = new Array<string>(SLOTS * ACKNOWLEDGED_KEPT);
-  #spacing: Micros = 0;
+  readonly #writeFields = new Float64Array(HASH_SLOT_COUNT * ACKED_WRITES_PER_KEY * FIELDS_PER_WRITE);
+  readonly #incarnations = new Array<string>(HASH_SLOT_COUNT * ACKED_WRITES_PER_KEY);
+  #writeSpacingMicros: Micros = 0;
 
   /**
-   * Sets the round-trip time to the farthest peer. A peer's query arrives half of it after the read began, so the
-   * writes kept for a hot key are spaced to reach back that far.
+   * Sets the round-trip time to the farthest peer. A peer's query about a read arrives half a round trip after that
+   * read began. For a hot key, the few recorded writes are therefore spaced out to cover that period.
    */
   setRoundTrip(roundTripMs: number): void {
-    this.#spacing = (roundTripMs * 1_000) / ACKNOWLEDGED_KEPT;
+    this.#writeSpacingMicros = (roundTripMs * 1_000) / ACKED_WRITES_PER_KEY;
   }
 
   add(key: string, version: Version, at: Micros): void {
-    const slot = hashText(key) % SLOTS;
+    const slot = hashText(key) % HASH_SLOT_COUNT;
     const mark = hashText(key, 1);
     const kept = this.#countAt(slot, mark);
     const replacesNewest =
-      kept >= ACKNOWLEDGED_KEPT &&
-      Math.abs(this.#timeAt(slot, kept - 1) - this.#timeAt(slot, kept - 2)) < this.#spacing;
+      kept >= ACKED_WRITES_PER_KEY &&
+      Math.abs(this.#timeAt(slot, kept - 1) - this.#timeAt(slot, kept - 2)) < this.#writeSpacingMicros;
     const count = replacesNewest ? kept - 1 : kept;
-    this.#slots[slot * 2] = mark;
-    this.#slots[slot * 2 + 1] = count + 1;
-    const index = (count % ACKNOWLEDGED_KEPT) * SLOTS + slot;
-    this.#numbers[index * FIELDS + AT] = at;
-    this.#numbers[index * FIELDS + TIME] = version.time;
-    this.#numbers[index * FIELDS + SUB] = version.sub;
-    this.#numbers[index * FIELDS + INDEX] = version.index;
+    this.#slotHeaders[slot * 2] = mark;
+    this.#slotHeaders[slot * 2 + 1] = count + 1;
+    const index = (count % ACKED_WRITES_PER_KEY) * HASH_SLOT_COUNT + slot;
+    this.#writeFields[index * FIELDS_PER_WRITE + ACKED_AT_FIELD] = at;
+    this.#writeFields[index * FIELDS_PER_WRITE + VERSION_TIME_FIELD] = version.time;
+    this.#writeFields[index * FIELDS_PER_WRITE + VERSION_SUB_FIELD] = version.sub;
+    this.#writeFields[index * FIELDS_PER_WRITE + VERSION_INDEX_FIELD] = version.index;
     this.#incarnations[index] = version.incarnation;
   }
 
   /** Returns the key's recorded writes, unordered. */
   of(key: string): readonly AcknowledgedWrite[] {
-    const slot = hashText(key) % SLOTS;
-    const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKNOWLEDGED_KEPT);
+    const slot = hashText(key) % HASH_SLOT_COUNT;
+    const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKED_WRITES_PER_KEY);
     return Array.from({ length }, (_, i) => {
-      const index = i * SLOTS + slot;
-      const field = (name: number): number => this.#numbers[index * FIELDS + name]!;
+      const index = i * HASH_SLOT_COUNT + slot;
+      const field = (name: number): number => this.#writeFields[index * FIELDS_PER_WRITE + name]!;
       const incarnation = this.#incarnations[index]!;
       return {
-        version: { time: field(TIME), incarnation, sub: field(SUB) >>> 0, index: field(INDEX) | 0 },
-        at: field(AT),
+        version: {
+          time: field(VERSION_TIME_FIELD),
+          incarnation,
+          sub: field(VERSION_SUB_FIELD) >>> 0,
+          index: field(VERSION_INDEX_FIELD) | 0,
+        },
+        at: field(ACKED_AT_FIELD),
       };
     });
   }
 
   #timeAt(slot: number, index: number): Micros {
-    return this.#numbers[((index % ACKNOWLEDGED_KEPT) * SLOTS + slot) * FIELDS + AT]!;
+    return this.#writeFields[
+      ((index % ACKED_WRITES_PER_KEY) * HASH_SLOT_COUNT + slot) * FIELDS_PER_WRITE + ACKED_AT_FIELD
+    ]!;
   }
 
   #countAt(slot: number, mark: number): number {
-    return this.#slots[slot * 2] === mark ? this.#slots[slot * 2 + 1]! : 0;
+    return this.#slotHeaders[slot * 2] === mark ? this.#slotHeaders[slot * 2 + 1]! : 0;
   }
 }

@@ -17,7 +17,7 @@ export interface Delay {
 }
 
 /** One Monte Carlo trial. Both arrays list a key's replicas in the same order, the read's coordinator first. */
-export interface Draw {
+export interface MonteCarloTrial {
   /** The number of acknowledgements that the write waits for. */
   readonly required: number;
   readonly writes: readonly Delay[];
@@ -28,7 +28,7 @@ export interface Draw {
  * Splits a request's latency into one-way delays. The request takes half a network round trip. Processing and disk time
  * count towards the reply, because a read that finds a pending write waits for it to become durable.
  */
-export function delayOf(totalMs: number, roundTripMs: number): Delay {
+export function splitIntoOneWayDelays(totalMs: number, roundTripMs: number): Delay {
   const there = Math.min(roundTripMs, totalMs) / 2;
   return { there, back: totalMs - there };
 }
@@ -37,7 +37,7 @@ export function delayOf(totalMs: number, roundTripMs: number): Delay {
  * Returns how long after the acknowledgement a read of `heard` replicas still misses the write. The result is 0 or less
  * if the read is never stale or either request fails.
  */
-export function staleBelowMs({ required, writes, reads }: Draw, heard: number): number {
+export function staleWindowMs({ required, writes, reads }: MonteCarloTrial, heard: number): number {
   const acknowledgedMs = writes.map(({ there, back }) => there + back).sort(ascending)[required - 1];
   if (acknowledgedMs === undefined || acknowledgedMs === Infinity) return 0;
   const answers = reads.map(({ there, back }, index) => ({ index, there, total: there + back }));
@@ -50,17 +50,17 @@ export function staleBelowMs({ required, writes, reads }: Draw, heard: number): 
 
 export class BoundedStaleness {
   /** For each consistency level, sorted: how long reads stayed stale after the write in each simulated trial. */
-  readonly #times: Readonly<Record<Level, Float64Array>>;
+  readonly #staleWindowsMs: Readonly<Record<Level, Float64Array>>;
 
-  constructor(draws: readonly Draw[]) {
-    this.#times = perLevel((level) =>
-      Float64Array.from(draws, (draw) => staleBelowMs(draw, requiredReplicas(level, draw.reads.length))).sort(),
+  constructor(draws: readonly MonteCarloTrial[]) {
+    this.#staleWindowsMs = perLevel((level) =>
+      Float64Array.from(draws, (draw) => staleWindowMs(draw, requiredReplicas(level, draw.reads.length))).sort(),
     );
   }
 
   /** Returns the probability that a read at `level` misses a write acknowledged `msAgo` earlier. */
   chance(level: Level, msAgo: number): number {
-    const times = this.#times[level];
+    const times = this.#staleWindowsMs[level];
     let low = 0;
     let high = times.length;
     while (low < high) {
@@ -80,7 +80,7 @@ function ascending(a: number, b: number): number {
 /** Upper bounds of the write age buckets. A final bucket holds older and unknown writes. */
 const AGE_BOUNDS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 5_000];
 
-interface AgeClass {
+interface WriteAgeBucket {
   reads: number;
   stale: number;
   predicted: number;
@@ -88,20 +88,24 @@ interface AgeClass {
 
 /** Compares predicted with measured staleness, bucketing reads by the age of the key's last write. */
 export class StalenessCalibration {
-  readonly #classes: AgeClass[] = [...AGE_BOUNDS_MS, Infinity].map(() => ({ reads: 0, stale: 0, predicted: 0 }));
+  readonly #ageBuckets: WriteAgeBucket[] = [...AGE_BOUNDS_MS, Infinity].map(() => ({
+    reads: 0,
+    stale: 0,
+    predicted: 0,
+  }));
 
   /** Records a read's predicted probability and actual result. `msAgo` is Infinity if no write is known. */
   add(msAgo: number, predicted: number, isStale: boolean): void {
     const index = AGE_BOUNDS_MS.findIndex((bound) => msAgo < bound);
-    const found = this.#classes[index < 0 ? AGE_BOUNDS_MS.length : index]!;
+    const found = this.#ageBuckets[index < 0 ? AGE_BOUNDS_MS.length : index]!;
     found.reads += 1;
     found.predicted += predicted;
     if (isStale) found.stale += 1;
   }
 
   merge(other: StalenessCalibration): void {
-    other.#classes.forEach(({ reads, stale, predicted }, index) => {
-      const own = this.#classes[index]!;
+    other.#ageBuckets.forEach(({ reads, stale, predicted }, index) => {
+      const own = this.#ageBuckets[index]!;
       own.reads += reads;
       own.stale += stale;
       own.predicted += predicted;
@@ -109,11 +113,12 @@ export class StalenessCalibration {
   }
 
   clear(): void {
-    for (const one of this.#classes) Object.assign(one, { reads: 0, stale: 0, predicted: 0 });
+    for (const one of this.#ageBuckets) Object.assign(one, { reads: 0, stale: 0, predicted: 0 });
   }
 
   estimate(level: Level): StalenessEstimate {
-    const sum = (of: (one: AgeClass) => number): number => this.#classes.reduce((total, one) => total + of(one), 0);
+    const sum = (of: (one: WriteAgeBucket) => number): number =>
+      this.#ageBuckets.reduce((total, one) => total + of(one), 0);
     const reads = sum((one) => one.reads);
     if (reads === 0) return { level, reads };
     return {

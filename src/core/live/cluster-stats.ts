@@ -21,7 +21,7 @@ import {
   type TransactionSample,
 } from './live-sample.js';
 import { sumCounts } from './sum-counts.js';
-import { reachesAllPeers, trafficIn, withoutUnknownShares } from './unverified-reads.js';
+import { reachesAllPeers, trafficPerLevel, omitUnknownStaleRates } from './unverified-reads.js';
 
 export interface ClusterLive {
   /** The cluster name; empty until a node has reported. */
@@ -61,16 +61,16 @@ export interface NodeLive {
 }
 
 /** A node and its latest sample, which is undefined if the node is silent. */
-interface Watched {
+interface WatchedNode {
   readonly address: string;
   readonly node: string | undefined;
   readonly sample: LiveSample | undefined;
 }
 
-export function clusterLive(watched: readonly Watched[]): ClusterLive {
+export function buildClusterStats(watched: readonly WatchedNode[]): ClusterLive {
   const samples = watched.map(({ sample }) => sample).filter((sample) => sample !== undefined);
   const furthest = samples.reduce<LiveSample | undefined>(
-    (best, sample) => (best === undefined || isFurther(sample.policy, best.policy) ? sample : best),
+    (best, sample) => (best === undefined || isPreferredPolicyReport(sample.policy, best.policy) ? sample : best),
     undefined,
   );
   const sampled = {
@@ -86,10 +86,10 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
     cluster: furthest?.cluster ?? '',
     atMs: Math.max(0, ...samples.map(({ atMs }) => atMs)),
     policy: furthest?.policy,
-    nodes: watched.map(nodeLive),
-    levels: mergedLevels(samples.map(trafficIn)),
+    nodes: watched.map(buildNodeStatus),
+    levels: mergedLevels(samples.map(trafficPerLevel)),
     transactions: mergedTransactions(samples),
-    ...withoutUnknownShares(sampled, samples.every(reachesAllPeers)),
+    ...omitUnknownStaleRates(sampled, samples.every(reachesAllPeers)),
     links: samples.flatMap(({ node, links }) => links.map((link) => ({ node, ...link }))),
     hints: samples.flatMap(({ node, hints }) => hints.map((hint) => ({ node, ...hint }))),
     conflicts: {
@@ -108,11 +108,11 @@ export function livePolicyAgreement({ nodes }: ClusterLive): PolicyAgreement {
  * Whether to show policy report `a` instead of `b`. The higher epoch wins. On a tie, "still switching" wins, because a
  * policy change is complete only when every node has finished it.
  */
-function isFurther(a: LivePolicy, b: LivePolicy): boolean {
+function isPreferredPolicyReport(a: LivePolicy, b: LivePolicy): boolean {
   return a.epoch !== b.epoch ? a.epoch > b.epoch : !a.settled && b.settled;
 }
 
-function nodeLive({ address, node, sample }: Watched): NodeLive {
+function buildNodeStatus({ address, node, sample }: WatchedNode): NodeLive {
   return {
     address,
     node: sample?.node ?? node,
@@ -204,14 +204,14 @@ function mergedReads(reads: readonly CounterfactualReads[]): CounterfactualReads
     answered,
     stale,
     staleShare: answered === 0 ? undefined : stale / answered,
-    versionsBehind: mergedBehind(reads, (one) => one.versionsBehind),
-    msBehind: mergedBehind(reads, (one) => one.msBehind),
+    versionsBehind: mergeReadLag(reads, (one) => one.versionsBehind),
+    msBehind: mergeReadLag(reads, (one) => one.msBehind),
     latency: mergeLatencies(reads.map((one) => one.latency)),
     repairs: sum(reads, (one) => one.repairs),
   };
 }
 
-function mergedBehind(reads: readonly CounterfactualReads[], of: (one: CounterfactualReads) => Behind): Behind {
+function mergeReadLag(reads: readonly CounterfactualReads[], of: (one: CounterfactualReads) => Behind): Behind {
   const behind = reads.filter(({ stale }) => stale > 0);
   const count = sum(behind, ({ stale }) => stale);
   if (count === 0) return {};

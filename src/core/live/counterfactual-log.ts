@@ -1,19 +1,19 @@
 /** Aggregates sampled requests: totals since startup for metrics, and a sliding window for live statistics. */
 import type { ReadObservation } from './counterfactual-read.js';
-import { CounterfactualTally, type Predict, type WriteObservation } from './counterfactual-tally.js';
+import { CounterfactualTally, type StalenessPredictor, type WriteObservation } from './counterfactual-tally.js';
 import { COUNTERFACTUAL_WINDOW_MS } from '../defaults.js';
 import { PeerLatencySamples, type NodeDelay, type TimedWrite } from './peer-latency-samples.js';
 import { LEVELS, perLevel } from '../level.js';
 import type { LiveSample } from './live-sample.js';
 import { SlidingWindow } from '../util/sliding-window.js';
-import { withoutUnknownShares } from './unverified-reads.js';
+import { omitUnknownStaleRates } from './unverified-reads.js';
 
-const SLICES = 6;
+const WINDOW_SLICE_COUNT = 6;
 
 export class CounterfactualLog {
   readonly totals = new CounterfactualTally();
-  readonly #slices = Array.from({ length: SLICES }, () => new CounterfactualTally());
-  readonly #window = new SlidingWindow(COUNTERFACTUAL_WINDOW_MS, SLICES, (index) => {
+  readonly #slices = Array.from({ length: WINDOW_SLICE_COUNT }, () => new CounterfactualTally());
+  readonly #window = new SlidingWindow(COUNTERFACTUAL_WINDOW_MS, WINDOW_SLICE_COUNT, (index) => {
     this.#slices[index]!.clear();
   });
   readonly #delays: PeerLatencySamples;
@@ -39,7 +39,11 @@ export class CounterfactualLog {
     this.#delays.addWrite(writer, timed);
   }
 
-  #predict({ lastWrite }: ReadObservation, delays: readonly NodeDelay[] | undefined, nowMs: number): Predict {
+  #predict(
+    { lastWrite }: ReadObservation,
+    delays: readonly NodeDelay[] | undefined,
+    nowMs: number,
+  ): StalenessPredictor {
     if (delays === undefined) return () => undefined;
     // Without a known write, the read cannot be stale.
     if (lastWrite === undefined) return () => 0;
@@ -67,6 +71,6 @@ export class CounterfactualLog {
         a.node < b.node ? -1 : 1,
       ),
     };
-    return withoutUnknownShares({ counterfactual, staleness: tally.estimates() });
+    return omitUnknownStaleRates({ counterfactual, staleness: tally.estimates() });
   }
 }

@@ -3,7 +3,7 @@
  * and each single replica would have had.
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
-import { isMintedBelow, type Micros } from '../register/ballot.js';
+import { isEarlierBallot, type Micros } from '../register/ballot.js';
 import { LEVELS, requiredReplicas, type Level } from '../level.js';
 import { newestOf, stalenessOf, type HeldVersion, type StalenessEvidence, type Staleness } from './staleness.js';
 
@@ -38,7 +38,7 @@ export interface ReadObservation {
   readonly lastWrite: { readonly msAgo: number; readonly writer: string } | undefined;
 }
 
-interface Arrival {
+interface ReplicaReply {
   readonly node: string;
   readonly latencyMs: number;
   readonly held: HeldVersion;
@@ -46,14 +46,14 @@ interface Arrival {
 
 export class CounterfactualRead {
   /** Replies in arrival order. */
-  readonly #arrivals: Arrival[] = [];
+  readonly #arrivals: ReplicaReply[] = [];
   readonly #acknowledged: (AcknowledgedWrite & { readonly writer: string })[] = [];
-  readonly #silent = new Set<string>();
+  readonly #unresponsiveNodes = new Set<string>();
 
   constructor(private readonly options: CounterfactualReadOptions) {}
 
   onHeld(node: string, held: HeldVersion, latencyMs: number): void {
-    if (this.#silent.has(node) || this.#arrivals.some((arrival) => arrival.node === node)) return;
+    if (this.#unresponsiveNodes.has(node) || this.#arrivals.some((arrival) => arrival.node === node)) return;
     this.#arrivals.push({ node, held, latencyMs });
   }
 
@@ -64,7 +64,7 @@ export class CounterfactualRead {
 
   /** Records that a replica was unreachable or refused the read. */
   onSilence(node: string): void {
-    if (!this.#arrivals.some((arrival) => arrival.node === node)) this.#silent.add(node);
+    if (!this.#arrivals.some((arrival) => arrival.node === node)) this.#unresponsiveNodes.add(node);
   }
 
   /** The latency of each replica's reply. */
@@ -81,7 +81,7 @@ export class CounterfactualRead {
   observe(actual?: ActualAnswer): ReadObservation {
     const { replicas: replicaIds, begunAt } = this.options;
     const level = (asked: Level): HypotheticalAnswer | undefined =>
-      this.#atLevel(requiredReplicas(asked, replicaIds.length));
+      this.#answerForQuorumSize(requiredReplicas(asked, replicaIds.length));
     const replicas = replicaIds.map((node) => {
       const arrival = this.#arrivals.find((one) => one.node === node);
       return { node, answer: arrival === undefined ? undefined : this.#hypotheticalAnswer([arrival]) };
@@ -103,29 +103,29 @@ export class CounterfactualRead {
    * Returns the latency and staleness of a read that waits for `required` replicas: the local one and the fastest
    * others. Returns undefined if too few replied.
    */
-  #atLevel(required: number): HypotheticalAnswer | undefined {
+  #answerForQuorumSize(required: number): HypotheticalAnswer | undefined {
     const own = this.#arrivals.find(({ node }) => node === this.options.self);
     if (own === undefined) return undefined;
     const others = this.#arrivals.filter((arrival) => arrival !== own).slice(0, required - 1);
     return others.length < required - 1 ? undefined : this.#hypotheticalAnswer([own, ...others]);
   }
 
-  #hypotheticalAnswer(heard: readonly Arrival[]): HypotheticalAnswer {
+  #hypotheticalAnswer(heard: readonly ReplicaReply[]): HypotheticalAnswer {
     const newest = newestOf(heard.map(({ held }) => held));
-    const repairs = heard.some(({ held }) => isMintedBelow(held.accepted, newest.accepted));
+    const repairs = heard.some(({ held }) => isEarlierBallot(held.accepted, newest.accepted));
     const slowestMs = Math.max(...heard.map(({ latencyMs }) => latencyMs));
     return {
       latencyMs: repairs ? 2 * slowestMs : slowestMs,
-      stale: stalenessOf(newest, this.#known(this.options.begunAt)),
+      stale: stalenessOf(newest, this.#stalenessEvidence(this.options.begunAt)),
       repairs,
     };
   }
 
   #isStale(actual: ActualAnswer): boolean {
-    return stalenessOf(actual.held, this.#known(actual.begunAt)) !== undefined;
+    return stalenessOf(actual.held, this.#stalenessEvidence(actual.begunAt)) !== undefined;
   }
 
-  #known(begunAt: Micros): StalenessEvidence {
+  #stalenessEvidence(begunAt: Micros): StalenessEvidence {
     return {
       replicas: this.options.replicas.length,
       begunAt,

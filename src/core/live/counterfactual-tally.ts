@@ -9,7 +9,7 @@ import { freshnessOf, hasAllReplies } from './unverified-reads.js';
 /** The milliseconds until enough replicas acknowledged a write for each consistency level; undefined if too few did. */
 export type WriteObservation = Readonly<Record<Level, number | undefined>>;
 
-class BehindSum {
+class ReadLagTally {
   #sum = 0;
   #max = 0;
 
@@ -18,7 +18,7 @@ class BehindSum {
     this.#max = Math.max(this.#max, amount);
   }
 
-  merge(other: BehindSum): void {
+  merge(other: ReadLagTally): void {
     this.#sum += other.#sum;
     this.#max = Math.max(this.#max, other.#max);
   }
@@ -40,8 +40,8 @@ export class ReadTally {
   unverified = 0;
   #repairs = 0;
   readonly latency = new LatencyCounts();
-  readonly #versions = new BehindSum();
-  readonly #ms = new BehindSum();
+  readonly #versionsBehind = new ReadLagTally();
+  readonly #timeBehindMs = new ReadLagTally();
 
   get answered(): number {
     return this.latency.count;
@@ -57,8 +57,8 @@ export class ReadTally {
       return;
     }
     this.stale += 1;
-    this.#versions.add(answer.stale.versions);
-    this.#ms.add(answer.stale.ms);
+    this.#versionsBehind.add(answer.stale.versions);
+    this.#timeBehindMs.add(answer.stale.ms);
   }
 
   merge(other: ReadTally): void {
@@ -67,8 +67,8 @@ export class ReadTally {
     this.unverified += other.unverified;
     this.#repairs += other.#repairs;
     this.latency.add(other.latency);
-    this.#versions.merge(other.#versions);
-    this.#ms.merge(other.#ms);
+    this.#versionsBehind.merge(other.#versionsBehind);
+    this.#timeBehindMs.merge(other.#timeBehindMs);
   }
 
   clear(): void {
@@ -77,8 +77,8 @@ export class ReadTally {
     this.unverified = 0;
     this.#repairs = 0;
     this.latency.clear();
-    this.#versions.clear();
-    this.#ms.clear();
+    this.#versionsBehind.clear();
+    this.#timeBehindMs.clear();
   }
 
   sample(): CounterfactualReads {
@@ -88,8 +88,8 @@ export class ReadTally {
       answered,
       stale,
       staleShare: answered === 0 ? undefined : stale / answered,
-      versionsBehind: this.#versions.of(stale),
-      msBehind: this.#ms.of(stale),
+      versionsBehind: this.#versionsBehind.of(stale),
+      msBehind: this.#timeBehindMs.of(stale),
       latency: this.latency.latency(),
       repairs: this.#repairs,
     };
@@ -127,7 +127,7 @@ interface LevelTally {
 }
 
 /** Returns the predicted probability of a stale read at this level, or undefined without enough data. */
-export type Predict = (level: Level) => number | undefined;
+export type StalenessPredictor = (level: Level) => number | undefined;
 
 export class CounterfactualTally {
   readonly levels = perLevel((): LevelTally => ({
@@ -142,7 +142,7 @@ export class CounterfactualTally {
   reads = 0;
   writes = 0;
 
-  addRead(observation: ReadObservation, predict: Predict): void {
+  addRead(observation: ReadObservation, predict: StalenessPredictor): void {
     const { levels, replicas, actual, lastWrite } = observation;
     const isComplete = hasAllReplies(observation);
     this.reads += 1;
@@ -154,7 +154,7 @@ export class CounterfactualTally {
       if (answer !== undefined && predicted !== undefined)
         this.levels[level].calibration.add(lastWrite?.msAgo ?? Infinity, predicted, answer.stale !== undefined);
     }
-    for (const { node, answer } of replicas) this.#replica(node).add(answer, isComplete);
+    for (const { node, answer } of replicas) this.#tallyOfReplica(node).add(answer, isComplete);
   }
 
   addWrite(reached: WriteObservation): void {
@@ -174,7 +174,7 @@ export class CounterfactualTally {
       this.actual[level].stale += other.actual[level].stale;
       this.actual[level].unverified += other.actual[level].unverified;
     }
-    for (const [node, tally] of other.replicas) this.#replica(node).merge(tally);
+    for (const [node, tally] of other.replicas) this.#tallyOfReplica(node).merge(tally);
   }
 
   clear(): void {
@@ -193,7 +193,7 @@ export class CounterfactualTally {
     return LEVELS.map((level) => this.levels[level].calibration.estimate(level));
   }
 
-  #replica(node: string): ReadTally {
+  #tallyOfReplica(node: string): ReadTally {
     let tally = this.replicas.get(node);
     if (tally === undefined) this.replicas.set(node, (tally = new ReadTally()));
     return tally;

@@ -16,9 +16,12 @@ export interface ScrubStats {
   readonly isRunning: boolean;
   /** The wall-clock time at which the last complete scrub ended; 0 if there was none. */
   readonly completedAtMs: number;
-  /** The time since then or, without a complete scrub, since the first one was scheduled. */
+  /** The time since the last complete scrub ended or, if none has completed, since the first scrub was scheduled. */
   readonly ageMs: number;
-  /** Whether a scrub found damage that hides ballots, so that only a full recovery repairs it. */
+  /**
+   * Whether a scrub found damage that makes the ballots of records unreadable. Only a full recovery of the node repairs
+   * such damage.
+   */
   readonly needsRecovery: boolean;
 }
 
@@ -27,7 +30,7 @@ export const FULL_RECOVERY_ADVICE =
   'or several such nodes, take a backup first and see docs/operations/recovery.md.';
 
 export interface ScrubCounts {
-  /** The files checked so far. They come before the records. */
+  /** The number of files checked so far. A scrub checks the files before it reads the records. */
   readonly files: number;
   readonly filesTotal: number;
   /** Value files that another process had deleted or replaced, and whose records the node has written again. */

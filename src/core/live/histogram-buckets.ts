@@ -13,29 +13,29 @@ const UINT32_RANGE = 2 ** 32;
 
 export class HistogramBuckets {
   readonly count: number;
-  readonly #perOctave: number;
-  readonly #unitsMax: number;
+  readonly #bucketsPerPowerOfTwo: number;
+  readonly #durationMaxUnits: number;
 
   constructor(private readonly options: BucketOptions) {
-    this.#perOctave = 1 << options.precisionBits;
-    this.#unitsMax = 2 ** options.rangeBits - 1;
-    this.count = (options.rangeBits - options.precisionBits + 1) * this.#perOctave;
+    this.#bucketsPerPowerOfTwo = 1 << options.precisionBits;
+    this.#durationMaxUnits = 2 ** options.rangeBits - 1;
+    this.count = (options.rangeBits - options.precisionBits + 1) * this.#bucketsPerPowerOfTwo;
   }
 
   /** Returns the bucket of a duration. Negative durations count as 0. */
   indexOf(durationMs: number): number {
-    const units = durationMs > 0 ? Math.min(this.#unitsMax, durationMs * this.options.unitsPerMs) : 0;
-    if (units < this.#perOctave) return units | 0;
+    const units = durationMs > 0 ? Math.min(this.#durationMaxUnits, durationMs * this.options.unitsPerMs) : 0;
+    if (units < this.#bucketsPerPowerOfTwo) return units | 0;
     // The bit operations below need 32-bit values, so halve a larger duration and add the number of buckets per power
     // of two.
-    if (units >= UINT32_RANGE) return this.#perOctave + this.indexOf(units / 2 / this.options.unitsPerMs);
+    if (units >= UINT32_RANGE) return this.#bucketsPerPowerOfTwo + this.indexOf(units / 2 / this.options.unitsPerMs);
     const shift = 31 - Math.clz32(units) - this.options.precisionBits;
-    return shift * this.#perOctave + (units >>> shift);
+    return shift * this.#bucketsPerPowerOfTwo + (units >>> shift);
   }
 
   /** Returns the bucket's exclusive upper bound, in units. */
   upperBound(bucket: number): number {
-    const perOctave = this.#perOctave;
+    const perOctave = this.#bucketsPerPowerOfTwo;
     if (bucket < perOctave) return bucket + 1;
     return ((bucket % perOctave) + perOctave + 1) * 2 ** (Math.floor(bucket / perOctave) - 1);
   }

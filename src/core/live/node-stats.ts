@@ -15,7 +15,10 @@ import type { TransactionStatus } from '../members/membership-config.js';
 export interface NodeState {
   /** Whether the node is a voter, reaches a majority, is not stopping, and has been linked with its running peers. */
   readonly ready: boolean;
-  /** Set while the node's store is stalled, or a node that already serves requests waits for those links. */
+  /**
+   * Why the node is not ready. Set while its store is stalled, or while the node already serves requests but still
+   * waits for links with its running peers.
+   */
   readonly notReadyReason?: string | undefined;
   readonly memberStatus: MemberStatus;
   readonly members: MemberStats;

@@ -2,7 +2,7 @@
  * Recent message delays between nodes, for this node's reads and all nodes' writes. The staleness model draws random
  * samples from them.
  */
-import { BoundedStaleness, type Delay, type Draw } from './bounded-staleness.js';
+import { BoundedStaleness, type Delay, type MonteCarloTrial } from './bounded-staleness.js';
 import type { Level } from '../level.js';
 
 export interface NodeDelay extends Delay {
@@ -25,7 +25,7 @@ interface LastWrite {
 
 /** Samples kept per pair of nodes. */
 const DELAYS_KEPT = 128;
-const DRAWS = 400;
+const MONTE_CARLO_TRIALS = 400;
 /**
  * How long a staleness model is cached per writer and replica set. Building one takes milliseconds, and at ten samples
  * per second most of its inputs have been replaced after this time.
@@ -34,13 +34,13 @@ const MODEL_LIFETIME_MS = 10_000;
 const MODELS_MAX = 64;
 
 /** A ring buffer of the latest samples. */
-class Ring<T> {
+class SampleRingBuffer<T> {
   readonly #items: T[] = [];
-  #added = 0;
+  #addedCount = 0;
 
   add(item: T): void {
-    this.#items[this.#added % DELAYS_KEPT] = item;
-    this.#added += 1;
+    this.#items[this.#addedCount % DELAYS_KEPT] = item;
+    this.#addedCount += 1;
   }
 
   every(test: (item: T) => boolean): boolean {
@@ -53,28 +53,28 @@ class Ring<T> {
   }
 }
 
-class Delays {
-  readonly required = new Ring<number>();
-  readonly #nodes = new Map<string, Ring<Delay>>();
+class DelaysByNode {
+  readonly required = new SampleRingBuffer<number>();
+  readonly #nodes = new Map<string, SampleRingBuffer<Delay>>();
 
   add(delays: readonly NodeDelay[]): void {
     for (const { node, there, back } of delays) {
       let ring = this.#nodes.get(node);
-      if (ring === undefined) this.#nodes.set(node, (ring = new Ring()));
+      if (ring === undefined) this.#nodes.set(node, (ring = new SampleRingBuffer()));
       ring.add({ there, back });
     }
   }
 
   /** Returns each node's samples, or undefined if any node has none. */
-  of(nodes: readonly string[]): readonly Ring<Delay>[] | undefined {
+  of(nodes: readonly string[]): readonly SampleRingBuffer<Delay>[] | undefined {
     const rings = nodes.map((node) => this.#nodes.get(node)).filter((ring) => ring !== undefined);
     return rings.length === nodes.length ? rings : undefined;
   }
 }
 
 export class PeerLatencySamples {
-  readonly #reads = new Delays();
-  readonly #writes = new Map<string, Delays>();
+  readonly #reads = new DelaysByNode();
+  readonly #writes = new Map<string, DelaysByNode>();
   readonly #models = new Map<string, { readonly model: BoundedStaleness; readonly madeAtMs: number }>();
 
   constructor(private readonly unit: () => number) {}
@@ -86,7 +86,7 @@ export class PeerLatencySamples {
   /** @param writer - the id of the write's coordinator */
   addWrite(writer: string, { required, delays }: TimedWrite): void {
     let writes = this.#writes.get(writer);
-    if (writes === undefined) this.#writes.set(writer, (writes = new Delays()));
+    if (writes === undefined) this.#writes.set(writer, (writes = new DelaysByNode()));
     writes.required.add(required);
     writes.add(delays);
   }
@@ -115,7 +115,7 @@ export class PeerLatencySamples {
     const name = [writer, replicas[0], ...replicas.slice(1).sort()].join(' ');
     const known = this.#models.get(name);
     if (known !== undefined && nowMs - known.madeAtMs < MODEL_LIFETIME_MS) return known.model;
-    const draws = this.#draws(writer, replicas);
+    const draws = this.#drawTrials(writer, replicas);
     if (draws === undefined) return undefined;
     if (this.#models.size >= MODELS_MAX) this.#models.clear();
     const model = new BoundedStaleness(draws);
@@ -123,12 +123,12 @@ export class PeerLatencySamples {
     return model;
   }
 
-  #draws(writer: string, replicas: readonly string[]): Draw[] | undefined {
+  #drawTrials(writer: string, replicas: readonly string[]): MonteCarloTrial[] | undefined {
     const written = this.#writes.get(writer);
     const [writes, reads] = [written?.of(replicas), this.#reads.of(replicas)];
     if (written === undefined || writes === undefined || reads === undefined) return undefined;
     const { unit } = this;
-    return Array.from({ length: DRAWS }, () => ({
+    return Array.from({ length: MONTE_CARLO_TRIALS }, () => ({
       required: written.required.draw(unit),
       writes: writes.map((ring) => ring.draw(unit)),
       reads: reads.map((ring) => ring.draw(unit)),

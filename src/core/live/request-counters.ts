@@ -7,7 +7,7 @@ import { TRANSACTION_CALLS, type LevelSample, type TransactionCall, type Transac
 import { LATENCY_BOUNDS_SECONDS, type RequestStats } from './node-stats.js';
 import { TrafficCounter } from './traffic-counter.js';
 
-class Cell {
+class OutcomeCounter {
   #count = 0;
   #degraded = 0;
   #secondsSum = 0;
@@ -39,12 +39,12 @@ export class RequestCounters {
   /** Client requests since startup. */
   calls = 0;
   /** Further counts of the current second, as defined in {@link LevelSample}. */
-  events = noEvents();
+  events = emptyEventCounts();
   transactionRetries = { commits: 0, snapshots: 0 };
-  readonly #cells = new Map<string, Cell>();
-  #last: Cell | undefined;
+  readonly #outcomeCounters = new Map<string, OutcomeCounter>();
+  #lastSuccessCounter: OutcomeCounter | undefined;
   /** Reads checked for staleness in the current second, by level. */
-  #checked = noneChecked();
+  #stalenessCounts = emptyStalenessCounts();
   readonly #levels = perLevel(() => ({ reads: new TrafficCounter(), writes: new TrafficCounter() }));
   readonly #transactions = { commits: new TrafficCounter(), snapshots: new TrafficCounter() };
 
@@ -60,7 +60,7 @@ export class RequestCounters {
     isFromClient: boolean,
     call?: TransactionCall,
   ): void {
-    const cell = this.#cell(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');
+    const cell = this.#counterFor(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');
     cell.add('receipt' in reply ? reply.receipt : undefined, seconds);
     if (!isFromClient) return;
     this.calls += 1;
@@ -69,24 +69,24 @@ export class RequestCounters {
   }
 
   checked(level: Level, isStale: boolean): void {
-    this.#checked[level].checked += 1;
-    if (isStale) this.#checked[level].stale += 1;
+    this.#stalenessCounts[level].checked += 1;
+    if (isStale) this.#stalenessCounts[level].stale += 1;
   }
 
   /** Counts a sampled read that may have been stale, because a replica did not reply. */
   unverified(level: Level): void {
-    this.#checked[level].unverified += 1;
+    this.#stalenessCounts[level].unverified += 1;
   }
 
   stats(): RequestStats[] {
-    return Array.from(this.#cells.values(), (cell) => cell.stats());
+    return Array.from(this.#outcomeCounters.values(), (cell) => cell.stats());
   }
 
   /** Returns the client traffic of the current interval, which lasted `seconds`. */
   second(seconds: number): LevelSample[] {
     return LEVELS.map((level) => ({
       level,
-      reads: { ...this.#levels[level].reads.traffic(seconds), ...this.#checked[level] },
+      reads: { ...this.#levels[level].reads.traffic(seconds), ...this.#stalenessCounts[level] },
       writes: this.#levels[level].writes.traffic(seconds),
       ...this.events[level],
     }));
@@ -103,28 +103,28 @@ export class RequestCounters {
 
   /** Resets the per-second counters. */
   next(): void {
-    this.#checked = noneChecked();
-    this.events = noEvents();
+    this.#stalenessCounts = emptyStalenessCounts();
+    this.events = emptyEventCounts();
     this.transactionRetries = { commits: 0, snapshots: 0 };
     for (const counters of [...Object.values(this.#levels), this.#transactions])
       for (const counter of Object.values(counters)) counter.clear();
   }
 
-  #cell(operation: OperationKind, level: Level, outcome: 'ok' | ErrorCode): Cell {
-    const last = this.#last;
+  #counterFor(operation: OperationKind, level: Level, outcome: 'ok' | ErrorCode): OutcomeCounter {
+    const last = this.#lastSuccessCounter;
     if (outcome === 'ok' && last?.operation === operation && last.level === level) return last;
     const name = `${operation} ${level} ${outcome}`;
-    let cell = this.#cells.get(name);
-    if (cell === undefined) this.#cells.set(name, (cell = new Cell(operation, level, outcome)));
-    if (outcome === 'ok') this.#last = cell;
+    let cell = this.#outcomeCounters.get(name);
+    if (cell === undefined) this.#outcomeCounters.set(name, (cell = new OutcomeCounter(operation, level, outcome)));
+    if (outcome === 'ok') this.#lastSuccessCounter = cell;
     return cell;
   }
 }
 
-function noneChecked(): Record<Level, { checked: number; stale: number; unverified: number }> {
+function emptyStalenessCounts(): Record<Level, { checked: number; stale: number; unverified: number }> {
   return perLevel(() => ({ checked: 0, stale: 0, unverified: 0 }));
 }
 
-function noEvents(): Record<Level, { retries: number; scanPages: number; coordinatedReads: number }> {
+function emptyEventCounts(): Record<Level, { retries: number; scanPages: number; coordinatedReads: number }> {
   return perLevel(() => ({ retries: 0, scanPages: 0, coordinatedReads: 0 }));
 }

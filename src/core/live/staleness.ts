@@ -3,7 +3,7 @@
  * created them.
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
-import { isMintedBelow, type BallotOrderFields, type Micros } from '../register/ballot.js';
+import { isEarlierBallot, type BallotOrderFields, type Micros } from '../register/ballot.js';
 import { ATTEMPT_TIMEOUT_MS, TOTAL_TIMEOUT_MS } from '../defaults.js';
 import { majority } from '../level.js';
 import { sameVersion, type Version } from '../register/version.js';
@@ -42,7 +42,7 @@ export interface Staleness {
 
 /** A write older than this counts as completed even if no coordinator has a record of acknowledging it. */
 const IN_FLIGHT_MICROS = ATTEMPT_TIMEOUT_MS * 1_000;
-/** A contended consensus write can take several attempts. */
+/** How long a consensus write may be in flight. Under contention, such a write can take several attempts. */
 const CONSENSUS_IN_FLIGHT_MICROS = TOTAL_TIMEOUT_MS * 1_000;
 
 /** Returns how far behind the read is, or undefined if it is not stale. */
@@ -51,7 +51,7 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
   const newest = newestOf([answer, ...held]);
   // The read is current if the newest replica has the same version, or if neither has a value.
   if (sameVersion(newest.version, answer.version) || (newest.isAbsent && answer.isAbsent)) return undefined;
-  const missed = acknowledged.filter(({ version, at }) => at <= begunAt && isMintedBelow(answer.accepted, version));
+  const missed = acknowledged.filter(({ version, at }) => at <= begunAt && isEarlierBallot(answer.accepted, version));
   if (missed.length > 0)
     return {
       versions: missed.length,
@@ -61,7 +61,7 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
       ),
     };
   const later = held.filter(
-    (one) => isMintedBelow(answer.accepted, one.accepted) && !sameVersion(one.version, answer.version),
+    (one) => isEarlierBallot(answer.accepted, one.accepted) && !sameVersion(one.version, answer.version),
   );
   const isChosen = later.length >= majority(known.replicas);
   const certain = later.filter((one) => (isChosen || one.lww) && completedBeforeRead(one, known));
@@ -75,7 +75,10 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
   };
 }
 
-/** The replicas are queried after the read, so they may hold writes that were concurrent with it. */
+/**
+ * Whether the write of this version counts as completed before the read began. Replicas are queried after the read, so
+ * a version that they hold may come from a concurrent write.
+ */
 function completedBeforeRead(
   { version, lww, writtenAt = 0 }: HeldVersion,
   { begunAt, acknowledged }: StalenessEvidence,
@@ -85,7 +88,7 @@ function completedBeforeRead(
 }
 
 export function newestOf<H extends HeldVersion>(held: readonly H[]): H {
-  return held.reduce((best, one) => (isMintedBelow(best.accepted, one.accepted) ? one : best));
+  return held.reduce((best, one) => (isEarlierBallot(best.accepted, one.accepted) ? one : best));
 }
 
 function msSince(times: readonly Micros[], now: Micros): number {

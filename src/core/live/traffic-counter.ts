@@ -45,7 +45,7 @@ export class TrafficCounter {
   }
 }
 
-/** A failed condition has a receipt too. */
+/** Returns the reply's receipt, if any. CONDITION_FAILED errors have one too. */
 function receiptOf(reply: Reply): ReceiptShape | undefined {
   return 'receipt' in reply ? reply.receipt : undefined;
 }

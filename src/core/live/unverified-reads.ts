@@ -8,7 +8,7 @@ import type { Counterfactual, CounterfactualReads, LevelSample, LiveSample, Traf
 
 export type Freshness = 'fresh' | 'stale' | 'unverified';
 
-type Sampled = Pick<LiveSample, 'counterfactual' | 'staleness'>;
+type SampledReadStats = Pick<LiveSample, 'counterfactual' | 'staleness'>;
 
 export function hasAllReplies({ levels }: ReadObservation): boolean {
   return levels.ALL !== undefined;
@@ -34,7 +34,10 @@ export function reachesAllPeers({ links }: LiveSample): boolean {
  *
  * @param isConnected - false if a node is unreachable now, which samples from before the failure do not show
  */
-export function withoutUnknownShares({ counterfactual, staleness }: Sampled, isConnected = true): Sampled {
+export function omitUnknownStaleRates(
+  { counterfactual, staleness }: SampledReadStats,
+  isConnected = true,
+): SampledReadStats {
   if (isConnected && incompleteReads(counterfactual) === 0) return { counterfactual, staleness };
   const masked = <T extends { readonly reads: CounterfactualReads }>(one: T): T =>
     one.reads.stale === one.reads.answered ? one : { ...one, reads: { ...one.reads, staleShare: undefined } };
@@ -52,7 +55,7 @@ export function withoutUnknownShares({ counterfactual, staleness }: Sampled, isC
  * Returns a sample's traffic per level, with the counts that an older node lacks. While such a node cannot reach a
  * peer, its fresh reads are treated as unverified and, under a PA policy, its receipts as having `mayDiverge`.
  */
-export function trafficIn(sample: LiveSample): readonly LevelSample[] {
+export function trafficPerLevel(sample: LiveSample): readonly LevelSample[] {
   if (reachesAllPeers(sample)) return sample.levels;
   const withMayDiverge = <T extends Traffic>(traffic: T): T =>
     traffic.mayDiverge === undefined && servesWithoutMajority(sample.policy.policy)

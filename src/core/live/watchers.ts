@@ -19,39 +19,39 @@ export const WATCHER_LIMIT_MESSAGE =
 
 export class Watchers {
   /** Consecutive missed samples per subscriber. */
-  readonly #missed = new Map<LiveWatcher, number>();
+  readonly #missedSampleCounts = new Map<LiveWatcher, number>();
   /** The number of subscribers dropped for being slow. */
   dropped = 0;
 
   get count(): number {
-    return this.#missed.size;
+    return this.#missedSampleCounts.size;
   }
 
   /** Returns an unsubscribe function, or undefined if the subscriber limit is reached. */
   watch(watcher: LiveWatcher): (() => void) | undefined {
     if (this.count >= WATCHERS_MAX) return undefined;
-    this.#missed.set(watcher, 0);
+    this.#missedSampleCounts.set(watcher, 0);
     return () => {
-      this.#missed.delete(watcher);
+      this.#missedSampleCounts.delete(watcher);
     };
   }
 
   broadcast(sample: LiveSample): void {
-    for (const [watcher, missed] of this.#missed) {
+    for (const [watcher, missed] of this.#missedSampleCounts) {
       const isDrained = watcher.isDrained();
-      this.#missed.set(watcher, isDrained ? 0 : missed + 1);
+      this.#missedSampleCounts.set(watcher, isDrained ? 0 : missed + 1);
       if (isDrained) watcher.onSample(sample);
       else if (missed + 1 === WATCH_MISSES_MAX) this.#drop(watcher);
     }
   }
 
   end(): void {
-    for (const watcher of this.#missed.keys()) watcher.onEnd();
-    this.#missed.clear();
+    for (const watcher of this.#missedSampleCounts.keys()) watcher.onEnd();
+    this.#missedSampleCounts.clear();
   }
 
   #drop(watcher: LiveWatcher): void {
-    this.#missed.delete(watcher);
+    this.#missedSampleCounts.delete(watcher);
     this.dropped += 1;
     watcher.onEnd(DROPPED_NOTICE);
   }

@@ -5,17 +5,17 @@
 import { readUint32, writeUint32 } from '../register/packed-numbers.js';
 
 const BYTES_PER_KEY = 2;
-const PROBES = 8;
+const PROBES_PER_KEY = 8;
 const FIRST_LAYER_BYTES = 2_048;
 /** Keeps a bit's index within 31 bits. */
 const LAYER_BYTES_MAX = 2 ** 28;
 const HEAD_BYTES = 4;
 
-/** A key is given as two independent 32-bit hashes. */
+/** A Bloom filter that grows as keys are added. Its methods take each key as two independent 32-bit hashes. */
 export class BloomFilter {
   readonly #layers: Uint8Array[] = [];
   /** How many more keys the newest layer takes. */
-  #free = 0;
+  #remainingCapacity = 0;
 
   static decode(bytes: Uint8Array): BloomFilter {
     const filter = new BloomFilter();
@@ -24,13 +24,13 @@ export class BloomFilter {
       layer.set(bytes.subarray(at, at + layer.length));
       at += layer.length;
     }
-    filter.#free = readUint32(bytes, 0);
+    filter.#remainingCapacity = readUint32(bytes, 0);
     return filter;
   }
 
   /** The number of keys added. */
   get size(): number {
-    return this.#bytes / BYTES_PER_KEY - this.#free;
+    return this.#bytes / BYTES_PER_KEY - this.#remainingCapacity;
   }
 
   mayContain(first: number, second: number): boolean {
@@ -41,9 +41,9 @@ export class BloomFilter {
   /** Returns whether the filter changed. */
   add(first: number, second: number): boolean {
     if (this.mayContain(first, second)) return false;
-    const layer = this.#free === 0 ? this.#grow() : this.#layers.at(-1)!;
-    this.#free -= 1;
-    for (let probe = 0; probe < PROBES; probe += 1) {
+    const layer = this.#remainingCapacity === 0 ? this.#grow() : this.#layers.at(-1)!;
+    this.#remainingCapacity -= 1;
+    for (let probe = 0; probe < PROBES_PER_KEY; probe += 1) {
       const bit = bitOf(layer, first, second, probe);
       layer[bit >>> 3]! |= 1 << (bit & 7);
     }
@@ -52,7 +52,7 @@ export class BloomFilter {
 
   encode(): Uint8Array {
     const bytes = new Uint8Array(HEAD_BYTES + this.#bytes);
-    writeUint32(bytes, 0, this.#free);
+    writeUint32(bytes, 0, this.#remainingCapacity);
     let at = HEAD_BYTES;
     for (const layer of this.#layers) {
       bytes.set(layer, at);
@@ -68,13 +68,13 @@ export class BloomFilter {
   #grow(): Uint8Array {
     const layer = new Uint8Array(Math.min(FIRST_LAYER_BYTES * 2 ** this.#layers.length, LAYER_BYTES_MAX));
     this.#layers.push(layer);
-    this.#free = layer.length / BYTES_PER_KEY;
+    this.#remainingCapacity = layer.length / BYTES_PER_KEY;
     return layer;
   }
 }
 
 function hasBits(layer: Uint8Array, first: number, second: number): boolean {
-  for (let probe = 0; probe < PROBES; probe += 1) {
+  for (let probe = 0; probe < PROBES_PER_KEY; probe += 1) {
     const bit = bitOf(layer, first, second, probe);
     if ((layer[bit >>> 3]! & (1 << (bit & 7))) === 0) return false;
   }

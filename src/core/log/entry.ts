@@ -48,7 +48,7 @@ export function entriesIn(segment: Uint8Array, id: string, checksum: Checksum): 
   const entries: LogEntry[] = [];
   for (let at = 0; at >= 0;) {
     const entry = entryAt(segment, at, id, checksum);
-    if (entry === undefined) at = nextHead(segment, at + 1, id);
+    if (entry === undefined) at = findNextEntryHeader(segment, at + 1, id);
     else {
       entries.push(entry);
       at = entry.end;
@@ -79,8 +79,9 @@ export function isTorn(segment: Uint8Array, at: number, id: string, position: nu
 }
 
 /**
- * Whether the segment ends inside the entry with this position, or directly before it. An append starts only after its
- * space is allocated, so a crash cannot cause the former. It can cause the latter only at the end of a sector.
+ * Whether the segment file was cut off inside, or directly before, the entry with this position. Space is allocated
+ * before an append starts, so a crash never leaves a file that ends inside an entry. A crash can leave a file that ends
+ * before the entry, but only at a sector boundary, so that case returns false.
  */
 export function isTruncated(segment: Uint8Array, at: number, id: string, position: number): boolean {
   if (at + ENTRY_HEAD_BYTES > segment.length) return segment.length % SECTOR_BYTES !== 0;
@@ -90,7 +91,7 @@ export function isTruncated(segment: Uint8Array, at: number, id: string, positio
 }
 
 /** Returns the offset of the next occurrence of the WAL id, or -1. */
-function nextHead(segment: Uint8Array, from: number, id: string): number {
+function findNextEntryHeader(segment: Uint8Array, from: number, id: string): number {
   const identity = new Uint8Array(INCARNATION_BYTES);
   putIncarnation(identity, 0, id);
   const packed = packedIncarnation(id);

@@ -3,7 +3,7 @@
  * and T13). They do not apply to a configuration from a peer: it may be many epochs ahead, or come from an accepted
  * loss on a node that had missed some changes.
  */
-import { violated, type Invariant, type OnFatal } from '../invariants.js';
+import { failInvariant, type Invariant, type OnFatal } from '../invariants.js';
 import type { Membership } from '../placement/ring.js';
 import type { MembershipConfig } from './membership-config.js';
 import { sameMembership } from './membership.js';
@@ -20,7 +20,8 @@ export function assertConfigChange(
   after: MembershipConfig,
 ): void {
   const invariant = configViolation(cause, before, after);
-  if (invariant !== undefined) violated(onFatal, invariant, { cause, before: factsOf(before), after: factsOf(after) });
+  if (invariant !== undefined)
+    failInvariant(onFatal, invariant, { cause, before: configLogFields(before), after: configLogFields(after) });
 }
 
 function configViolation(cause: ConfigCause, before: MembershipConfig, after: MembershipConfig): Invariant | undefined {
@@ -47,8 +48,8 @@ function isOneStep(from: Membership, to: Membership): boolean {
   return new Set(changed).size <= 1 && Math.abs(to.replicas - from.replicas) <= 1;
 }
 
-/** Leaves out the placement tables, which are too long for a log line. */
-function factsOf({ epoch, transactions, layout }: MembershipConfig): object {
+/** Summarizes a membership configuration for the log. Omits the placement tables, which are too long for a log line. */
+function configLogFields({ epoch, transactions, layout }: MembershipConfig): object {
   const move = layout?.move;
   const step = move && { nodes: move.to.nodes, replicas: move.to.replicas, isSettling: move.isSettling };
   return { epoch, transactions, nodes: layout?.nodes, replicas: layout?.replicas, step };

@@ -21,7 +21,10 @@ export interface VoterId {
   readonly log: string;
 }
 
-/** A node asserts the invariants that are named here on each configuration that it derives (config-invariants.ts). */
+/**
+ * The cluster's membership configuration. The field comments name invariants, which a node asserts on each
+ * configuration that it derives (config-invariants.ts).
+ */
 export interface MembershipConfig {
   /**
    * Increases with every change (`epoch-never-decreases`), by one unless a loss is accepted (`epoch-advances-by-one`).
@@ -41,7 +44,10 @@ export interface MembershipConfig {
   readonly transactions?: true | undefined;
 }
 
-/** `automatic`: the cluster is new, so its first transaction enables them. `disabled`: an operator must. */
+/**
+ * Whether the cluster accepts transactions. `automatic`: the cluster is new, so the first transaction enables the
+ * feature. `disabled`: an operator must enable the feature.
+ */
 export type TransactionStatus = 'enabled' | 'automatic' | 'disabled';
 
 export function withTransactions(config: MembershipConfig): MembershipConfig {
@@ -65,7 +71,7 @@ export function initialConfigOf(cluster: Omit<Layout, 'goal' | 'move'>): Members
 const LOST_WAL_ID = '0'.repeat(16);
 
 /** Returns the nodes that were declared lost and have not recovered since. */
-export function lostIn({ logs }: MembershipConfig): readonly string[] {
+export function lostNodesIn({ logs }: MembershipConfig): readonly string[] {
   return Object.keys(logs).filter((node) => logs[node] === LOST_WAL_ID);
 }
 
@@ -76,7 +82,7 @@ export function lostIn({ logs }: MembershipConfig): readonly string[] {
  * @param jump - a large random epoch increment, so that the result differs from any concurrent declaration and exceeds
  * any epoch that the lost nodes reached
  */
-export function withoutLost(
+export function withLossAccepted(
   config: MembershipConfig,
   lost: readonly string[],
   kept: VoterId,
@@ -141,13 +147,13 @@ export function isLearning({ learner }: MembershipConfig, { node, log }: VoterId
  * @param layout - the initial layout, used if the membership has never changed
  * @param answers - whether a node is currently responsive
  */
-export function withMembers(
+export function withMemberChange(
   config: MembershipConfig,
   layout: Layout,
   change: LayoutChange,
   answers: (node: string) => boolean,
 ): MembershipConfig | string {
-  const [present, lost] = [config.layout ?? layout, lostIn(config)];
+  const [present, lost] = [config.layout ?? layout, lostNodesIn(config)];
   const asked = withChange(present, change, lost);
   if (typeof asked === 'string') return asked;
   const leaving = change.kind === 'remove' ? change.node : undefined;
@@ -164,7 +170,7 @@ export function withMembers(
 export function withNextStep(config: MembershipConfig): MembershipConfig | undefined {
   const { layout, learner } = config;
   if (layout === null || learner !== null || (layout.goal === null && layout.move === null)) return undefined;
-  const next = withNextPhase(layout, lostIn(config));
+  const next = withNextPhase(layout, lostNodesIn(config));
   // A new node may reuse the id of a lost node that was removed.
   const logs = Object.entries(config.logs).filter(([node, log]) => log !== LOST_WAL_ID || storesKeys(next, node));
   return { ...config, epoch: config.epoch + 1, logs: Object.fromEntries(logs), layout: next };
@@ -179,7 +185,7 @@ export function withVotesRevoked(config: MembershipConfig, down: readonly string
   const { layout, learner } = config;
   if (layout?.goal == null) return undefined;
   const { goal, move } = layout;
-  const before = lostIn(config);
+  const before = lostNodesIn(config);
   const isAwaited = (node: string): boolean =>
     learner === null ? !before.includes(node) && move?.to.nodes.includes(node) === true : learner.node === node;
   if (down.every((node) => goal.nodes.includes(node)) || !down.some(isAwaited)) return undefined;

@@ -1,9 +1,9 @@
 /** Plans the placement of a cluster with zones, one rebalance step at a time (docs/protocol.md rule 23). */
 import type { Membership } from '../placement/ring.js';
 import { adjustPlacement, repairPlacement } from '../placement/adjust-placement.js';
-import { copysets, copysetsNear } from '../placement/copysets.js';
+import { copysets, copysetsWithFewMoves } from '../placement/copysets.js';
 import { mergedEnds, replicasAt, type HashRanges } from '../placement/hash-ranges.js';
-import { rangesOf, tableOf, type PlacementTable } from '../placement/placement-table.js';
+import { toHashRanges, toPlacementTable, type PlacementTable } from '../placement/placement-table.js';
 import { quotasOf, type ZonedNodes } from '../placement/quotas.js';
 import { virtualNodeRanges } from '../placement/virtual-nodes.js';
 import { nodesIn, sameZones, zonesFor } from '../placement/zones.js';
@@ -12,7 +12,7 @@ import { nodesIn, sameZones, zonesFor } from '../placement/zones.js';
 export function withInitialPlacement({ nodes, replicas, zones: given }: Membership): Membership {
   if (given === undefined) return { nodes, replicas };
   const members = { nodes, replicas, zones: zonesFor(nodes, given) };
-  return { ...members, placement: tableOf(copysets(quotasOf(members)), nodes) };
+  return { ...members, placement: toPlacementTable(copysets(quotasOf(members)), nodes) };
 }
 
 /**
@@ -29,7 +29,8 @@ export function firstPlacementStep(
   if (zones === undefined) return { nodes, replicas };
   const to = { nodes, replicas, zones: zonesFor(nodes, zones) };
   const quotas = quotasOf(to);
-  const planned = from.targetPlacement === undefined ? currentRanges(from) : rangesOf(from.targetPlacement, from.nodes);
+  const planned =
+    from.targetPlacement === undefined ? currentRanges(from) : toHashRanges(from.targetPlacement, from.nodes);
   const staying = nodes.filter((node) => from.nodes.includes(node));
   // Balancing would also move live replicas of keys that have a lost one, and leave those keys without a majority.
   const adjust =
@@ -37,7 +38,7 @@ export function firstPlacementStep(
       ? repairPlacement
       : adjustPlacement;
   const adjusted = sameZones(staying, from.zones, zones) ? adjust(planned, quotas) : undefined;
-  return stepTowards(from, to, tableOf(adjusted ?? copysetsNear(currentRanges(from), quotas), nodes));
+  return stepTowards(from, to, toPlacementTable(adjusted ?? copysetsWithFewMoves(currentRanges(from), quotas), nodes));
 }
 
 /** Returns the membership after one more step towards the planned placement, or undefined if that is reached. */
@@ -47,14 +48,14 @@ export function nextPlacementStep(from: Membership): Membership | undefined {
 }
 
 function currentRanges({ nodes, replicas, placement }: Membership): HashRanges {
-  return placement === undefined ? virtualNodeRanges(nodes, replicas) : rangesOf(placement, nodes);
+  return placement === undefined ? virtualNodeRanges(nodes, replicas) : toHashRanges(placement, nodes);
 }
 
 function stepTowards(from: Membership, to: ZonedNodes, targetPlacement: PlacementTable): Membership {
-  const [current, target] = [currentRanges(from), rangesOf(targetPlacement, to.nodes)];
+  const [current, target] = [currentRanges(from), toHashRanges(targetPlacement, to.nodes)];
   const ends = mergedEnds(current.ends, target.ends);
   const replicas = Array.from(ends, (end) => changeOneReplica(replicasAt(current, end), replicasAt(target, end), to));
-  const placement = tableOf({ ends, replicas }, to.nodes);
+  const placement = toPlacementTable({ ends, replicas }, to.nodes);
   const isReached = ends.every((end, index) => replicasAt(target, end).every((id) => replicas[index]!.includes(id)));
   return isReached ? { ...to, placement } : { ...to, placement, targetPlacement };
 }

@@ -4,7 +4,7 @@
  * new ones catch up.
  */
 import { majority } from '../level.js';
-import { Ring, type Membership, type Move } from '../placement/ring.js';
+import { Ring, type Membership, type RebalanceStep } from '../placement/ring.js';
 import { firstPlacementStep, nextPlacementStep } from './placement-steps.js';
 import { sameZones } from '../placement/zones.js';
 import { sameMembership } from './membership.js';
@@ -21,7 +21,7 @@ export interface Layout extends Membership {
    * The running step. It adds or removes at most one node and one replica (`step-changes-one-member`). The membership
    * and the placement change only at the end of a step that was settling (`members-change-after-settling`).
    */
-  readonly move: Move | null;
+  readonly move: RebalanceStep | null;
 }
 
 /** Declares these nodes' data permanently lost, so that keys continue from the surviving replicas (rule 18i). */
@@ -78,7 +78,7 @@ function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): b
 export function withRemovalFirst(layout: Layout, node: string, lost: readonly string[]): Layout {
   const { nodes, replicas, zones, goal, move } = layout;
   if (goal === null || !nodes.includes(node)) return layout;
-  const next = move?.to ?? nextOf(layout, goal, lost);
+  const next = move?.to ?? planNextStep(layout, goal, lost);
   if (next?.nodes.includes(node) === false || nodes.length === 1) return layout;
   const to = firstPlacementStep(layout, { nodes: nodes.filter((one) => one !== node), replicas, zones }, lost);
   const problem = intermediateStepProblem(layout, to, lost) ?? intermediateStepProblem(to, goal, lost);
@@ -91,7 +91,7 @@ export function withRemovalFirst(layout: Layout, node: string, lost: readonly st
 export function withNextPhase(layout: Layout, lost: readonly string[] = []): Layout {
   const { move, goal } = layout;
   if (move === null) {
-    const to = goal === null ? undefined : nextOf(layout, goal, lost);
+    const to = goal === null ? undefined : planNextStep(layout, goal, lost);
     return to === undefined ? withGoal(layout, null) : { ...layout, move: { to, isSettling: false } };
   }
   if (!move.isSettling) return { ...layout, move: { ...move, isSettling: true } };
@@ -120,7 +120,7 @@ function withGoal(layout: Layout, goal: Membership | null): Layout {
 }
 
 /** Returns the membership one step closer to `goal`, or undefined if `goal` is reached. */
-function nextOf(from: Membership, goal: Membership, lost: readonly string[]): Membership | undefined {
+function planNextStep(from: Membership, goal: Membership, lost: readonly string[]): Membership | undefined {
   return sameMembership(from, goal)
     ? nextPlacementStep(from)
     : firstPlacementStep(from, nextMembers(from, goal, lost), lost);
@@ -155,18 +155,18 @@ export function intermediateStepProblem(
   lost: readonly string[],
 ): string | undefined {
   let from = layout;
-  for (let to = nextOf(from, goal, lost); to !== undefined; to = nextOf(from, goal, lost)) {
+  for (let to = planNextStep(from, goal, lost); to !== undefined; to = planNextStep(from, goal, lost)) {
     const { arcs, nodes } = new Ring({ ...from, lost, move: { to, isSettling: true } });
     const hasVoters = arcs.every(
       ({ replicas }) => replicas.filter((replica) => nodes.includes(replica)).length >= majority(replicas.length),
     );
-    if (!hasVoters) return withoutMajority(from, to, lost);
+    if (!hasVoters) return noMajorityMessage(from, to, lost);
     from = to;
   }
   return undefined;
 }
 
-function withoutMajority({ nodes, replicas, zones }: Membership, to: Membership, lost: readonly string[]): string {
+function noMajorityMessage({ nodes, replicas, zones }: Membership, to: Membership, lost: readonly string[]): string {
   const copies = Math.min(nodes.length, replicas);
   const absent = nodes.filter((node) => lost.includes(node));
   const step = sameZones(nodes, zones, { ...zones, ...to.zones })

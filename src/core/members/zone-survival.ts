@@ -2,7 +2,7 @@
 import { majority } from '../level.js';
 import type { Membership } from '../placement/ring.js';
 import { shareOfHashes } from '../placement/hash-ranges.js';
-import { rangesOf } from '../placement/placement-table.js';
+import { toHashRanges } from '../placement/placement-table.js';
 import { nodesIn, zoneNames } from '../placement/zones.js';
 
 /** A zone, and the effect of losing it in addition to the nodes that are already unavailable. */
@@ -18,7 +18,7 @@ export interface ZoneStatus {
 /** Returns the status of each zone, or an empty list for a cluster without zones. */
 export function zoneStatuses({ nodes, zones, placement }: Membership, available: readonly string[]): ZoneStatus[] {
   if (zones === undefined || placement === undefined) return [];
-  const ranges = rangesOf(placement, nodes);
+  const ranges = toHashRanges(placement, nodes);
   return zoneNames(zones).map((zone) => {
     const survivors = available.filter((node) => zones[node] !== zone);
     const lacksMajority = (replicas: readonly string[]): boolean =>

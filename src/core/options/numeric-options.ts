@@ -10,34 +10,37 @@ interface Bounds {
 }
 
 /** Returns `value` if it is within the bounds. Otherwise throws INVALID_ARGUMENT stating them. */
-export function checked(name: string, value: number, bounds: Bounds): number {
+export function checkNumericOption(name: string, value: number, bounds: Bounds): number {
   const { above = -Infinity, min = -Infinity, max = Number.MAX_VALUE, integer = false } = bounds;
   const isNumber = typeof value === 'number' && (!integer || Number.isSafeInteger(value));
   if (isNumber && value > above && value >= min && value <= max) return value;
-  throw invalidArgument(`${name} must be ${describe(bounds)}, not ${String(value)}`);
+  throw invalidArgument(`${name} must be ${describeBounds(bounds)}, not ${String(value)}`);
 }
 
 /** The bounds and the default (`otherwise`) of a numeric option. */
-type Setting = Bounds & { readonly otherwise: number };
+type NumericOptionSpec = Bounds & { readonly otherwise: number };
 
 /**
  * Validates numeric options and applies their defaults. Throws INVALID_ARGUMENT for a value out of bounds, or an option
  * that is in neither `settings` nor `others`. `what` names the API in error messages.
  */
-export function checkedNumbers<Name extends string>(
+export function resolveNumericOptions<Name extends string>(
   what: string,
   options: { readonly [N in Name]?: number | undefined },
-  settings: Readonly<Record<Name, Setting>>,
+  settings: Readonly<Record<Name, NumericOptionSpec>>,
   others: Readonly<Record<string, true>> = {},
 ): Readonly<Record<Name, number>> {
   const names = Object.keys(settings) as Name[];
   const known = { ...others, ...Object.fromEntries(names.map((name) => [name, true as const])) };
   checkOptions<object>(what, options, known);
-  const values = names.map((name) => [name, checked(name, options[name] ?? settings[name].otherwise, settings[name])]);
+  const values = names.map((name) => [
+    name,
+    checkNumericOption(name, options[name] ?? settings[name].otherwise, settings[name]),
+  ]);
   return Object.fromEntries(values) as Record<Name, number>;
 }
 
-function describe({ above, min, max, integer }: Bounds): string {
+function describeBounds({ above, min, max, integer }: Bounds): string {
   const limits = [
     above === undefined ? '' : `above ${above}`,
     min === undefined ? '' : `at least ${min}`,

@@ -34,23 +34,23 @@ export function checkOptions<Options extends object>(
 }
 
 function unknownOption(what: string, name: string, names: readonly string[]): FulcrumError {
-  const meant = nearest(name, names);
+  const meant = suggestSimilarName(name, names);
   const advice = meant === undefined ? `the valid options are ${names.join(', ')}` : `did you mean ${meant}?`;
   return invalidArgument(`${what} has no option ${JSON.stringify(name)}: ${advice}`);
 }
 
 /** Suggests the known name that contains `name` or is within two edits of it. */
-export function nearest(name: string, names: readonly string[]): string | undefined {
+export function suggestSimilarName(name: string, names: readonly string[]): string | undefined {
   const written = name.toLowerCase();
   const close = names
-    .map((known) => ({ known, letters: distance(written, known.toLowerCase()) }))
+    .map((known) => ({ known, letters: editDistance(written, known.toLowerCase()) }))
     .filter(({ known, letters }) => letters <= 2 || (written.length > 2 && known.toLowerCase().includes(written)))
     .sort((a, b) => a.letters - b.letters);
   return close[0]?.known;
 }
 
 /** Returns the Levenshtein distance. */
-function distance(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i += 1) {
     const next = [i];

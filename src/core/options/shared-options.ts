@@ -2,7 +2,7 @@
 
 type Options = Readonly<Record<string, unknown>>;
 
-const READS = new Set([
+const READ_CALL_NAMES = new Set([
   'get',
   'getMany',
   'nearCache.get',
@@ -14,7 +14,7 @@ const READS = new Set([
   'count',
   'watch',
 ]);
-const WRITES = new Set([
+const WRITE_CALL_NAMES = new Set([
   'put',
   'putMany',
   'create',
@@ -42,13 +42,16 @@ const DATA_CALL_OPTIONS = new Set([
 
 /** Whether `call` is an SDK read or write method and `name` is an option of any such method. */
 export function isSharedOption(call: string, name: string): boolean {
-  return DATA_CALL_OPTIONS.has(name) && (READS.has(call) || WRITES.has(call) || TRANSACTION_CALLS.has(call));
+  return (
+    DATA_CALL_OPTIONS.has(name) &&
+    (READ_CALL_NAMES.has(call) || WRITE_CALL_NAMES.has(call) || TRANSACTION_CALLS.has(call))
+  );
 }
 
 /** Returns the risk and the remedy if `call` must not ignore `name`, an option that it does not support. */
 export function riskOfIgnoring(call: string, name: string, options: Options): string | undefined {
   const value = options[name];
-  if (isRedundant(call, name, value) || READS.has(call)) return undefined;
+  if (isRedundant(call, name, value) || READ_CALL_NAMES.has(call)) return undefined;
   if (!TRANSACTION_CALLS.has(call)) return riskForWrite(call, name, options);
   return TRANSACTION_WRITES.has(call) && value !== false ? TRANSACTION_RISKS[name] : undefined;
 }

@@ -8,7 +8,7 @@ import type { Micros } from '../register/ballot.js';
 export class MedianClock {
   /** Each peer's wall clock minus the local monotonic clock. */
   readonly #offsets = new Map<string, Micros>();
-  #median = Infinity;
+  #medianOffset = Infinity;
 
   /** @param bound - the maximum clock skew */
   constructor(private readonly bound: Micros) {}
@@ -17,11 +17,11 @@ export class MedianClock {
   heard(peer: string, clock: Micros, physical: Micros, monotonicMs: number): void {
     this.#offsets.set(peer, clock - monotonicMs * 1_000);
     const offsets = [...this.#offsets.values(), physical - monotonicMs * 1_000].sort((a, b) => a - b);
-    this.#median = offsets[(offsets.length - 1) >> 1]!;
+    this.#medianOffset = offsets[(offsets.length - 1) >> 1]!;
   }
 
   at(physical: Micros, monotonicMs: number): Micros {
-    const common = monotonicMs * 1_000 + this.#median;
+    const common = monotonicMs * 1_000 + this.#medianOffset;
     return physical > common + this.bound ? Math.round(common) : physical;
   }
 }

@@ -3,7 +3,7 @@
  * failure detector uses it so that a local pause does not make every peer look silent.
  */
 export class PauseAwareClock {
-  #awakeMs = 0;
+  #unpausedElapsedMs = 0;
   #tickedAtMs: number | undefined;
 
   /** @param stepMaxMs - the most that the clock advances between two ticks */
@@ -16,13 +16,13 @@ export class PauseAwareClock {
 
   /** Advances the clock. Call at least every `stepMaxMs`. */
   tick(nowMs: number): void {
-    this.#awakeMs = this.at(nowMs);
+    this.#unpausedElapsedMs = this.at(nowMs);
     this.#tickedAtMs = nowMs;
   }
 
   /** Returns the elapsed milliseconds, excluding pauses. */
   at(nowMs: number): number {
     const sinceMs = nowMs - (this.#tickedAtMs ?? nowMs);
-    return this.#awakeMs + Math.min(Math.max(0, sinceMs), this.stepMaxMs);
+    return this.#unpausedElapsedMs + Math.min(Math.max(0, sinceMs), this.stepMaxMs);
   }
 }

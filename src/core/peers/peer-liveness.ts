@@ -45,7 +45,7 @@ const ARRIVALS_MIN = 8;
 export class PeerLiveness {
   #arrivals = new ArrivalTimes();
   #link: Link;
-  #losses = 0;
+  #recentFailureCount = 0;
 
   /** All times must come from one monotonic clock, preferably a PauseAwareClock. */
   constructor(nowMs: number) {
@@ -57,7 +57,7 @@ export class PeerLiveness {
    * trusted.
    */
   get losses(): number {
-    return this.#losses;
+    return this.#recentFailureCount;
   }
 
   /** Records that the link opened. The handshake counts as a reply. */
@@ -72,7 +72,7 @@ export class PeerLiveness {
     const link = this.#link;
     if (link.kind === 'down') return;
     // Count one failure, whether or not the peer fell silent before the link closed.
-    this.#lost(link.goodSinceMs, link.lastHeardMs);
+    this.#recordFailure(link.goodSinceMs, link.lastHeardMs);
     this.#link = { kind: 'down', sinceMs: link.lastHeardMs };
   }
 
@@ -104,8 +104,8 @@ export class PeerLiveness {
     if (link.kind === 'down') return nowMs - link.sinceMs < DEAD_AFTER_MS ? 'suspected' : 'dead';
     const silentMs = nowMs - link.lastHeardMs;
     if (silentMs >= DEAD_AFTER_MS) return 'dead';
-    if (this.#isLoss(silentMs)) return 'suspected';
-    return nowMs - link.goodSinceMs >= probationMs(this.#losses) ? 'alive' : 'suspected';
+    if (this.#isSilenceTooLong(silentMs)) return 'suspected';
+    return nowMs - link.goodSinceMs >= probationMs(this.#recentFailureCount) ? 'alive' : 'suspected';
   }
 
   /** Returns the phi accrual suspicion level for status and metrics. It is 0 just after a reply. */
@@ -119,7 +119,7 @@ export class PeerLiveness {
     return phi(silentMs, this.#arrivals.meanMs, Math.max(this.#arrivals.deviationMs, ARRIVAL_DEVIATION_MIN_MS));
   }
 
-  #isLoss(silentMs: number): boolean {
+  #isSilenceTooLong(silentMs: number): boolean {
     if (silentMs >= SUSPECT_AFTER_MS) return true;
     return silentMs >= SILENCE_MIN_MS && this.#phi(silentMs) >= PHI_THRESHOLD;
   }
@@ -129,16 +129,16 @@ export class PeerLiveness {
     const link = this.#link;
     if (link.kind === 'down') return nowMs;
     const silentMs = nowMs - link.lastHeardMs;
-    if (this.#isLoss(silentMs)) {
-      this.#lost(link.goodSinceMs, link.lastHeardMs);
+    if (this.#isSilenceTooLong(silentMs)) {
+      this.#recordFailure(link.goodSinceMs, link.lastHeardMs);
       return nowMs;
     }
-    const onProbation = link.lastHeardMs - link.goodSinceMs < probationMs(this.#losses);
+    const onProbation = link.lastHeardMs - link.goodSinceMs < probationMs(this.#recentFailureCount);
     return onProbation && silentMs >= PROBATION_GAP_MS ? nowMs : link.goodSinceMs;
   }
 
-  #lost(goodSinceMs: number, lastHeardMs: number): void {
-    this.#losses = lossesAfter(this.#losses, lastHeardMs - goodSinceMs);
+  #recordFailure(goodSinceMs: number, lastHeardMs: number): void {
+    this.#recentFailureCount = nextFailureCount(this.#recentFailureCount, lastHeardMs - goodSinceMs);
   }
 }
 
@@ -160,7 +160,7 @@ export function heartbeatPeriodMs({ peers, areAllPeersReachable, isQuiet }: Hear
 }
 
 /** Returns the failure count after a new failure, discounted for the preceding `goodMs` of healthy operation. */
-export function lossesAfter(losses: number, goodMs: number): number {
+export function nextFailureCount(losses: number, goodMs: number): number {
   return Math.max(0, losses - Math.floor(goodMs / LINK_FAILURE_DECAY_MS)) + 1;
 }
 

@@ -5,7 +5,7 @@ import { SlotGroups, type SlotGroup } from './slot-groups.js';
 import { nodesIn } from './zones.js';
 
 /** How far a node's load may be from its quota. Correcting less would only create small replica sets. */
-const TOLERANCE = 0.05;
+const QUOTA_TOLERANCE = 0.05;
 /** The limit on the number of replica sets, as a multiple of the node count. */
 const SETS_PER_NODE_MAX = 3;
 
@@ -19,7 +19,7 @@ interface Transfer {
 /** Returns undefined if the result would be unbalanced or have too many replica sets. */
 export function adjustPlacement(current: HashRanges, quotas: Quotas): HashRanges | undefined {
   const groups = SlotGroups.of(current);
-  const adjuster = new Adjuster(groups, quotas);
+  const adjuster = new PlacementAdjuster(groups, quotas);
   adjuster.repair();
   const isUsable = adjuster.balance() && groups.all.length <= SETS_PER_NODE_MAX * quotas.slots.size;
   return isUsable ? groups.toRanges() : undefined;
@@ -28,11 +28,11 @@ export function adjustPlacement(current: HashRanges, quotas: Quotas): HashRanges
 /** Changes only the replica sets that have become invalid, even if the result is unbalanced. */
 export function repairPlacement(current: HashRanges, quotas: Quotas): HashRanges {
   const groups = SlotGroups.of(current);
-  new Adjuster(groups, quotas).repair();
+  new PlacementAdjuster(groups, quotas).repair();
   return groups.toRanges();
 }
 
-class Adjuster {
+class PlacementAdjuster {
   readonly #members: readonly string[];
 
   constructor(
@@ -47,7 +47,7 @@ class Adjuster {
     for (let group = this.#invalidGroup(); group !== undefined; group = this.#invalidGroup()) {
       const transfers = this.#repairsOf(group).sort((a, b) => b.count - a.count);
       // If no repair fits the quotas, exceed them. Balancing corrects that.
-      this.#apply(this.#best(transfers) ?? { ...transfers[0]!, count: group.slots.length });
+      this.#apply(this.#pickBestTransfer(transfers) ?? { ...transfers[0]!, count: group.slots.length });
     }
   }
 
@@ -56,7 +56,7 @@ class Adjuster {
     const errorOf = (node: string): number => Math.abs(this.#surplusOf(node)) / this.quotas.slots.get(node)!;
     for (;;) {
       const worst = this.#members.reduce((a, b) => (errorOf(b) > errorOf(a) ? b : a));
-      if (errorOf(worst) <= TOLERANCE) return true;
+      if (errorOf(worst) <= QUOTA_TOLERANCE) return true;
       const transfers = this.#correctionOf(worst);
       if (transfers === undefined) return false;
       for (const transfer of transfers) this.#apply(transfer);
@@ -65,17 +65,19 @@ class Adjuster {
 
   #invalidGroup(): SlotGroup | undefined {
     return this.groups.all.find(
-      ({ nodes }) => nodes.length !== this.quotas.replicas || this.#misplaced(nodes).length > 0,
+      ({ nodes }) => nodes.length !== this.quotas.replicas || this.#misplacedReplicas(nodes).length > 0,
     );
   }
 
   /** Returns the ways to bring an invalid replica set one node closer to a valid one. */
   #repairsOf(group: SlotGroup): Transfer[] {
     const { nodes } = group;
-    const misplaced = this.#misplaced(nodes);
+    const misplaced = this.#misplacedReplicas(nodes);
     if (misplaced.length === 0 && nodes.length < this.quotas.replicas)
-      return this.#members.filter((node) => this.#fits(node, nodes)).map((node) => this.#transfer(group, null, node));
-    return (misplaced.length > 0 ? misplaced : nodes).map((node) => this.#transfer(group, node, null));
+      return this.#members
+        .filter((node) => this.#canJoinReplicaSet(node, nodes))
+        .map((node) => this.#planTransfer(group, null, node));
+    return (misplaced.length > 0 ? misplaced : nodes).map((node) => this.#planTransfer(group, node, null));
   }
 
   /**
@@ -87,19 +89,21 @@ class Adjuster {
     const pairs = opposites
       .sort((a, b) => Math.abs(this.#surplusOf(b)) - Math.abs(this.#surplusOf(a)))
       .map((other): [string, string] => (this.#surplusOf(node) > 0 ? [node, other] : [other, node]));
-    const direct = this.#best(pairs.flatMap(([from, to]) => this.#swaps(from, to)));
+    const direct = this.#pickBestTransfer(pairs.flatMap(([from, to]) => this.#planSwaps(from, to)));
     if (direct !== undefined) return [direct];
     for (const [from, to] of pairs) {
-      const relays = this.#members.map((via) => this.#relay(from, via, to)).filter((relay) => relay !== undefined);
+      const relays = this.#members
+        .map((via) => this.#planIndirectTransfer(from, via, to))
+        .filter((relay) => relay !== undefined);
       if (relays.length > 0) return relays.sort(([a], [b]) => b.count - a.count)[0];
     }
     return undefined;
   }
 
-  #relay(from: string, via: string, to: string): [Transfer, Transfer] | undefined {
+  #planIndirectTransfer(from: string, via: string, to: string): [Transfer, Transfer] | undefined {
     const largest = (swaps: Transfer[]): Transfer | undefined =>
       swaps.sort((a, b) => b.group.slots.length - a.group.slots.length)[0];
-    const [first, second] = [largest(this.#swaps(from, via)), largest(this.#swaps(via, to))];
+    const [first, second] = [largest(this.#planSwaps(from, via)), largest(this.#planSwaps(via, to))];
     if (first === undefined || second === undefined) return undefined;
     const count = Math.min(
       first.group.slots.length,
@@ -114,14 +118,14 @@ class Adjuster {
   }
 
   /** Returns a transfer for each replica set in which `incoming` can replace `outgoing`. */
-  #swaps(outgoing: string, incoming: string): Transfer[] {
+  #planSwaps(outgoing: string, incoming: string): Transfer[] {
     return this.groups.all
-      .filter(({ nodes }) => nodes.includes(outgoing) && this.#fits(incoming, without(nodes, outgoing)))
-      .map((group) => this.#transfer(group, outgoing, incoming));
+      .filter(({ nodes }) => nodes.includes(outgoing) && this.#canJoinReplicaSet(incoming, without(nodes, outgoing)))
+      .map((group) => this.#planTransfer(group, outgoing, incoming));
   }
 
   /** Returns the largest transfer that takes neither node past its quota. Its count may be zero or negative. */
-  #transfer(group: SlotGroup, outgoing: string | null, incoming: string | null): Transfer {
+  #planTransfer(group: SlotGroup, outgoing: string | null, incoming: string | null): Transfer {
     const surplus = outgoing === null ? Infinity : this.#surplusOf(outgoing);
     const room = incoming === null ? Infinity : -this.#surplusOf(incoming);
     const nodes = [...without(group.nodes, outgoing), ...(incoming === null ? [] : [incoming])];
@@ -129,7 +133,7 @@ class Adjuster {
   }
 
   /** Prefers the transfer that leaves the fewest replica sets, then the largest. */
-  #best(transfers: readonly Transfer[]): Transfer | undefined {
+  #pickBestTransfer(transfers: readonly Transfer[]): Transfer | undefined {
     const newSetsOf = ({ group, nodes, count }: Transfer): number =>
       Number(!this.groups.has(nodes)) - Number(count === group.slots.length);
     return transfers
@@ -143,11 +147,11 @@ class Adjuster {
   }
 
   /** Returns the replicas that have left the cluster, or whose zone has too many replicas of this set. */
-  #misplaced(nodes: readonly string[]): string[] {
-    return nodes.filter((node) => !this.quotas.slots.has(node) || !this.#fits(node, without(nodes, node)));
+  #misplacedReplicas(nodes: readonly string[]): string[] {
+    return nodes.filter((node) => !this.quotas.slots.has(node) || !this.#canJoinReplicaSet(node, without(nodes, node)));
   }
 
-  #fits(node: string, others: readonly string[]): boolean {
+  #canJoinReplicaSet(node: string, others: readonly string[]): boolean {
     const { zones, perZone } = this.quotas;
     return !others.includes(node) && nodesIn(zones[node], others, zones).length < perZone;
   }

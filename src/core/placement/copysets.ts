@@ -3,7 +3,7 @@
  * combinations of failed nodes take keys offline, and each node batches its writes for few peers.
  */
 import type { HashRanges } from './hash-ranges.js';
-import { SLOT_ENDS, SLOTS } from './placement-table.js';
+import { SLOT_ENDS, HASH_SLOT_COUNT } from './placement-table.js';
 import type { Quotas } from './quotas.js';
 import { SlotGroups } from './slot-groups.js';
 
@@ -15,12 +15,13 @@ import { SlotGroups } from './slot-groups.js';
  */
 export function copysets({ slots, replicas }: Quotas): HashRanges {
   const line = [...slots].flatMap(([node, count]) => Array.from({ length: count }, () => node));
-  const setOf = (slot: number): string[] => Array.from({ length: replicas }, (_, turn) => line[turn * SLOTS + slot]!);
-  return { ends: SLOT_ENDS, replicas: Array.from({ length: SLOTS }, (_, slot) => setOf(slot)) };
+  const setOf = (slot: number): string[] =>
+    Array.from({ length: replicas }, (_, turn) => line[turn * HASH_SLOT_COUNT + slot]!);
+  return { ends: SLOT_ENDS, replicas: Array.from({ length: HASH_SLOT_COUNT }, (_, slot) => setOf(slot)) };
 }
 
 /** Returns the same sets as {@link copysets}, but gives each one the slots of which it already holds most replicas. */
-export function copysetsNear(current: HashRanges, quotas: Quotas): HashRanges {
+export function copysetsWithFewMoves(current: HashRanges, quotas: Quotas): HashRanges {
   const sources = SlotGroups.of(current);
   const targets = SlotGroups.of(copysets(quotas)).all.map(({ nodes, slots }) => ({ nodes, room: slots.length }));
   const pairs = sources.all.flatMap((source) =>

@@ -6,12 +6,12 @@ import { mergedEnds, replicasAt, type HashRanges } from './hash-ranges.js';
 import { sortedByZone, type Zones } from './zones.js';
 
 /** The number of equal slots in the hash space. It is divisible by every zone size up to 10. */
-export const SLOTS = 2_520;
+export const HASH_SLOT_COUNT = 2_520;
 
 /** The last hash of each slot. */
 export const SLOT_ENDS = Uint32Array.from(
-  { length: SLOTS },
-  (_, slot) => Math.floor(((slot + 1) * 2 ** 32) / SLOTS) - 1,
+  { length: HASH_SLOT_COUNT },
+  (_, slot) => Math.floor(((slot + 1) * 2 ** 32) / HASH_SLOT_COUNT) - 1,
 );
 
 /** A set of nodes, and the hash ranges that they replicate. */
@@ -25,7 +25,7 @@ export interface ReplicaSet {
 export type PlacementTable = readonly ReplicaSet[];
 
 /** Encodes ranges as a table, joining neighbours that have the same replicas. Equal placements give equal tables. */
-export function tableOf({ ends, replicas }: HashRanges, nodes: readonly string[]): PlacementTable {
+export function toPlacementTable({ ends, replicas }: HashRanges, nodes: readonly string[]): PlacementTable {
   const sorted = nodes.toSorted();
   const sets = new Map<string, { nodes: number[]; ends: number[] }>();
   let previous = '';
@@ -41,7 +41,7 @@ export function tableOf({ ends, replicas }: HashRanges, nodes: readonly string[]
   return [...sets.values()];
 }
 
-export function rangesOf(table: PlacementTable, nodes: readonly string[]): HashRanges {
+export function toHashRanges(table: PlacementTable, nodes: readonly string[]): HashRanges {
   const sorted = nodes.toSorted();
   const ranges = table
     .flatMap((set) => {

@@ -1,5 +1,5 @@
 /** Computes each node's fair share of the slots, given that a key's replicas must be spread over the zones. */
-import { SLOTS } from './placement-table.js';
+import { HASH_SLOT_COUNT } from './placement-table.js';
 import { nodesIn, sortedByZone, zoneNames, type Zones } from './zones.js';
 
 export interface ZonedNodes {
@@ -28,11 +28,11 @@ export function quotasOf({ nodes, zones, replicas: wanted }: ZonedNodes): Quotas
   // Give the nodes one slot each in turn, skipping full nodes and full zones.
   const order = sortedByZone(nodes, zones);
   const slots = new Map(order.map((node) => [node, 0]));
-  const zoneCapacity = new Map(zoneNames(zones).map((zone) => [zone, perZone * SLOTS]));
-  for (let turn = 0, left = replicas * SLOTS; left > 0; turn += 1) {
+  const zoneCapacity = new Map(zoneNames(zones).map((zone) => [zone, perZone * HASH_SLOT_COUNT]));
+  for (let turn = 0, left = replicas * HASH_SLOT_COUNT; left > 0; turn += 1) {
     const node = order[turn % order.length]!;
     const [held, room] = [slots.get(node)!, zoneCapacity.get(zones[node]!)!];
-    if (held === SLOTS || room === 0) continue;
+    if (held === HASH_SLOT_COUNT || room === 0) continue;
     slots.set(node, held + 1);
     zoneCapacity.set(zones[node]!, room - 1);
     left -= 1;

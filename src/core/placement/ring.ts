@@ -7,7 +7,7 @@ import { VIRTUAL_NODES } from '../defaults.js';
 import { hashText } from '../util/hash.js';
 import { majority } from '../level.js';
 import { mergedEnds, rangeIndexOf, replicasAt, shareOfHashes, type HashRanges } from './hash-ranges.js';
-import { rangesOf, withRotatingPrimaries, type PlacementTable } from './placement-table.js';
+import { toHashRanges, withRotatingPrimaries, type PlacementTable } from './placement-table.js';
 import { virtualNodeRanges } from './virtual-nodes.js';
 import type { Zones } from './zones.js';
 
@@ -30,10 +30,10 @@ export interface Membership {
 export const MEMBERSHIP_KEY = `${RESERVED_PREFIX}seats`;
 
 /** Separates the old and new replica sets in a group name. Node ids cannot contain it. */
-const MOVING_TO = '>';
+const REPLICA_SET_SEPARATOR = '>';
 
 /** A rebalance step in progress. */
-export interface Move {
+export interface RebalanceStep {
   readonly to: Membership;
   /** False during the bulk copy. True once the outgoing replicas have stopped voting. */
   readonly isSettling: boolean;
@@ -41,7 +41,7 @@ export interface Move {
 
 interface RingOptions extends Membership {
   readonly virtualNodes?: number;
-  readonly move?: Move | null | undefined;
+  readonly move?: RebalanceStep | null | undefined;
   /** Nodes whose data was declared lost. They do not vote until they have recovered from the survivors. */
   readonly lost?: readonly string[];
 }
@@ -59,21 +59,21 @@ export interface Arc {
 export class Ring {
   readonly #virtualNodes: number;
   /** Interns replica lists, so that they can be compared by identity even across membership changes. */
-  readonly #lists = new Map<string, readonly string[]>();
+  readonly #internedReplicaLists = new Map<string, readonly string[]>();
   /** The owner of each virtual node, which orders the fallback nodes. */
   #owners!: HashRanges;
   #replicas = 0;
   #zones: Zones | undefined;
-  #ends!: Uint32Array;
-  /** `#arcs[i]` covers the hashes up to `#ends[i]`. */
+  #rangeEnds!: Uint32Array;
+  /** `#arcs[i]` covers the hashes up to `#rangeEnds[i]`. */
   #arcs!: readonly Arc[];
   #membershipArc!: Arc;
   #distinctArcs!: readonly Arc[];
   #replicaSets!: readonly (readonly string[])[];
   #nodes!: readonly string[];
   #members!: readonly string[];
-  #move: Move | undefined;
-  #lost: readonly string[] = [];
+  #rebalanceStep: RebalanceStep | undefined;
+  #lostNodes: readonly string[] = [];
   /** Increases whenever the ring is rebuilt. */
   version = 0;
 
@@ -87,36 +87,39 @@ export class Ring {
     const current = this.#rangesOf(members);
     const next = move == null ? current : this.#rangesOf(move.to);
     const isSettling = move?.isSettling === true;
-    this.#move = move ?? undefined;
-    this.#lost = lost;
+    this.#rebalanceStep = move ?? undefined;
+    this.#lostNodes = lost;
     this.version += 1;
     this.#owners = virtualNodeRanges(members.nodes, 1, this.#virtualNodes);
     this.#zones = members.zones;
-    this.#ends = move == null ? current.ends : mergedEnds(current.ends, next.ends);
+    this.#rangeEnds = move == null ? current.ends : mergedEnds(current.ends, next.ends);
     const arcs = new Map<string, Arc>();
-    this.#arcs = Array.from(this.#ends, (end) => {
+    this.#arcs = Array.from(this.#rangeEnds, (end) => {
       const [before, after] = [replicasAt(current, end), replicasAt(next, end)];
       const name = `${before.join(' ')}>${after.join(' ')}`;
       const arc = arcs.get(name) ?? this.#arcOf(before, after, isSettling);
       arcs.set(name, arc);
       return arc;
     });
-    this.#membershipArc = { ...this.#arcOf(namesOf(members.nodes), namesOf(members.nodes), false), group: 'seats' };
+    this.#membershipArc = {
+      ...this.#arcOf(sortedUniqueNodes(members.nodes), sortedUniqueNodes(members.nodes), false),
+      group: 'seats',
+    };
     this.#distinctArcs = [...arcs.values(), this.#membershipArc];
     this.#replicaSets = [...new Set([this.#membershipArc, ...arcs.values()].map(({ replicas }) => replicas))];
-    this.#nodes = namesOf(members.nodes);
+    this.#nodes = sortedUniqueNodes(members.nodes);
     this.#replicas = Math.min(members.replicas, this.#nodes.length);
-    this.#members = namesOf([...members.nodes, ...(move?.to.nodes ?? [])]);
+    this.#members = sortedUniqueNodes([...members.nodes, ...(move?.to.nodes ?? [])]);
   }
 
   /** Whether a rebalance step is in progress. */
   get isMoving(): boolean {
-    return this.#move !== undefined;
+    return this.#rebalanceStep !== undefined;
   }
 
   /** Whether the rebalance is in its bulk copy phase, during which the voters are unchanged. */
   get isCopying(): boolean {
-    return this.#move?.isSettling === false;
+    return this.#rebalanceStep?.isSettling === false;
   }
 
   /** The nodes that currently store keys. */
@@ -150,7 +153,7 @@ export class Ring {
 
   arcOf(key: string): Arc {
     if (key === MEMBERSHIP_KEY) return this.#membershipArc;
-    return this.#arcs[rangeIndexOf(this.#ends, hashText(key))]!;
+    return this.#arcs[rangeIndexOf(this.#rangeEnds, hashText(key))]!;
   }
 
   /** The replicas of a key in ring order; the first is its primary. The same array for every key of an arc. */
@@ -200,7 +203,8 @@ export class Ring {
   hasMajorities(node: string, among: readonly string[]): boolean {
     return this.arcs
       .filter(
-        (arc) => keeps(arc, node) && !isLeaving(arc, node) && arc.replicas.some((replica) => this.isMember(replica)),
+        (arc) =>
+          isArcStoredOn(arc, node) && !isLeaving(arc, node) && arc.replicas.some((replica) => this.isMember(replica)),
       )
       .every(
         ({ replicas }) => replicas.filter((replica) => among.includes(replica)).length >= majority(replicas.length),
@@ -214,7 +218,7 @@ export class Ring {
 
   /** Returns the fraction of the key space whose replica list matches the predicate. */
   shareWhere(isSelected: (replicas: readonly string[]) => boolean): number {
-    return shareOfHashes({ ends: this.#ends, replicas: this.#arcs.map(({ replicas }) => replicas) }, isSelected);
+    return shareOfHashes({ ends: this.#rangeEnds, replicas: this.#arcs.map(({ replicas }) => replicas) }, isSelected);
   }
 
   primary(key: string): string {
@@ -225,48 +229,48 @@ export class Ring {
   signature(nameOf: (arc: Arc) => string): string {
     const names = this.#arcs.map(nameOf);
     const borders = names.flatMap((name, at) =>
-      name === (names[at + 1] ?? names[0]) ? [] : `${name}@${this.#ends[at]}`,
+      name === (names[at + 1] ?? names[0]) ? [] : `${name}@${this.#rangeEnds[at]}`,
     );
     return borders.join() || (names[0] ?? '');
   }
 
   #rangesOf({ nodes, replicas, zones, placement }: Membership): HashRanges {
     if (zones === undefined || placement === undefined) return virtualNodeRanges(nodes, replicas, this.#virtualNodes);
-    return withRotatingPrimaries(rangesOf(placement, nodes), zones);
+    return withRotatingPrimaries(toHashRanges(placement, nodes), zones);
   }
 
   #arcOf(before: readonly string[], after: readonly string[], isSettling: boolean): Arc {
     const [from, to] = [groupName(before), groupName(after)];
-    const left = remaining(before, this.#lost);
+    const left = replaceLostReplicas(before, this.#lostNodes);
     return {
-      replicas: this.#listOf(
-        isSettling ? left.map((replica) => (after.includes(replica) ? replica : leaving(replica))) : left,
+      replicas: this.#internReplicaList(
+        isSettling ? left.map((replica) => (after.includes(replica) ? replica : leavingPlaceholder(replica))) : left,
       ),
       learners: after.filter((replica) => !left.includes(replica)),
-      group: from === to ? from : `${from} ${MOVING_TO} ${to}`,
+      group: from === to ? from : `${from} ${REPLICA_SET_SEPARATOR} ${to}`,
     };
   }
 
-  #listOf(replicas: readonly string[]): readonly string[] {
+  #internReplicaList(replicas: readonly string[]): readonly string[] {
     const name = replicas.join(' ');
-    const list = this.#lists.get(name) ?? replicas;
-    this.#lists.set(name, list);
+    const list = this.#internedReplicaLists.get(name) ?? replicas;
+    this.#internedReplicaLists.set(name, list);
     return list;
   }
 }
 
 /** Returns the name of the replica set that will store this hash ring range after the current rebalance step. */
-export function groupAfter({ group }: Arc): string {
-  return group.slice(group.lastIndexOf(MOVING_TO) + 1).trimStart();
+export function groupAfterRebalance({ group }: Arc): string {
+  return group.slice(group.lastIndexOf(REPLICA_SET_SEPARATOR) + 1).trimStart();
 }
 
 /** Returns a predicate for the hash ring ranges (arcs) that both nodes replicate. */
-export function sharedBy(one: string, other: string): (arc: Arc) => boolean {
+export function sharedArcFilter(one: string, other: string): (arc: Arc) => boolean {
   return ({ replicas }) => replicas.includes(one) && replicas.includes(other);
 }
 
 /** Whether the node stores this hash ring range, as a current, outgoing or incoming replica. */
-export function keeps(arc: Arc, node: string): boolean {
+export function isArcStoredOn(arc: Arc, node: string): boolean {
   return isVoterOrLeaving(arc, node) || arc.learners.includes(node);
 }
 
@@ -274,7 +278,7 @@ export function keeps(arc: Arc, node: string): boolean {
  * Replaces lost replicas with placeholders (rule 18i). If the survivors are a minority, the list is shortened so that a
  * majority means all survivors, which preserves any write that one of them holds.
  */
-function remaining(replicas: readonly string[], lost: readonly string[]): readonly string[] {
+function replaceLostReplicas(replicas: readonly string[], lost: readonly string[]): readonly string[] {
   const left = replicas.filter((replica) => !lost.includes(replica));
   const gone = replicas.filter((replica) => lost.includes(replica)).map((replica) => `${replica} (lost)`);
   if (gone.length === 0) return replicas;
@@ -284,7 +288,7 @@ function remaining(replicas: readonly string[], lost: readonly string[]): readon
 
 /** Whether the node is handing this hash ring range over in a rebalance and has stopped voting on its keys. */
 export function isLeaving({ replicas }: Arc, node: string): boolean {
-  return replicas.includes(leaving(node));
+  return replicas.includes(leavingPlaceholder(node));
 }
 
 /** Whether the node votes on the keys of this hash ring range, or would again if the rebalance step were cancelled. */
@@ -295,11 +299,11 @@ export function isVoterOrLeaving(arc: Arc, node: string): boolean {
 /**
  * Returns the placeholder for an outgoing replica in a voter list. It matches no node id, so the replica cannot vote.
  */
-function leaving(replica: string): string {
+function leavingPlaceholder(replica: string): string {
   return `${replica} (leaving)`;
 }
 
-function namesOf(nodes: readonly string[]): readonly string[] {
+function sortedUniqueNodes(nodes: readonly string[]): readonly string[] {
   return [...new Set(nodes)].sort();
 }
 

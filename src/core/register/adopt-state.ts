@@ -1,14 +1,14 @@
 /** Chooses the state that a coordinator builds on after a prepare round (docs/protocol.md rules 7a and 16). */
 import { compareBallots, maxBallot, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
 import { majority } from '../level.js';
-import type { Promised } from './peer-message.js';
+import type { PromiseReply } from './peer-message.js';
 import { State } from './state.js';
 
 /**
  * A key's state and accepted ballot that repair (such as hinted handoff) offers to a consensus round as a candidate
  * (rule 16).
  */
-export interface Seed {
+export interface RepairSeed {
   readonly ballot: Ballot;
   readonly state: State;
 }
@@ -18,7 +18,10 @@ export interface Seed {
  * deduplication cutoff (`windowFloor`) is raised. A state offered by repair (`seed`) counts only if it is newer than
  * every purged tombstone; otherwise it could resurrect a deleted value (scenario D5).
  */
-export function adopt(promises: readonly Promised[], seed?: Seed): { readonly accepted: Ballot; readonly base: State } {
+export function adopt(
+  promises: readonly PromiseReply[],
+  seed?: RepairSeed,
+): { readonly accepted: Ballot; readonly base: State } {
   const best = highestIntact(promises)!;
   let maxOpTime = 0;
   for (const promise of promises) maxOpTime = Math.max(maxOpTime, promise.maxOpTime);
@@ -31,18 +34,18 @@ export function adopt(promises: readonly Promised[], seed?: Seed): { readonly ac
 }
 
 /**
- * Whether a round may adopt the highest intact state (rule 28d). It may pass over a higher, damaged one only if so many
- * replicas have promised without it that it cannot have had a majority.
+ * Whether a consensus round may adopt the highest intact state (rule 28d). A damaged state with a higher ballot may be
+ * ignored only if the promises prove that no majority has accepted that damaged state.
  */
-export function mayAdopt(promises: readonly Promised[], replicas: number): boolean {
+export function mayAdopt(promises: readonly PromiseReply[], replicas: number): boolean {
   const best = highestIntact(promises);
   if (best === undefined) return false;
   const without = promises.filter(({ accepted }) => compareBallots(accepted, best.accepted) <= 0).length;
   return without === promises.length || replicas - without < majority(replicas);
 }
 
-function highestIntact(promises: readonly Promised[]): Promised | undefined {
-  let best: Promised | undefined;
+function highestIntact(promises: readonly PromiseReply[]): PromiseReply | undefined {
+  let best: PromiseReply | undefined;
   for (const promise of promises) {
     if (promise.state?.isDamaged === true) continue;
     if (best === undefined || compareBallots(promise.accepted, best.accepted) > 0) best = promise;

@@ -4,12 +4,15 @@
  */
 import type { Operation } from './operation.js';
 
-/** A key that has refused a write as TOO_OLD also refuses this time, so older nodes do not apply a placeholder. */
+/**
+ * The timestamp of a placeholder operation id. Placeholders are sent only after a TOO_OLD refusal, so an older node,
+ * which assigns no ids, refuses this very early timestamp too instead of applying the write.
+ */
 const PLACEHOLDER_TIME = 1;
-const UNASSIGNED = 'ffffffffffffffff';
-const UNTRACEABLE = 'fffffffffffffffe';
+const UNASSIGNED_ID_MARKER = 'ffffffffffffffff';
+const UNTRACEABLE_ID_MARKER = 'fffffffffffffffe';
 
-interface Attempts {
+interface AttemptOperations {
   /** The operation to send first, and only once. */
   readonly first: Operation;
   /** The operation for retries, hedges and look-ups. */
@@ -17,22 +20,29 @@ interface Attempts {
 }
 
 /**
- * Returns what to send for a write without an idempotency key that TOO_OLD has restarted `restarts` times. Every second
- * restart asks for an assigned id. The others keep their own, because older nodes assign none.
+ * Returns the operations to send for a write without an idempotency key that has been restarted `restarts` times after
+ * TOO_OLD errors. Every second restart asks the coordinator to assign the operation id. The other restarts keep the
+ * sender's id, because older nodes cannot assign one.
  */
-export function attemptsAfter(restarts: number, operation: Operation): Attempts {
+export function operationsAfterRestarts(restarts: number, operation: Operation): AttemptOperations {
   if (restarts === 0 || restarts % 2 === 1 || operation.form === 'lww') return { first: operation, later: operation };
-  return { first: withPlaceholder(operation, UNASSIGNED), later: withPlaceholder(operation, UNTRACEABLE) };
+  return {
+    first: withPlaceholder(operation, UNASSIGNED_ID_MARKER),
+    later: withPlaceholder(operation, UNTRACEABLE_ID_MARKER),
+  };
 }
 
 /** Whether the operation asks its coordinator for an id. Each delivery of such an operation applies it. */
 export function hasUnassignedId({ id }: Operation): boolean {
-  return id.time === PLACEHOLDER_TIME && id.incarnation === UNASSIGNED;
+  return id.time === PLACEHOLDER_TIME && id.incarnation === UNASSIGNED_ID_MARKER;
 }
 
 /** Whether the operation must be refused unless it is given another id. */
 export function hasPlaceholderId({ id }: Operation): boolean {
-  return id.time === PLACEHOLDER_TIME && (id.incarnation === UNASSIGNED || id.incarnation === UNTRACEABLE);
+  return (
+    id.time === PLACEHOLDER_TIME &&
+    (id.incarnation === UNASSIGNED_ID_MARKER || id.incarnation === UNTRACEABLE_ID_MARKER)
+  );
 }
 
 function withPlaceholder(operation: Operation, incarnation: string): Operation {

@@ -41,7 +41,7 @@ export function compareBallots(a: Ballot, b: Ballot): number {
 export type BallotOrderFields = Pick<Ballot, 'time' | 'incarnation' | 'sub'>;
 
 /** Whether `a` is strictly earlier than `b`. Ballots of two processes from the same microsecond are unordered. */
-export function isMintedBelow(a: BallotOrderFields, b: BallotOrderFields): boolean {
+export function isEarlierBallot(a: BallotOrderFields, b: BallotOrderFields): boolean {
   if (a.time !== b.time) return a.time < b.time;
   return a.incarnation === b.incarnation && a.sub < b.sub;
 }
@@ -59,7 +59,7 @@ export function maxBallot(a: Ballot, b: Ballot): Ballot {
   return compareBallots(a, b) >= 0 ? a : b;
 }
 
-export function isNone(ballot: Ballot): boolean {
+export function isNoBallot(ballot: Ballot): boolean {
   return ballot.time === 0;
 }
 
@@ -80,7 +80,7 @@ export function isIncarnation(text: unknown): text is string {
 }
 
 /** Validates a ballot received from the network (docs/protocol.md rule 1). */
-export function isWellFormed(ballot: Ballot): boolean {
+export function isWellFormedBallot(ballot: Ballot): boolean {
   return (
     Number.isSafeInteger(ballot.time) &&
     ballot.time > 0 &&

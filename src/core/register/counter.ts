@@ -1,7 +1,7 @@
 /** The arithmetic of `increment` (docs/protocol.md rule 26). */
 import { decodeInteger, encodeInteger, type StoredValue } from './stored-integer.js';
 
-/** The part that an increment of one key and the lock of a transaction's increment share. */
+/** The amount and bounds of an increment. Used by both single-key increments and increments in transactions. */
 export interface Addition {
   readonly kind: 'increment';
   readonly by: number;
@@ -16,7 +16,7 @@ export interface Increment extends Addition {
   readonly expect: null;
 }
 
-/** The names and their order are part of the stored and wire formats. */
+/** The reasons why an increment can be refused. The names and their order are part of the stored and wire formats. */
 export const COUNTER_FAILURES = ['below-min', 'above-max', 'not-integer', 'overflow'] as const;
 export type CounterFailure = (typeof COUNTER_FAILURES)[number];
 
@@ -53,7 +53,7 @@ export function incrementProblem(increment: Addition): string | undefined {
 }
 
 /** Adds to a stored value and keeps its format. A key without a value counts as the number 0. */
-export function addTo(
+export function addToStoredValue(
   { value, encoding }: { readonly value: Uint8Array | null; readonly encoding: StoredValue['encoding'] },
   { by, min, max }: Addition,
 ): { readonly sum: number; readonly stored: StoredValue } | CounterFailure {

@@ -8,7 +8,7 @@ import { State } from './state.js';
 const NO_BYTES = new Uint8Array(0);
 
 /** A replica's reply to a peer's prepare or read that would need the lost content (rule 28a). */
-export const DAMAGED = Object.freeze({ kind: 'refused', code: 'UNAVAILABLE' } as const);
+export const DAMAGED_RECORD_REPLY = Object.freeze({ kind: 'refused', code: 'UNAVAILABLE' } as const);
 
 export function isDamaged(record: Pick<ReplicaRecord, 'state'> | undefined): boolean {
   return record?.state?.isDamaged === true;

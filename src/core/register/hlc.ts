@@ -4,19 +4,19 @@
  * cannot affect other keys.
  */
 import type { Ballot, Micros, ProcessId } from './ballot.js';
-import { STEP_ABOVE } from './register.js';
+import { BALLOT_STEP_MAX_MICROS } from './register.js';
 
 export class HybridClock {
-  #last: Micros = 0;
+  #lastTime: Micros = 0;
 
   /** @param bound - how far this clock may run ahead of the wall clock */
   constructor(private readonly bound: Micros) {}
 
   /** Returns a strictly increasing time, or undefined if the wall clock went back by more than the bound. */
   tick(physical: Micros): Micros | undefined {
-    const next = Math.max(physical, this.#last + 1);
+    const next = Math.max(physical, this.#lastTime + 1);
     if (next > physical + this.bound) return undefined;
-    this.#last = next;
+    this.#lastTime = next;
     return next;
   }
 
@@ -25,26 +25,26 @@ export class HybridClock {
    * to keep ballots unique.
    */
   restart(physical: Micros): Micros {
-    this.#last = physical;
+    this.#lastTime = physical;
     return physical;
   }
 }
 
 /** A range of future times already used for a key's ballots, in order to exceed a ballot from a faster clock. */
-interface Ahead {
+interface UsedTimeRange {
   first: Micros;
   last: Micros;
 }
 
-const AHEAD_PRUNE_SIZE = 1024;
+const PRUNE_THRESHOLD_KEYS = 1024;
 
 /** Generates globally unique ballots, even if the wall clock jumps. */
 export class BallotGenerator {
   readonly #clock: HybridClock;
-  readonly #bound: Micros;
+  readonly #maxClockSkew: Micros;
   readonly #node: string;
   #incarnation: string;
-  readonly #ahead = new Map<string, Ahead[]>();
+  readonly #usedFutureTimes = new Map<string, UsedTimeRange[]>();
 
   constructor(
     self: ProcessId,
@@ -52,7 +52,7 @@ export class BallotGenerator {
     private readonly newIncarnation: () => string,
   ) {
     this.#clock = new HybridClock(bound);
-    this.#bound = bound;
+    this.#maxClockSkew = bound;
     this.#node = self.node;
     this.#incarnation = self.incarnation;
   }
@@ -64,14 +64,14 @@ export class BallotGenerator {
   mint(key: string, physical: Micros, above: Micros = 0): Ballot {
     const clock = this.#tick(physical);
     const lowest = Math.max(clock, above + 1);
-    let time = this.#notMinted(key, lowest);
-    if (time > lowest + STEP_ABOVE) {
+    let time = this.#firstUnusedTime(key, lowest);
+    if (time > lowest + BALLOT_STEP_MAX_MICROS) {
       // Skipping the used times would put the ballot too far ahead for replicas. Take a new process id instead, under
       // which no time is used yet.
       this.#renewIncarnation();
       time = lowest;
     }
-    if (time > clock) this.#remember(key, time, clock);
+    if (time > clock) this.#recordFutureTime(key, time, clock);
     return { time, node: this.#node, incarnation: this.#incarnation, sub: 0 };
   }
 
@@ -81,16 +81,17 @@ export class BallotGenerator {
   }
 
   /** Returns the first time at or after `from` that this process has not used in a ballot for the key. */
-  #notMinted(key: string, from: Micros): Micros {
-    const ahead = this.#ahead.get(key) ?? [];
+  #firstUnusedTime(key: string, from: Micros): Micros {
+    const ahead = this.#usedFutureTimes.get(key) ?? [];
     let time = from;
-    for (let taken = holding(ahead, time); taken !== undefined; taken = holding(ahead, time)) time = taken.last + 1;
+    for (let taken = findRangeContaining(ahead, time); taken !== undefined; taken = findRangeContaining(ahead, time))
+      time = taken.last + 1;
     return time;
   }
 
   #renewIncarnation(): void {
     this.#incarnation = this.newIncarnation();
-    this.#ahead.clear();
+    this.#usedFutureTimes.clear();
   }
 
   #tick(physical: Micros): Micros {
@@ -106,21 +107,24 @@ export class BallotGenerator {
    * Records that a ballot for the key used a future time. Only nearby times are merged into a range, so that the times
    * between distant ones stay available.
    */
-  #remember(key: string, time: Micros, clock: Micros): void {
-    if (this.#ahead.size >= AHEAD_PRUNE_SIZE) {
-      for (const [name, ranges] of this.#ahead) if (ranges.every(({ last }) => last < clock)) this.#ahead.delete(name);
+  #recordFutureTime(key: string, time: Micros, clock: Micros): void {
+    if (this.#usedFutureTimes.size >= PRUNE_THRESHOLD_KEYS) {
+      for (const [name, ranges] of this.#usedFutureTimes)
+        if (ranges.every(({ last }) => last < clock)) this.#usedFutureTimes.delete(name);
     }
-    const left = (this.#ahead.get(key) ?? []).filter(({ last }) => last >= clock);
-    const near = left.find(({ first, last }) => time >= first - this.#bound && time <= last + this.#bound);
+    const left = (this.#usedFutureTimes.get(key) ?? []).filter(({ last }) => last >= clock);
+    const near = left.find(
+      ({ first, last }) => time >= first - this.#maxClockSkew && time <= last + this.#maxClockSkew,
+    );
     if (near === undefined) left.push({ first: time, last: time });
     else {
       near.first = Math.min(near.first, time);
       near.last = Math.max(near.last, time);
     }
-    this.#ahead.set(key, left);
+    this.#usedFutureTimes.set(key, left);
   }
 }
 
-function holding(ahead: readonly Ahead[], time: Micros): Ahead | undefined {
+function findRangeContaining(ahead: readonly UsedTimeRange[], time: Micros): UsedTimeRange | undefined {
   return ahead.find(({ first, last }) => time >= first && time <= last);
 }

@@ -42,14 +42,15 @@ export interface Intent {
 }
 
 /**
- * The write from which a lock computes its pending write. The `expiresAt` of a value may be `KEEP_EXPIRY`. That of an
- * increment applies only if the key has no value.
+ * The write that a lock requests, from which the pending write is computed. For a put, `expiresAt` may be
+ * `KEEP_EXPIRY`. For an increment, `expiresAt` applies only if the key has no value yet.
  */
 export type LockWrite = PendingWrite | (Addition & Pick<PendingWrite, 'expiresAt'>);
 
 /**
- * Its reply has the intent's stamp as the version if there is a write, and otherwise the key's version. If the check
- * holds, the reply's `counter` is the result of an increment. A refused increment is a failed condition.
+ * A request to lock a key for a transaction. The reply's version is the intent's stamp if the lock has a write, and
+ * otherwise the key's version. If the check holds and the write is an increment, the reply's `counter` has the result.
+ * A refused increment is reported as a failed condition.
  */
 export interface Lock extends Pick<Intent, 'attempt' | 'holdMs'> {
   readonly kind: 'lock';

@@ -4,7 +4,7 @@
  */
 import { compareBallots, sameBallot, type Ballot } from './ballot.js';
 import { countBits } from '../level.js';
-import type { ReplyOrSilence } from './peer-message.js';
+import type { ReplyOrUnreachable } from './peer-message.js';
 
 export type LwwStep =
   | { readonly do: 'finish' }
@@ -13,14 +13,14 @@ export type LwwStep =
   | { readonly do: 'fail' };
 
 export class LwwWrite {
-  #accepted = 0;
+  #acceptedMask = 0;
   /** A bitmask of the replicas that hold a newer write. Their replies count as acknowledgements. */
-  #superseded = 0;
-  #refused = 0;
+  #supersededMask = 0;
+  #higherPromiseMask = 0;
   /** A bitmask of the replicas that rejected the write because of overload, a stale epoch or clock skew. */
-  #declined = 0;
+  #declinedMask = 0;
   /** A bitmask of the replicas that did not reply and may have the write. */
-  #silent = 0;
+  #unreachableMask = 0;
   #finished = false;
 
   constructor(
@@ -30,16 +30,16 @@ export class LwwWrite {
   ) {}
 
   get acceptedMask(): number {
-    return this.#accepted;
+    return this.#acceptedMask;
   }
 
   get acknowledgedMask(): number {
-    return this.#accepted | this.#superseded;
+    return this.#acceptedMask | this.#supersededMask;
   }
 
   /** Some replica already held a newer write, so this one may never be read. */
   get superseded(): boolean {
-    return this.#superseded !== 0;
+    return this.#supersededMask !== 0;
   }
 
   /**
@@ -47,36 +47,40 @@ export class LwwWrite {
    * duplicate, and a hint may deliver it later.
    */
   get mayHaveApplied(): boolean {
-    return this.replicas.length > 1 || (this.#accepted | this.#silent | this.#unanswered) !== 0;
+    return this.replicas.length > 1 || (this.#acceptedMask | this.#unreachableMask | this.#unansweredMask) !== 0;
   }
 
-  get #unanswered(): number {
-    const answered = this.#accepted | this.#superseded | this.#refused | this.#declined | this.#silent;
+  get #unansweredMask(): number {
+    const answered =
+      this.#acceptedMask | this.#supersededMask | this.#higherPromiseMask | this.#declinedMask | this.#unreachableMask;
     return (2 ** this.replicas.length - 1) & ~answered;
   }
 
-  onReply(from: string, reply: ReplyOrSilence): LwwStep | undefined {
+  onReply(from: string, reply: ReplyOrUnreachable): LwwStep | undefined {
     const index = this.replicas.indexOf(from);
     if (index < 0 || this.#finished) return undefined;
     const bit = 2 ** index;
-    if (reply.kind === 'accepted' || this.#isHeldBy(reply)) this.#accepted |= bit;
-    else if (reply.kind === 'nack' && compareBallots(reply.accepted, this.ballot) > 0) this.#superseded |= bit;
-    else if (reply.kind === 'nack') this.#refused |= bit;
-    else if (reply.kind === 'unreachable') this.#silent |= bit;
-    else this.#declined |= bit;
+    if (reply.kind === 'accepted' || this.#isAlreadyAccepted(reply)) this.#acceptedMask |= bit;
+    else if (reply.kind === 'nack' && compareBallots(reply.accepted, this.ballot) > 0) this.#supersededMask |= bit;
+    else if (reply.kind === 'nack') this.#higherPromiseMask |= bit;
+    else if (reply.kind === 'unreachable') this.#unreachableMask |= bit;
+    else this.#declinedMask |= bit;
     return this.#decide();
   }
 
   /** Whether the replica already accepted this write and rejects a duplicate only because of a later promise. */
-  #isHeldBy(reply: ReplyOrSilence): boolean {
+  #isAlreadyAccepted(reply: ReplyOrUnreachable): boolean {
     return reply.kind === 'nack' && sameBallot(reply.accepted, this.ballot);
   }
 
   #decide(): LwwStep | undefined {
     if (countBits(this.acknowledgedMask) >= this.required) return this.#end({ do: 'finish' });
-    if (this.replicas.length - countBits(this.#refused | this.#declined | this.#silent) >= this.required)
+    if (
+      this.replicas.length - countBits(this.#higherPromiseMask | this.#declinedMask | this.#unreachableMask) >=
+      this.required
+    )
       return undefined;
-    return this.#end({ do: this.#refused !== 0 ? 'prepare' : 'fail' });
+    return this.#end({ do: this.#higherPromiseMask !== 0 ? 'prepare' : 'fail' });
   }
 
   #end(step: LwwStep): LwwStep {

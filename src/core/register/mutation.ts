@@ -1,10 +1,10 @@
 /** Pure functions that apply operations to a key's state (docs/protocol.md rules 6b, 7b, 7c and 13). */
 import type { Ballot, Micros, ProcessId } from './ballot.js';
-import { expiryOf, isLookUp, isTentative, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
+import { expiryOf, isOutcomeLookup, isTentative, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
 import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
-import { addTo, isAddition, type CounterFailure, type CounterResult, type Increment } from './counter.js';
+import { addToStoredValue, isAddition, type CounterFailure, type CounterResult, type Increment } from './counter.js';
 import {
   INTENT_LIFETIME_MS,
   sameAttempt,
@@ -53,7 +53,7 @@ export type Outcome =
     };
 
 /** The outcome of an operation that was applied or whose condition failed. */
-export type Decided = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }>;
+export type DecidedOutcome = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }>;
 
 /** Whether the operation stored or deleted a value in this round. */
 export function writesValue(outcome: Outcome): boolean {
@@ -74,20 +74,20 @@ export interface ApplyContext {
   readonly retained?: RetainedOutcomes | null | undefined;
 }
 
-interface Applied {
+interface ApplyResult {
   /** The state to propose; the same object as `base` if nothing changed. */
   readonly state: State;
   /** One for each operation, in order. */
   readonly outcomes: readonly Outcome[];
 }
 
-type Draft = { -readonly [Field in Exclude<keyof StateFields, 'isDamaged'>]-?: Required<StateFields>[Field] };
+type StateDraft = { -readonly [Field in Exclude<keyof StateFields, 'isDamaged'>]-?: Required<StateFields>[Field] };
 
 /**
  * Applies operations to a key's state in order. A retried operation returns its recorded outcome and is not applied
  * again.
  */
-export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): Applied {
+export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): ApplyResult {
   const draft = draftOf(base, context.owner, context.retained ?? null);
   const outcomes = new Array<Outcome>(operations.length);
   let changed = false;
@@ -99,7 +99,8 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     // through consensus.
     const version = op.form === 'lww' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
     outcomes[index] = known ?? applyOne(draft, op, version, context);
-    if (known === undefined && op.retention !== undefined) retain(draft, op, outcomes[index] as Decided, context.now);
+    if (known === undefined && op.retention !== undefined)
+      retainOutcome(draft, op, outcomes[index] as DecidedOutcome, context.now);
   }
   return { state: changed ? new State(draft) : base, outcomes };
 }
@@ -143,7 +144,7 @@ export function blockingIntent(state: State, op: Operation, now: Micros): Intent
 }
 
 /** Returns the outcome of an operation that leaves the state as it is, or undefined if the operation must be applied. */
-function outcomeWithoutChange(draft: Draft, op: Operation, now: Micros): Outcome | undefined {
+function outcomeWithoutChange(draft: StateDraft, op: Operation, now: Micros): Outcome | undefined {
   const { mutation } = op;
   const { intent } = draft;
   if (mutation.kind === 'release') return undefined;
@@ -152,18 +153,21 @@ function outcomeWithoutChange(draft: Draft, op: Operation, now: Micros): Outcome
   const known = recordedOutcome(draft, op) ?? supersededOutcome(draft, op, now);
   if (known !== undefined) return known;
   if (intent !== null) return { kind: 'blocked', intent };
-  return isTentative(mutation) && !holds(draft, mutation) ? { kind: 'conflict' } : undefined;
+  return isTentative(mutation) && !conditionHolds(draft, mutation) ? { kind: 'conflict' } : undefined;
 }
 
-function recordedOutcome(draft: Draft, op: Operation): Outcome | undefined {
+function recordedOutcome(draft: StateDraft, op: Operation): Outcome | undefined {
   const entry = draft.window.find(op.id);
   if (entry !== undefined)
     return replayOf(op, entry, op.mutation.kind === 'put' ? undefined : draft.window.counterOf(entry));
   return op.id.time <= draft.windowFloor ? outcomeBeforeWindow(draft, op) : undefined;
 }
 
-/** Rule 20g. */
-function outcomeBeforeWindow({ retained, windowFloor: floor }: Draft, op: Operation): Outcome {
+/**
+ * Returns the outcome of an operation that is older than the deduplication window: its retained outcome if there is
+ * one, otherwise `too-old` (rule 20g).
+ */
+function outcomeBeforeWindow({ retained, windowFloor: floor }: StateDraft, op: Operation): Outcome {
   if (retained === null || op.retention === undefined) return { kind: 'too-old', floor };
   const kept = retained.find(op.id);
   if (kept !== undefined) return replayOf(op, kept, kept.counter);
@@ -171,14 +175,25 @@ function outcomeBeforeWindow({ retained, windowFloor: floor }: Draft, op: Operat
 }
 
 function replayOf(op: Operation, entry: WindowEntry, counter: CounterResult | undefined): Outcome {
-  if (entry.fingerprint !== op.fingerprint && !isLookUp(op.mutation)) return { kind: 'op-mismatch' };
+  if (entry.fingerprint !== op.fingerprint && !isOutcomeLookup(op.mutation)) return { kind: 'op-mismatch' };
   const { applied, version, existed, afterLww } = entry;
-  const outcome: Decided = { kind: applied ? 'applied' : 'mismatch', version, existed, afterLww, replayed: true };
+  const outcome: DecidedOutcome = {
+    kind: applied ? 'applied' : 'mismatch',
+    version,
+    existed,
+    afterLww,
+    replayed: true,
+  };
   return counter === undefined ? outcome : { ...outcome, counter };
 }
 
-/** Rule 20f. */
-function retain(draft: Draft, { id, fingerprint, retention }: Operation, outcome: Decided, now: Micros): void {
+/** Adds the operation's outcome to the key's retained outcomes, which outlast the deduplication window (rule 20f). */
+function retainOutcome(
+  draft: StateDraft,
+  { id, fingerprint, retention }: Operation,
+  outcome: DecidedOutcome,
+  now: Micros,
+): void {
   const { kind, existed, afterLww, version, counter } = outcome;
   const { idempotencyKey, recorder } = retention!;
   const entry = {
@@ -201,7 +216,7 @@ function retain(draft: Draft, { id, fingerprint, retention }: Operation, outcome
  * duplicate cannot undo newer writes. Deduplication alone may miss such a duplicate. A timestamp after `now` comes from
  * a fast clock, so it counts as later only if the same process created both operations.
  */
-function supersededOutcome({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
+function supersededOutcome({ window }: StateDraft, { form, id }: Operation, now: Micros): Outcome | undefined {
   if (form !== 'lww') return undefined;
   const isLater = ({ applied, opTime, opIncarnation }: WindowEntry): boolean =>
     applied && opTime > id.time && (opTime <= now || opIncarnation === id.incarnation);
@@ -216,13 +231,13 @@ function supersededOutcome({ window }: Draft, { form, id }: Operation, now: Micr
   };
 }
 
-function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyContext): Outcome {
+function applyOne(draft: StateDraft, op: Operation, version: Version, context: ApplyContext): Outcome {
   if (op.mutation.kind === 'lock') return applyLock(draft, op.mutation, version, context.now);
   if (op.mutation.kind === 'release') return applyRelease(draft, op, op.mutation, version, context);
   expire(draft, version, context.now);
   if (op.mutation.kind === 'increment') return applyIncrement(draft, op, op.mutation, version, context);
   const existed = draft.value !== null;
-  const applied = holds(draft, op.mutation);
+  const applied = conditionHolds(draft, op.mutation);
   const afterLww = draft.lww;
   if (applied) {
     const { mutation } = op;
@@ -232,26 +247,29 @@ function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyC
     draft.version = version;
     draft.lww = false;
   }
-  record(draft, op, { applied, existed, afterLww }, context);
+  recordInWindow(draft, op, { applied, existed, afterLww }, context);
   return { kind: applied ? 'applied' : 'mismatch', version: draft.version, existed, afterLww, replayed: false };
 }
 
 /** Rule 15: a mutation that finds the value expired writes the tombstone too, also when its own condition fails. */
-function expire(draft: Draft, version: Version, now: Micros): void {
+function expire(draft: StateDraft, version: Version, now: Micros): void {
   if (draft.value === null || draft.expiresAt === 0 || draft.expiresAt > now) return;
   draft.value = null;
   draft.expiresAt = 0;
   draft.version = version;
 }
 
-/** Rule T1. The key has no intent, or this attempt's. */
-function applyLock(draft: Draft, lock: Lock, stamp: Version, now: Micros): Outcome {
+/**
+ * Locks the key for a transaction attempt if the lock's check holds (rule T1). The key must be unlocked, or locked by
+ * the same attempt.
+ */
+function applyLock(draft: StateDraft, lock: Lock, stamp: Version, now: Micros): Outcome {
   const { attempt, holdMs } = lock;
   let failure: CounterFailure | undefined;
   if (draft.intent === null) {
     expire(draft, stamp, now);
     const recoverAt = Math.floor(now) + INTENT_LIFETIME_MS * 1_000;
-    if (holds(draft, lock)) {
+    if (conditionHolds(draft, lock)) {
       const write = lock.write && pendingWriteOf(draft, lock.write);
       if (typeof write === 'string') failure = write;
       else draft.intent = { attempt, holdMs, recoverAt, stamp, write };
@@ -260,7 +278,7 @@ function applyLock(draft: Draft, lock: Lock, stamp: Version, now: Micros): Outco
   const { intent, lww: afterLww } = draft;
   const version = intent === null || lock.write === null ? draft.version : intent.stamp;
   const kind = intent === null ? 'mismatch' : 'applied';
-  const outcome: Decided = {
+  const outcome: DecidedOutcome = {
     kind,
     version,
     existed: draft.value !== null,
@@ -271,11 +289,11 @@ function applyLock(draft: Draft, lock: Lock, stamp: Version, now: Micros): Outco
   return isAddition(lock.write) ? { ...outcome, counter: failure ?? pendingSum(intent?.write) } : outcome;
 }
 
-function pendingWriteOf(draft: Draft, write: LockWrite): PendingWrite | CounterFailure {
+function pendingWriteOf(draft: StateDraft, write: LockWrite): PendingWrite | CounterFailure {
   const existed = draft.value !== null;
   if (!isAddition(write))
     return write.expiresAt === KEEP_EXPIRY ? { ...write, expiresAt: existed ? draft.expiresAt : 0 } : write;
-  const result = addTo(draft, write);
+  const result = addToStoredValue(draft, write);
   if (typeof result === 'string') return result;
   return { ...result.stored, expiresAt: existed ? draft.expiresAt : write.expiresAt };
 }
@@ -284,8 +302,17 @@ function pendingSum(write: PendingWrite | null | undefined): number | undefined 
   return write?.value == null ? undefined : decodeInteger({ value: write.value, encoding: write.encoding })?.integer;
 }
 
-/** Rule T2. */
-function applyRelease(draft: Draft, op: Operation, release: Release, version: Version, context: ApplyContext): Outcome {
+/**
+ * Removes a transaction attempt's lock from the key. Applies the pending write if the release carries that lock's stamp
+ * (rule T2).
+ */
+function applyRelease(
+  draft: StateDraft,
+  op: Operation,
+  release: Release,
+  version: Version,
+  context: ApplyContext,
+): Outcome {
   const { intent, lww: afterLww } = draft;
   const existed = draft.value !== null;
   const isHeld = intent !== null && sameAttempt(intent.attempt, release.attempt);
@@ -298,12 +325,12 @@ function applyRelease(draft: Draft, op: Operation, release: Release, version: Ve
   draft.expiresAt = write.value === null ? 0 : write.expiresAt;
   draft.version = version;
   draft.lww = false;
-  record(draft, op, { applied: true, existed, afterLww }, context);
+  recordInWindow(draft, op, { applied: true, existed, afterLww }, context);
   return { kind: 'applied', version, existed, afterLww, replayed: false };
 }
 
 function applyIncrement(
-  draft: Draft,
+  draft: StateDraft,
   op: Operation,
   increment: Increment,
   version: Version,
@@ -311,7 +338,7 @@ function applyIncrement(
 ): Outcome {
   const { lww: afterLww } = draft;
   const existed = draft.value !== null;
-  const result = addTo(draft, increment);
+  const result = addToStoredValue(draft, increment);
   const applied = typeof result !== 'string';
   if (applied) {
     if (!existed) draft.expiresAt = expiryOf(op);
@@ -345,14 +372,14 @@ function keepsExpiry(mutation: Mutation): boolean {
   return mutation.kind === 'put' && mutation.ttlMs === KEEP_EXPIRY;
 }
 
-function holds(draft: Draft, { expect }: Mutation): boolean {
+function conditionHolds(draft: StateDraft, { expect }: Mutation): boolean {
   if (expect === null) return true;
   if (expect === 'absent') return draft.value === null;
   return draft.value !== null && sameVersion(draft.version, expect);
 }
 
-function record(
-  draft: Draft,
+function recordInWindow(
+  draft: StateDraft,
   op: Operation,
   result: Pick<WindowEntry, 'applied' | 'existed' | 'afterLww'>,
   context: ApplyContext,
@@ -369,7 +396,7 @@ function record(
 }
 
 /** Copies field by field: this runs for every write on every replica, and a spread is several times slower. */
-function draftOf(base: State, owner: ProcessId | null, retained: RetainedOutcomes | null): Draft {
+function draftOf(base: State, owner: ProcessId | null, retained: RetainedOutcomes | null): StateDraft {
   return {
     version: base.version,
     value: base.value,

@@ -54,7 +54,7 @@ export interface WindowEntry {
   readonly version: Version;
 }
 
-interface Appended {
+interface AppendResult {
   readonly window: OpWindow;
   /** The largest opTime among the evicted entries; 0 if none was evicted. */
   forgotten: Micros;
@@ -80,8 +80,8 @@ const KNOWN_FLAGS = APPLIED | EXISTED | AFTER_LWW;
 const RESULT_MARKER = 0xffff_ffff;
 const RESULT_MARKER_BYTES = 4;
 const RESULT_TAGS = ['positive', 'negative', ...COUNTER_FAILURES] as const;
-const LOW_RANGE = 2 ** 32;
-const HIGH_RANGE = 2 ** 24;
+const UINT32_RANGE = 2 ** 32;
+const UINT24_RANGE = 2 ** 24;
 const SMALL_POSITIVE_RESULT = resultIncarnation(0);
 
 /**
@@ -107,7 +107,7 @@ export class OpWindow {
 
   /** The number of stored entries. An increment has two. */
   get size(): number {
-    return (this.bytes.length - firstEntry(this.bytes)) / ENTRY_BYTES;
+    return (this.bytes.length - firstEntryOffset(this.bytes)) / ENTRY_BYTES;
   }
 
   /** Returns the operation's recorded outcome, or undefined if it was never recorded or has been evicted. */
@@ -126,9 +126,9 @@ export class OpWindow {
   /** Whether any recorded operation created or observed this version. */
   names(version: Version): boolean {
     const { bytes } = this;
-    for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES) {
+    for (let at = firstEntryOffset(bytes); at < bytes.length; at += ENTRY_BYTES) {
       if (readUint32(bytes, at + SUB_AT) !== version.sub) continue;
-      if (readUint64(bytes, originAt(bytes, bytes[at + ORIGIN_AT]!)) !== version.time) continue;
+      if (readUint64(bytes, originOffset(bytes, bytes[at + ORIGIN_AT]!)) !== version.time) continue;
       if (sameVersion(versionAt(bytes, at), version)) return true;
     }
     return false;
@@ -138,7 +138,7 @@ export class OpWindow {
   get latest(): Micros {
     const { bytes } = this;
     let latest = 0;
-    for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES)
+    for (let at = firstEntryOffset(bytes); at < bytes.length; at += ENTRY_BYTES)
       latest = Math.max(latest, readUint64(bytes, at));
     return latest;
   }
@@ -147,7 +147,7 @@ export class OpWindow {
   entries(): WindowEntry[] {
     const { bytes } = this;
     const entries: WindowEntry[] = [];
-    for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES)
+    for (let at = firstEntryOffset(bytes); at < bytes.length; at += ENTRY_BYTES)
       if (resultAt(bytes, at) === undefined) entries.push(entryAt(bytes, at));
     return entries;
   }
@@ -155,7 +155,7 @@ export class OpWindow {
   /** Returns every version that the window records, including that of a result whose increment was evicted. */
   versions(): Version[] {
     const { bytes, size } = this;
-    return Array.from({ length: size }, (_, i) => versionAt(bytes, firstEntry(bytes) + i * ENTRY_BYTES));
+    return Array.from({ length: size }, (_, i) => versionAt(bytes, firstEntryOffset(bytes) + i * ENTRY_BYTES));
   }
 
   /**
@@ -164,24 +164,24 @@ export class OpWindow {
    *
    * @param limit - at most 127
    */
-  append(entry: WindowEntry, limit: number, expired: Micros): Appended {
+  append(entry: WindowEntry, limit: number, expired: Micros): AppendResult {
     const { bytes } = this;
     let count = 0;
     let forgotten = 0;
-    for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES) {
+    for (let at = firstEntryOffset(bytes); at < bytes.length; at += ENTRY_BYTES) {
       const opTime = readUint64(bytes, at);
-      staying[count] = at;
-      times[count] = opTime;
+      keptEntryOffsets[count] = at;
+      keptEntryTimes[count] = opTime;
       if (opTime > expired) count += 1;
       else forgotten = Math.max(forgotten, opTime);
     }
     for (; count > 0 && count >= Math.min(limit, WINDOW_ENTRIES_MAX); count -= 1)
       forgotten = Math.max(forgotten, dropOldest(count));
-    return { window: new OpWindow(windowOf(bytes, count, entry)), forgotten };
+    return { window: new OpWindow(encodeWindow(bytes, count, entry)), forgotten };
   }
 
   /** Like {@link append}, but also records the increment's result. The window has space for `limit` increments. */
-  appendIncrement(entry: WindowEntry, result: CounterResult, limit: number, expired: Micros): Appended {
+  appendIncrement(entry: WindowEntry, result: CounterResult, limit: number, expired: Micros): AppendResult {
     // The first append leaves space for the second.
     const first = this.append(entry, 2 * limit - 1, expired);
     const second = first.window.append(resultEntry(entry, result), 2 * limit, 0);
@@ -193,23 +193,23 @@ export class OpWindow {
 const EMPTY = new OpWindow(new Uint8Array(0));
 
 // Scratch arrays for `append`, which runs on every write: the offsets and times of the retained entries.
-const staying = new Int32Array(WINDOW_ENTRIES_MAX);
-const times = new Float64Array(WINDOW_ENTRIES_MAX);
+const keptEntryOffsets = new Int32Array(WINDOW_ENTRIES_MAX);
+const keptEntryTimes = new Float64Array(WINDOW_ENTRIES_MAX);
 
 /** Evicts the oldest of the first `count` retained entries and returns its time. */
 function dropOldest(count: number): Micros {
   let oldest = 0;
-  for (let i = 1; i < count; i += 1) if (times[i]! < times[oldest]!) oldest = i;
-  const time = times[oldest]!;
+  for (let i = 1; i < count; i += 1) if (keptEntryTimes[i]! < keptEntryTimes[oldest]!) oldest = i;
+  const time = keptEntryTimes[oldest]!;
   for (let i = oldest + 1; i < count; i += 1) {
-    staying[i - 1] = staying[i]!;
-    times[i - 1] = times[i]!;
+    keptEntryOffsets[i - 1] = keptEntryOffsets[i]!;
+    keptEntryTimes[i - 1] = keptEntryTimes[i]!;
   }
   return time;
 }
 
 /** Compacts one of a deduplication window's lookup tables, keeping only the rows that its entries still refer to. */
-class Table {
+class LookupTableCompactor {
   /** The old index of each retained row. */
   readonly kept = new Uint8Array(WINDOW_ENTRIES_MAX);
   count = 0;
@@ -228,28 +228,30 @@ class Table {
   }
 }
 
-const processes = new Table();
-const origins = new Table();
+const processes = new LookupTableCompactor();
+const origins = new LookupTableCompactor();
 
 /** Encodes a new deduplication window from the `count` retained entries of `old` plus `entry`. */
-function windowOf(old: Uint8Array, count: number, entry: WindowEntry): Uint8Array {
+function encodeWindow(old: Uint8Array, count: number, entry: WindowEntry): Uint8Array {
   processes.count = origins.count = 0;
   for (let i = 0; i < count && (processes.count < old[0]! || origins.count < old[1]!); i += 1) {
-    processes.keep(old[staying[i]! + PROCESS_AT]!);
-    origins.keep(old[staying[i]! + ORIGIN_AT]!);
+    processes.keep(old[keptEntryOffsets[i]! + PROCESS_AT]!);
+    origins.keep(old[keptEntryOffsets[i]! + ORIGIN_AT]!);
   }
   const process = indexOfProcess(old, entry.opIncarnation);
   const origin = indexOfOrigin(old, entry.version);
   const processCount = Math.max(processes.count, process + 1);
   const originCount = Math.max(origins.count, origin + 1);
-  const first = processAt(processCount) + originCount * ORIGIN_BYTES;
+  const first = processOffset(processCount) + originCount * ORIGIN_BYTES;
   const bytes = allocateBytes(first + (count + 1) * ENTRY_BYTES);
   bytes[0] = processCount;
   bytes[1] = originCount;
   for (let index = 0; index < processes.count; index += 1)
-    if (index !== process) copy(old, processAt(processes.kept[index]!), bytes, processAt(index), INCARNATION_BYTES);
+    if (index !== process)
+      copy(old, processOffset(processes.kept[index]!), bytes, processOffset(index), INCARNATION_BYTES);
   for (let index = 0; index < origins.count; index += 1)
-    if (index !== origin) copy(old, originAt(old, origins.kept[index]!), bytes, originAt(bytes, index), ORIGIN_BYTES);
+    if (index !== origin)
+      copy(old, originOffset(old, origins.kept[index]!), bytes, originOffset(bytes, index), ORIGIN_BYTES);
   copyEntries(old, count, bytes, first);
   writeEntry(bytes, entry, process, origin);
   return bytes;
@@ -258,13 +260,13 @@ function windowOf(old: Uint8Array, count: number, entry: WindowEntry): Uint8Arra
 function indexOfProcess(old: Uint8Array, incarnation: string): number {
   const packed = packedIncarnation(incarnation);
   let index = 0;
-  while (index < processes.count && !isIncarnationAt(old, processAt(processes.kept[index]!), packed)) index += 1;
+  while (index < processes.count && !isIncarnationAt(old, processOffset(processes.kept[index]!), packed)) index += 1;
   return index;
 }
 
 function indexOfOrigin(old: Uint8Array, { time, incarnation }: Version): number {
   for (let index = 0; index < origins.count; index += 1) {
-    const at = originAt(old, origins.kept[index]!);
+    const at = originOffset(old, origins.kept[index]!);
     if (readUint64(old, at) === time && isIncarnationAt(old, at + TIME_BYTES, packedIncarnation(incarnation)))
       return index;
   }
@@ -273,9 +275,9 @@ function indexOfOrigin(old: Uint8Array, { time, incarnation }: Version): number 
 
 /** Copies the retained entries. They are usually a suffix of the old window, which is copied in one call. */
 function copyEntries(old: Uint8Array, count: number, bytes: Uint8Array, first: number): void {
-  const areLast = count > 2 && staying[0] === old.length - count * ENTRY_BYTES;
-  if (areLast) bytes.set(old.subarray(staying[0]), first);
-  else for (let i = 0; i < count; i += 1) copy(old, staying[i]!, bytes, first + i * ENTRY_BYTES, ENTRY_BYTES);
+  const areLast = count > 2 && keptEntryOffsets[0] === old.length - count * ENTRY_BYTES;
+  if (areLast) bytes.set(old.subarray(keptEntryOffsets[0]), first);
+  else for (let i = 0; i < count; i += 1) copy(old, keptEntryOffsets[i]!, bytes, first + i * ENTRY_BYTES, ENTRY_BYTES);
   if (processes.isInPlace && origins.isInPlace) return;
   for (let i = 0, at = first; i < count; i += 1, at += ENTRY_BYTES) {
     bytes[at + PROCESS_AT] = processes.keep(bytes[at + PROCESS_AT]!);
@@ -294,9 +296,9 @@ function copy(from: Uint8Array, at: number, bytes: Uint8Array, to: number, lengt
 function writeEntry(bytes: Uint8Array, entry: WindowEntry, process: number, origin: number): void {
   const { version } = entry;
   const at = bytes.length - ENTRY_BYTES;
-  putIncarnation(bytes, processAt(process), entry.opIncarnation);
-  writeUint64(bytes, originAt(bytes, origin), version.time);
-  putIncarnation(bytes, originAt(bytes, origin) + TIME_BYTES, version.incarnation);
+  putIncarnation(bytes, processOffset(process), entry.opIncarnation);
+  writeUint64(bytes, originOffset(bytes, origin), version.time);
+  putIncarnation(bytes, originOffset(bytes, origin) + TIME_BYTES, version.incarnation);
   writeUint64(bytes, at, entry.opTime);
   writeUint32(bytes, at + FINGERPRINT_AT, entry.fingerprint);
   bytes[at + FLAGS_AT] =
@@ -311,7 +313,7 @@ function entryAt(bytes: Uint8Array, at: number): WindowEntry {
   const flags = bytes[at + FLAGS_AT]!;
   return {
     opTime: readUint64(bytes, at),
-    opIncarnation: incarnationAt(bytes, processAt(bytes[at + PROCESS_AT]!)),
+    opIncarnation: incarnationAt(bytes, processOffset(bytes[at + PROCESS_AT]!)),
     fingerprint: readUint32(bytes, at + FINGERPRINT_AT),
     applied: (flags & APPLIED) !== 0,
     existed: (flags & EXISTED) !== 0,
@@ -323,9 +325,9 @@ function entryAt(bytes: Uint8Array, at: number): WindowEntry {
 /** Returns the offset of an operation's entry, or -1 if it has none. */
 function offsetOf(bytes: Uint8Array, time: Micros, incarnation: string): number {
   const lastByte = time & 0xff;
-  for (let at = bytes.length - ENTRY_BYTES, first = firstEntry(bytes); at >= first; at -= ENTRY_BYTES) {
+  for (let at = bytes.length - ENTRY_BYTES, first = firstEntryOffset(bytes); at >= first; at -= ENTRY_BYTES) {
     if (bytes[at + TIME_BYTES - 1] !== lastByte || readUint64(bytes, at) !== time) continue;
-    if (isIncarnationAt(bytes, processAt(bytes[at + PROCESS_AT]!), packedIncarnation(incarnation))) return at;
+    if (isIncarnationAt(bytes, processOffset(bytes[at + PROCESS_AT]!), packedIncarnation(incarnation))) return at;
   }
   return -1;
 }
@@ -334,12 +336,12 @@ function offsetOf(bytes: Uint8Array, time: Micros, incarnation: string): number 
 function resultEntry({ opTime, version }: WindowEntry, result: CounterResult): WindowEntry {
   const magnitude = typeof result === 'number' ? Math.abs(result) : 0;
   const tag = typeof result === 'number' ? (result < 0 ? 'negative' : 'positive') : result;
-  const high = RESULT_TAGS.indexOf(tag) * HIGH_RANGE + Math.floor(magnitude / LOW_RANGE);
+  const high = RESULT_TAGS.indexOf(tag) * UINT24_RANGE + Math.floor(magnitude / UINT32_RANGE);
   const opIncarnation = high === 0 ? SMALL_POSITIVE_RESULT : resultIncarnation(high);
   return {
     opTime,
     opIncarnation,
-    fingerprint: magnitude % LOW_RANGE,
+    fingerprint: magnitude % UINT32_RANGE,
     applied: false,
     existed: false,
     afterLww: false,
@@ -353,17 +355,17 @@ function resultIncarnation(high: number): string {
 
 /** Decodes the result of an increment. Returns undefined if the entry at `at` is an operation. */
 function resultAt(bytes: Uint8Array, at: number): CounterResult | undefined {
-  const process = processAt(bytes[at + PROCESS_AT]!);
+  const process = processOffset(bytes[at + PROCESS_AT]!);
   if (bytes[at + FLAGS_AT] !== 0 || readUint32(bytes, process) !== RESULT_MARKER) return undefined;
   const high = readUint32(bytes, process + RESULT_MARKER_BYTES);
-  const tag = RESULT_TAGS[Math.floor(high / HIGH_RANGE)];
-  const magnitude = (high % HIGH_RANGE) * LOW_RANGE + readUint32(bytes, at + FINGERPRINT_AT);
+  const tag = RESULT_TAGS[Math.floor(high / UINT24_RANGE)];
+  const magnitude = (high % UINT24_RANGE) * UINT32_RANGE + readUint32(bytes, at + FINGERPRINT_AT);
   if (tag === 'positive') return magnitude;
   return tag === 'negative' ? -magnitude : tag;
 }
 
 function versionAt(bytes: Uint8Array, at: number): Version {
-  const origin = originAt(bytes, bytes[at + ORIGIN_AT]!);
+  const origin = originOffset(bytes, bytes[at + ORIGIN_AT]!);
   return {
     time: readUint64(bytes, origin),
     incarnation: incarnationAt(bytes, origin + TIME_BYTES),
@@ -376,11 +378,11 @@ function versionAt(bytes: Uint8Array, at: number): Version {
 function isWindow(bytes: Uint8Array): boolean {
   if (bytes.length === 0) return true;
   if (bytes.length < HEAD_BYTES) return false;
-  const [processCount, originCount, first] = [bytes[0]!, bytes[1]!, firstEntry(bytes)];
+  const [processCount, originCount, first] = [bytes[0]!, bytes[1]!, firstEntryOffset(bytes)];
   const entries = (bytes.length - first) / ENTRY_BYTES;
   if (!Number.isInteger(entries) || entries < 1 || entries > WINDOW_ENTRIES_MAX) return false;
   if (processCount > entries || originCount > entries) return false;
-  for (let at = originAt(bytes, 0); at < first; at += ORIGIN_BYTES) {
+  for (let at = originOffset(bytes, 0); at < first; at += ORIGIN_BYTES) {
     if (readUint64(bytes, at) > Number.MAX_SAFE_INTEGER) return false;
   }
   for (let at = first; at < bytes.length; at += ENTRY_BYTES) {
@@ -391,14 +393,14 @@ function isWindow(bytes: Uint8Array): boolean {
   return true;
 }
 
-function processAt(index: number): number {
+function processOffset(index: number): number {
   return HEAD_BYTES + index * INCARNATION_BYTES;
 }
 
-function originAt(bytes: Uint8Array, index: number): number {
-  return processAt(bytes[0]!) + index * ORIGIN_BYTES;
+function originOffset(bytes: Uint8Array, index: number): number {
+  return processOffset(bytes[0]!) + index * ORIGIN_BYTES;
 }
 
-function firstEntry(bytes: Uint8Array): number {
-  return bytes.length === 0 ? 0 : originAt(bytes, bytes[1]!);
+function firstEntryOffset(bytes: Uint8Array): number {
+  return bytes.length === 0 ? 0 : originOffset(bytes, bytes[1]!);
 }

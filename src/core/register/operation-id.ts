@@ -2,17 +2,17 @@
  * Opaque string forms of an operation's identity. A unary retry sends the operation id. A handle, used by `resolve`,
  * adds a hash of the key, because looking the operation up under another key would wrongly report "not applied".
  */
-import { isWellFormed, type Ballot } from './ballot.js';
+import { isWellFormedBallot, type Ballot } from './ballot.js';
 import { hashText } from '../util/hash.js';
-import type { Form } from './operation.js';
+import type { ReplicationForm } from './operation.js';
 
 export interface OperationIdentity {
   readonly id: Ballot;
-  readonly form: Form;
+  readonly form: ReplicationForm;
 }
 
-const FORM_LETTERS: Readonly<Record<Form, string>> = { consensus: 'c', blind: 'b', lww: 'l' };
-const HANDLE = /^op:([0-9a-f]{8})\.(.*)$/s;
+const FORM_LETTERS: Readonly<Record<ReplicationForm, string>> = { consensus: 'c', blind: 'b', lww: 'l' };
+const HANDLE_PATTERN = /^op:([0-9a-f]{8})\.(.*)$/s;
 const HANDLE_PREFIX = 'op:';
 
 export function formatOperationId({ id, form }: OperationIdentity): string {
@@ -23,14 +23,14 @@ export function formatOperationId({ id, form }: OperationIdentity): string {
 export function parseOperationId(text: string): OperationIdentity | undefined {
   const match = /^([0-9a-z]{1,11})\.([cbl])\.([0-9a-f]{16})\.([^.].*)$/.exec(text);
   const [, time = '', letter, incarnation = '', node = ''] = match ?? [];
-  const form = (Object.keys(FORM_LETTERS) as Form[]).find((name) => FORM_LETTERS[name] === letter);
+  const form = (Object.keys(FORM_LETTERS) as ReplicationForm[]).find((name) => FORM_LETTERS[name] === letter);
   const id = { time: parseInt(time, 36), node: decodeName(node), incarnation, sub: 0 };
-  return form === undefined || !isWellFormed(id) ? undefined : { id, form };
+  return form === undefined || !isWellFormedBallot(id) ? undefined : { id, form };
 }
 
 export function formatHandle(key: string, operation: OperationIdentity): string {
   const id = formatOperationId(operation);
-  return `${HANDLE_PREFIX}${checkOf(key, id).toString(16).padStart(8, '0')}.${id}`;
+  return `${HANDLE_PREFIX}${handleChecksum(key, id).toString(16).padStart(8, '0')}.${id}`;
 }
 
 /** Distinguishes an operation handle from a caller's idempotency key. */
@@ -40,11 +40,11 @@ export function isHandle(text: string): boolean {
 
 /** Returns undefined if the handle is malformed, was altered or belongs to another key. */
 export function parseHandle(key: string, text: string): OperationIdentity | undefined {
-  const [, hash = '', rest = ''] = HANDLE.exec(text) ?? [];
-  return parseInt(hash, 16) === checkOf(key, rest) ? parseOperationId(rest) : undefined;
+  const [, hash = '', rest = ''] = HANDLE_PATTERN.exec(text) ?? [];
+  return parseInt(hash, 16) === handleChecksum(key, rest) ? parseOperationId(rest) : undefined;
 }
 
-function checkOf(key: string, id: string): number {
+function handleChecksum(key: string, id: string): number {
   return hashText(`${key}\0${id}`);
 }
 

@@ -36,12 +36,12 @@ export type Mutation =
   | Release;
 
 /** Whether the mutation locks or releases a key. Such steps are idempotent, and skip the operation window (rule T3). */
-export function isStep(mutation: Mutation): mutation is Lock | Release {
+export function isLockOrRelease(mutation: Mutation): mutation is Lock | Release {
   return mutation.kind === 'lock' || mutation.kind === 'release';
 }
 
 export function isTransactional(mutation: Mutation): mutation is Transaction | Lock | Release {
-  return mutation.kind === 'transaction' || isStep(mutation);
+  return mutation.kind === 'transaction' || isLockOrRelease(mutation);
 }
 
 /** Whether a transaction or a lock has a write that depends on its key's state: an increment, or a kept expiry. */
@@ -85,12 +85,12 @@ export const KEEP_EXPIRY = -1;
  * A `blind` operation must not be committed under a ballot below its id, or a degraded copy could apply it again (rule
  * 6a). It therefore rarely takes the owner path. Rule 7 explains why it does not skip the prepare round instead.
  */
-export type Form = 'consensus' | 'blind' | 'lww';
+export type ReplicationForm = 'consensus' | 'blind' | 'lww';
 
 export interface Operation {
   /** The unique operation id: its creation time and creating process, in the form of a ballot. */
   readonly id: Ballot;
-  readonly form: Form;
+  readonly form: ReplicationForm;
   readonly mutation: Mutation;
   readonly fingerprint: number;
   /** Set by the node that runs a write with an idempotency key (rule 20f). Requests do not transmit it. */
@@ -102,13 +102,13 @@ export interface Operation {
  * always fails. If the write was recorded, deduplication returns its outcome. Otherwise the id is recorded as failed
  * (docs/protocol.md rule 7c), so that no attempt still in flight can take effect.
  */
-export const LOOK_UP: Mutation = Object.freeze({ kind: 'delete', expect: NO_VERSION });
+export const OUTCOME_LOOKUP: Mutation = Object.freeze({ kind: 'delete', expect: NO_VERSION });
 
-export function isLookUp({ kind, expect }: Mutation): boolean {
+export function isOutcomeLookup({ kind, expect }: Mutation): boolean {
   return kind === 'delete' && expect !== null && expect !== 'absent' && sameVersion(expect, NO_VERSION);
 }
 
-export function makeOperation(id: Ballot, form: Form, mutation: Mutation): Operation {
+export function makeOperation(id: Ballot, form: ReplicationForm, mutation: Mutation): Operation {
   return { id, form, mutation, fingerprint: fingerprintOf(mutation) };
 }
 

@@ -12,9 +12,9 @@ import {
   type Micros,
   type ProcessId,
 } from './ballot.js';
-import { applyOperations, type Decided } from './mutation.js';
+import { applyOperations, type DecidedOutcome } from './mutation.js';
 import type { Operation } from './operation.js';
-import { highest, type ReplicaRecord } from './register.js';
+import { highestBallotOf, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 import type { Version } from './version.js';
 import type { RetainedOutcomes } from './retained-outcomes.js';
@@ -39,8 +39,9 @@ export interface OwnerWriteMessage {
   readonly parent: Ballot;
   readonly operation: Operation;
   /**
-   * The ascending indexes of the retained outcomes that the write drops (rule 20h). Absent if the owner retains none.
-   * It then does not say which operations have an idempotency key, so the replica stops retaining too (rule 20i).
+   * The ascending indexes of the retained outcomes that the write drops (rule 20h). Absent if the owner retains no
+   * outcomes. Such an owner does not report which operations have an idempotency key, so the replica stops retaining
+   * outcomes too (rule 20i).
    */
   readonly dropped?: readonly number[] | undefined;
 }
@@ -56,10 +57,10 @@ export interface RetentionPolicy {
 
 export interface AppliedOwnerWrite {
   readonly record: ReplicaRecord & { readonly state: State };
-  readonly outcome: Decided;
+  readonly outcome: DecidedOutcome;
 }
 
-export interface OwnerTerms {
+export interface OwnerWriteOptions {
   readonly self: ProcessId;
   readonly operation: Operation;
   /** The latest ballot that the caller's session has seen for the key. The write's ballot must be higher. */
@@ -74,7 +75,7 @@ export interface OwnerTerms {
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
 export function ownerBallot(
   record: ReplicaRecord,
-  { self, operation, above, uncommitted }: OwnerTerms,
+  { self, operation, above, uncommitted }: OwnerWriteOptions,
 ): Ballot | undefined {
   const { state, accepted } = record;
   if (state === null || state.blind || state.owner === null || !sameProcess(state.owner, self)) return undefined;
@@ -124,5 +125,5 @@ function nextBallot(record: ReplicaRecord): Ballot | undefined {
   const { accepted } = record;
   if (accepted.sub >= BALLOT_SUB_MAX) return undefined;
   const ballot = successor(accepted);
-  return compareBallots(highest(record), ballot) > 0 ? undefined : ballot;
+  return compareBallots(highestBallotOf(record), ballot) > 0 ? undefined : ballot;
 }

@@ -1,6 +1,6 @@
 /** Reads and writes big-endian integers and 8-byte process ids (incarnations), without bounds checks. */
 
-const WORD = 0x1_0000_0000;
+const UINT32_RANGE = 0x1_0000_0000;
 
 export function writeUint16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 8;
@@ -24,12 +24,12 @@ export function readUint32(bytes: Uint8Array, at: number): number {
 
 /** Writes an integer from 0 to 2^53 - 1 as eight big-endian bytes. */
 export function writeUint64(bytes: Uint8Array, at: number, value: number): void {
-  writeUint32(bytes, at, Math.floor(value / WORD));
+  writeUint32(bytes, at, Math.floor(value / UINT32_RANGE));
   writeUint32(bytes, at + 4, value >>> 0);
 }
 
 export function readUint64(bytes: Uint8Array, at: number): number {
-  return readUint32(bytes, at) * WORD + readUint32(bytes, at + 4);
+  return readUint32(bytes, at) * UINT32_RANGE + readUint32(bytes, at + 4);
 }
 
 export const INCARNATION_BYTES = 8;
@@ -47,14 +47,20 @@ interface PackedIncarnation {
 }
 
 /** A direct-mapped cache of parsed process ids. A few processes make most writes, so it rarely misses. */
-const known = new Array<PackedIncarnation | undefined>(1_024).fill(undefined);
+const incarnationCache = new Array<PackedIncarnation | undefined>(1_024).fill(undefined);
 
 export function packedIncarnation(text: string): PackedIncarnation {
-  const slot = ((text.charCodeAt(13) * 31 + text.charCodeAt(14)) * 31 + text.charCodeAt(15)) & (known.length - 1);
-  const found = known[slot];
+  const slot =
+    ((text.charCodeAt(13) * 31 + text.charCodeAt(14)) * 31 + text.charCodeAt(15)) & (incarnationCache.length - 1);
+  const found = incarnationCache[slot];
   if (found?.text === text) return found;
   const isWellFormed = /^[0-9a-f]{16}$/.test(text);
-  return (known[slot] = { high: hexWord(text, 0), low: hexWord(text, WORD_DIGITS), text, isWellFormed });
+  return (incarnationCache[slot] = {
+    high: parseHexUint32(text, 0),
+    low: parseHexUint32(text, WORD_DIGITS),
+    text,
+    isWellFormed,
+  });
 }
 
 export function isIncarnationAt(bytes: Uint8Array, at: number, { high, low }: PackedIncarnation): boolean {
@@ -72,7 +78,7 @@ export function incarnationAt(bytes: Uint8Array, at: number): string {
 }
 
 /** Parses eight hexadecimal digits. Several times faster than parseInt on a slice. */
-function hexWord(digits: string, from: number): number {
+function parseHexUint32(digits: string, from: number): number {
   let word = 0;
   for (let i = from; i < from + WORD_DIGITS; i += 1) {
     const code = digits.charCodeAt(i);

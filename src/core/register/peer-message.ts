@@ -39,13 +39,21 @@ export interface ReadMessage {
   readonly known: Ballot;
 }
 
-export type PeerReply = Promised | Accepted | Same | Found | Nack | ClockSkew | Alarm | Refused;
+export type PeerReply =
+  | PromiseReply
+  | AcceptedReply
+  | SameBallotReply
+  | FoundReply
+  | Nack
+  | ClockSkew
+  | Alarm
+  | RefusedReply;
 
 /** A replica's reply, or a marker that the replica is unreachable. */
-export type ReplyOrSilence = PeerReply | { readonly kind: 'unreachable' };
+export type ReplyOrUnreachable = PeerReply | { readonly kind: 'unreachable' };
 
 /** A successful reply to a prepare, with the replica's accepted state (docs/protocol.md rule 4). */
-export interface Promised {
+export interface PromiseReply {
   readonly kind: 'promised';
   readonly accepted: Ballot;
   readonly state: State | null;
@@ -59,27 +67,27 @@ export interface Promised {
 }
 
 /** A successful reply to an accept request: the replica has synced the proposed state to disk. */
-interface Accepted {
+interface AcceptedReply {
   readonly kind: 'accepted';
 }
 
 /** A read reply: the replica's durable ballot equals the coordinator's. */
-interface Same {
+interface SameBallotReply {
   readonly kind: 'same';
 }
 
 /** A read reply: the replica's durable state, whose ballot differs from the coordinator's. */
-interface Found {
+interface FoundReply {
   readonly kind: 'found';
   readonly accepted: Ballot;
   readonly state: State | null;
 }
 
 /** The replica ignored the message: its disk is full (OVERLOADED), its record is damaged (UNAVAILABLE) or its epoch differs. */
-interface Refused {
+interface RefusedReply {
   readonly kind: 'refused';
   readonly code: 'OVERLOADED' | 'STALE_EPOCH' | 'UNAVAILABLE';
 }
 
-export const ACCEPTED: Accepted = Object.freeze({ kind: 'accepted' });
-export const SAME: Same = Object.freeze({ kind: 'same' });
+export const ACCEPTED: AcceptedReply = Object.freeze({ kind: 'accepted' });
+export const SAME: SameBallotReply = Object.freeze({ kind: 'same' });

@@ -14,12 +14,12 @@ import {
   type Micros,
   type ProcessId,
 } from './ballot.js';
-import { adopt, mayAdopt, type Seed } from './adopt-state.js';
+import { adopt, mayAdopt, type RepairSeed } from './adopt-state.js';
 import { isDamaged } from './damaged-record.js';
 import { countBits, majority } from '../level.js';
 import { applyOperations, writesValue, type Outcome } from './mutation.js';
-import type { Promised, ReplyOrSilence } from './peer-message.js';
-import { highest, type Nack, type ReplicaRecord } from './register.js';
+import type { PromiseReply, ReplyOrUnreachable } from './peer-message.js';
+import { highestBallotOf, type Nack, type ReplicaRecord } from './register.js';
 import { SeenBallots, type Skew } from './seen-ballots.js';
 import { State } from './state.js';
 import type { Operation } from './operation.js';
@@ -43,7 +43,7 @@ export interface ProposerOptions {
   /** The maximum clock skew (D in docs/protocol.md rule 1). */
   readonly clockBound: Micros;
   /** A state supplied by repair, which is adopted if it is newer than those of the replicas. */
-  readonly seed?: Seed | undefined;
+  readonly seed?: RepairSeed | undefined;
   /** The replica being repaired. The prepare round waits for its promise (rule 16). */
   readonly requiredReplica?: string | undefined;
   /** The number of promises required. Defaults to a majority; a policy change requires all (rule 19). */
@@ -77,49 +77,52 @@ type ProposerFailure = 'unavailable' | 'skew' | 'alarm' | 'timeout' | 'damaged';
 
 type Phase = 'idle' | 'preparing' | 'accepting' | 'chosen' | 'finished';
 
-/** A replica that meets a damaged record fetches a copy at once, so a repeated round usually succeeds. */
+/**
+ * The proposer gives up after this many rounds fail on damaged records. A replica that finds its record damaged fetches
+ * an intact copy at once, so a retry usually succeeds.
+ */
 const DAMAGED_ROUNDS_MAX = 4;
 
 export class Proposer {
   readonly #options: ProposerOptions;
-  readonly #everyone: number;
+  readonly #allReplicasMask: number;
   #phase: Phase = 'idle';
   /** Numbers the rounds, so that late replies to earlier rounds are ignored. */
   #attempt = 0;
   #ballot: Ballot = NO_BALLOT;
   #state: State = State.absent(0);
   /** The ballot of the adopted state from which `#state` was derived. */
-  #base: Ballot = NO_BALLOT;
-  #promises: (Promised | undefined)[] = [];
-  #accepted = 0;
+  #baseBallot: Ballot = NO_BALLOT;
+  #promises: (PromiseReply | undefined)[] = [];
+  #acceptedMask = 0;
   /**
    * A bitmask of the replicas that hold a newer state. They count as acknowledgements at level ALL, but not as votes
    * for this proposal (rule 6c).
    */
-  #superseded = 0;
-  #refused = 0;
-  #unreachable = 0;
+  #supersededMask = 0;
+  #refusedMask = 0;
+  #unreachableMask = 0;
   /** A bitmask of the replicas that refused because their record is damaged (rule 28a). */
-  #damaged = 0;
+  #damagedMask = 0;
   #damagedRounds = 0;
-  #unheard = 0;
-  readonly #seen: SeenBallots;
+  #unansweredMask = 0;
+  readonly #seenBallots: SeenBallots;
   /** The competing ballot that this attempt's ballot must exceed. */
-  #above: Ballot = NO_BALLOT;
+  #ballotToExceed: Ballot = NO_BALLOT;
   #outcomes: readonly Outcome[] = [];
-  #sent: readonly boolean[];
+  #mayHaveApplied: readonly boolean[];
   #rounds = 0;
   #isBlocked = false;
   #isBackdated = false;
   /** A bitmask of the replicas whose state superseded a backdated round. Later rounds must include it (rule 24d). */
-  #newer = 0;
+  #newerStateMask = 0;
   #failure: ProposerFailure | undefined;
 
   constructor(options: ProposerOptions) {
     this.#options = options;
-    this.#everyone = 2 ** options.replicas.length - 1;
-    this.#seen = new SeenBallots(options.clockBound);
-    this.#sent = options.mayHaveApplied ?? [];
+    this.#allReplicasMask = 2 ** options.replicas.length - 1;
+    this.#seenBallots = new SeenBallots(options.clockBound);
+    this.#mayHaveApplied = options.mayHaveApplied ?? [];
   }
 
   get attempt(): number {
@@ -154,7 +157,7 @@ export class Proposer {
 
   /** Whether an accept that applies this operation was sent. If so, a failure means an unknown outcome (rule 7f). */
   mayHaveApplied(operation: number): boolean {
-    return this.#sent[operation] === true;
+    return this.#mayHaveApplied[operation] === true;
   }
 
   get outcomes(): readonly Outcome[] {
@@ -173,27 +176,27 @@ export class Proposer {
 
   /** A bitmask of the replicas known to have accepted the proposal. */
   get acceptedMask(): number {
-    return this.#accepted;
+    return this.#acceptedMask;
   }
 
   /** A bitmask of the replicas known to hold the proposed state or a newer one. */
   get acknowledgedMask(): number {
-    return this.#accepted | this.#superseded;
+    return this.#acceptedMask | this.#supersededMask;
   }
 
   /** The ballot that the next prepare must exceed (rule 1). */
   get above(): Ballot {
-    return this.#seen.above;
+    return this.#seenBallots.above;
   }
 
   /** The clock skew that a replica reported, if the last round failed because of it. */
   get skew(): Skew | undefined {
-    return this.#seen.skew;
+    return this.#seenBallots.skew;
   }
 
   /** Notes the local record's highest ballot, so that the next prepare exceeds it. */
   observe(record: ReplicaRecord, now: Micros): void {
-    this.#seen.see(highest(record), now);
+    this.#seenBallots.see(highestBallotOf(record), now);
   }
 
   /** Whether an operation writes a value when applied to the last adopted state. */
@@ -207,42 +210,42 @@ export class Proposer {
    */
   prepare(ballot: Ballot, isBackdated = false): Step {
     this.#isBackdated = isBackdated;
-    this.#above = this.above;
-    this.#begin('preparing', ballot);
+    this.#ballotToExceed = this.above;
+    this.#beginRound('preparing', ballot);
     this.#promises = [];
-    return { do: 'prepare', ballot, above: this.#above };
+    return { do: 'prepare', ballot, above: this.#ballotToExceed };
   }
 
   /** Handles a reply to the messages of round `attempt`. `now` is the local clock. */
-  onReply(attempt: number, from: string, reply: ReplyOrSilence, now: Micros): Step | undefined {
+  onReply(attempt: number, from: string, reply: ReplyOrUnreachable, now: Micros): Step | undefined {
     const index = this.#options.replicas.indexOf(from);
     if (attempt !== this.#attempt || index < 0 || this.#phase === 'finished' || this.#phase === 'idle')
       return undefined;
     const bit = 2 ** index;
-    this.#unheard &= ~bit;
+    this.#unansweredMask &= ~bit;
     switch (reply.kind) {
       case 'promised':
         if (this.#phase === 'preparing') this.#promises[index] = reply;
         break;
       case 'accepted':
-        if (this.#phase !== 'preparing') this.#accepted |= bit;
+        if (this.#phase !== 'preparing') this.#acceptedMask |= bit;
         break;
       case 'nack':
         this.#onNack(bit, reply, now);
         break;
       case 'skew':
-        this.#seen.refusedByClock(bit, { replica: from, ahead: this.#ballot.time - reply.clock });
-        this.#refused |= bit;
+        this.#seenBallots.refusedByClock(bit, { replica: from, ahead: this.#ballot.time - reply.clock });
+        this.#refusedMask |= bit;
         break;
       case 'unreachable':
-        this.#unreachable |= bit;
-        this.#refused |= bit;
+        this.#unreachableMask |= bit;
+        this.#refusedMask |= bit;
         break;
       case 'alarm':
         return this.#fail('alarm');
       default:
-        if (reply.kind === 'refused' && reply.code === 'UNAVAILABLE') this.#damaged |= bit;
-        this.#refused |= bit;
+        if (reply.kind === 'refused' && reply.code === 'UNAVAILABLE') this.#damagedMask |= bit;
+        this.#refusedMask |= bit;
     }
     return this.#phase === 'preparing' ? this.#afterPromise(now) : this.#afterAccept();
   }
@@ -251,14 +254,14 @@ export class Proposer {
   onAttemptTimeout(): Step | undefined {
     if (this.#phase === 'chosen') return this.#finish();
     if (this.#phase === 'finished' || this.#phase === 'idle') return undefined;
-    return this.#retry(this.#unheard | this.#unreachable);
+    return this.#retry(this.#unansweredMask | this.#unreachableMask);
   }
 
   /** Ends the proposal when the request's deadline passes. It fails unless a majority has already accepted. */
   onDeadline(): Step | undefined {
     if (this.#phase === 'chosen') return this.#finish();
     if (this.#phase === 'finished') return undefined;
-    if (this.#phase !== 'idle') this.#attemptFailed(this.#unheard | this.#unreachable);
+    if (this.#phase !== 'idle') this.#attemptFailed(this.#unansweredMask | this.#unreachableMask);
     return this.#fail(this.skew === undefined ? 'timeout' : 'skew');
   }
 
@@ -268,12 +271,12 @@ export class Proposer {
   }
 
   #onNack(bit: number, nack: Nack, now: Micros): void {
-    this.#seen.see(maxBallot(nack.promised, nack.accepted), now, bit);
+    this.#seenBallots.see(maxBallot(nack.promised, nack.accepted), now, bit);
     if (this.#phase === 'preparing') {
       // A duplicated prepare is rejected with our own ballot, which is not a refusal (rule 4).
-      if (!sameBallot(nack.promised, this.#ballot)) this.#refused |= bit;
-    } else if (compareBallots(nack.accepted, this.#ballot) > 0) this.#superseded |= bit;
-    else this.#refused |= bit;
+      if (!sameBallot(nack.promised, this.#ballot)) this.#refusedMask |= bit;
+    } else if (compareBallots(nack.accepted, this.#ballot) > 0) this.#supersededMask |= bit;
+    else this.#refusedMask |= bit;
   }
 
   #afterPromise(now: Micros): Step | undefined {
@@ -281,35 +284,37 @@ export class Proposer {
     const { replicas, requiredReplica } = this.#options;
     const needed = this.#options.promises ?? majority(replicas.length);
     const required =
-      this.#newer |
+      this.#newerStateMask |
       (requiredReplica !== undefined && replicas.includes(requiredReplica)
         ? 2 ** replicas.indexOf(requiredReplica)
         : 0);
     const missing = required & ~this.#promisedMask;
     if (promises.length < needed || missing !== 0) {
-      const isLost = replicas.length - countBits(this.#refused) < needed || (this.#refused & missing) !== 0;
+      const isLost = replicas.length - countBits(this.#refusedMask) < needed || (this.#refusedMask & missing) !== 0;
       return isLost ? this.#onRoundLost() : undefined;
     }
     return mayAdopt(promises, replicas.length) ? this.#adopt(promises, now) : this.#awaitIntactState();
   }
 
   #awaitIntactState(): Step | undefined {
-    if ((this.#promisedMask | this.#refused) !== this.#everyone) return undefined;
-    return (this.#refused & ~this.#unreachable & ~this.#damaged) === 0 ? this.#onDamage() : this.#onRoundLost();
+    if ((this.#promisedMask | this.#refusedMask) !== this.#allReplicasMask) return undefined;
+    return (this.#refusedMask & ~this.#unreachableMask & ~this.#damagedMask) === 0
+      ? this.#onDamage()
+      : this.#onRoundLost();
   }
 
-  #adopt(promises: readonly Promised[], now: Micros): Step {
+  #adopt(promises: readonly PromiseReply[], now: Micros): Step {
     const { accepted, base } = adopt(promises, this.#options.seed);
-    this.#base = accepted;
+    this.#baseBallot = accepted;
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
-    if (this.#isBackdated && this.writesValue) return this.#retry(this.#unreachable);
+    if (this.#isBackdated && this.writesValue) return this.#retry(this.#unreachableMask);
     const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted) && !isDamaged(promise));
     // If a last-writer-wins write was skipped as outdated, still run the accept round: a replica may hold that write
     // under a higher ballot than the current value's.
     const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
     if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll) return this.#propose(this.#ballot);
     // Skip the accept round: the state is unchanged and a majority already holds it (rule 7d).
-    this.#accepted = this.#promisedMask;
+    this.#acceptedMask = this.#promisedMask;
     this.#ballot = accepted;
     return this.#finish();
   }
@@ -320,8 +325,8 @@ export class Proposer {
 
   #afterAccept(): Step | undefined {
     if (this.#phase === 'accepting') {
-      if (countBits(this.#accepted) >= majority(this.#options.replicas.length)) this.#phase = 'chosen';
-      else return this.#isMajorityLost(this.#refused | this.#superseded) ? this.#onRoundLost() : undefined;
+      if (countBits(this.#acceptedMask) >= majority(this.#options.replicas.length)) this.#phase = 'chosen';
+      else return this.#isMajorityLost(this.#refusedMask | this.#supersededMask) ? this.#onRoundLost() : undefined;
     }
     if (!this.#options.waitForAll) return this.#finish();
     return this.#waitForTheRest();
@@ -329,39 +334,39 @@ export class Proposer {
 
   /** Waits for the remaining replicas at level ALL, except unreachable or clock-skewed ones (rule 10). */
   #waitForTheRest(): Step | undefined {
-    const newer = this.#isBackdated ? this.#superseded : 0;
-    this.#newer |= newer;
+    const newer = this.#isBackdated ? this.#supersededMask : 0;
+    this.#newerStateMask |= newer;
     const acknowledged = this.acknowledgedMask & ~newer;
-    const absent = this.#unreachable | this.#seen.skewed;
-    if ((acknowledged | absent) === this.#everyone) return this.#finish();
-    const blocked = (this.#refused | newer) & ~acknowledged & ~absent;
+    const absent = this.#unreachableMask | this.#seenBallots.skewed;
+    if ((acknowledged | absent) === this.#allReplicasMask) return this.#finish();
+    const blocked = (this.#refusedMask | newer) & ~acknowledged & ~absent;
     if (blocked === 0) return undefined;
     // A replica rejected the accept. A round with no operations only serves to copy the current value to every replica,
     // so retry with a higher ballot.
-    if (this.#options.operations.length === 0) return this.#retry(this.#unreachable);
+    if (this.#options.operations.length === 0) return this.#retry(this.#unreachableMask);
     this.#isBlocked = true;
     return this.#finish();
   }
 
   #propose(ballot: Ballot): Step {
-    this.#begin('accepting', ballot);
-    const before = this.#sent;
-    this.#sent = this.#outcomes.map((outcome, index) => before[index] === true || outcome.kind === 'applied');
-    return { do: 'accept', ballot, state: this.#state, above: this.#above, base: this.#base };
+    this.#beginRound('accepting', ballot);
+    const before = this.#mayHaveApplied;
+    this.#mayHaveApplied = this.#outcomes.map((outcome, index) => before[index] === true || outcome.kind === 'applied');
+    return { do: 'accept', ballot, state: this.#state, above: this.#ballotToExceed, base: this.#baseBallot };
   }
 
-  #begin(phase: Phase, ballot: Ballot): void {
+  #beginRound(phase: Phase, ballot: Ballot): void {
     this.#phase = phase;
     this.#attempt += 1;
     this.#rounds += 1;
     this.#ballot = ballot;
-    this.#unheard = this.#everyone;
-    this.#accepted = 0;
-    this.#superseded = 0;
-    this.#refused = 0;
-    this.#unreachable = 0;
-    this.#damaged = 0;
-    this.#seen.attemptBegins();
+    this.#unansweredMask = this.#allReplicasMask;
+    this.#acceptedMask = 0;
+    this.#supersededMask = 0;
+    this.#refusedMask = 0;
+    this.#unreachableMask = 0;
+    this.#damagedMask = 0;
+    this.#seenBallots.attemptBegins();
   }
 
   #apply(base: State, ballot: Ballot, owner: ProcessId | null, now: Micros): void {
@@ -395,12 +400,14 @@ export class Proposer {
   }
 
   #onRoundLost(): Step {
-    if (this.#isMajorityLost(this.#unreachable)) return this.#fail('unavailable');
-    return this.#isMajorityLost(this.#damaged | this.#unreachable) ? this.#onDamage() : this.#retry(this.#unreachable);
+    if (this.#isMajorityLost(this.#unreachableMask)) return this.#fail('unavailable');
+    return this.#isMajorityLost(this.#damagedMask | this.#unreachableMask)
+      ? this.#onDamage()
+      : this.#retry(this.#unreachableMask);
   }
 
   #onDamage(): Step {
-    return (this.#damagedRounds += 1) < DAMAGED_ROUNDS_MAX ? this.#retry(this.#unreachable) : this.#fail('damaged');
+    return (this.#damagedRounds += 1) < DAMAGED_ROUNDS_MAX ? this.#retry(this.#unreachableMask) : this.#fail('damaged');
   }
 
   /**
@@ -409,12 +416,12 @@ export class Proposer {
    */
   #attemptFailed(absent: number): void {
     const needsAll = this.#options.waitForAll && this.#options.operations.length === 0;
-    this.#seen.attemptFailed((lost) => needsAll || this.#isMajorityLost(absent | lost));
+    this.#seenBallots.attemptFailed((lost) => needsAll || this.#isMajorityLost(absent | lost));
   }
 
   #retry(absent: number): Step {
     this.#attemptFailed(absent);
-    if (this.#accepted !== 0 || this.#promises.length > 0) this.#seen.raiseTo(this.#ballot);
+    if (this.#acceptedMask !== 0 || this.#promises.length > 0) this.#seenBallots.raiseTo(this.#ballot);
     this.#phase = 'idle';
     this.#attempt += 1;
     return { do: 'retry' };

@@ -4,7 +4,7 @@
  */
 import { buildsOn, compareBallots, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
 import { countBits, majority } from '../level.js';
-import type { ReplyOrSilence } from './peer-message.js';
+import type { ReplyOrUnreachable } from './peer-message.js';
 import type { ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
@@ -36,27 +36,27 @@ export interface ReadResult {
 }
 
 export class QuorumRead {
-  #known: Ballot = NO_BALLOT;
-  #best: Ballot = NO_BALLOT;
-  #bestState: State | null = null;
+  #localBallot: Ballot = NO_BALLOT;
+  #highestBallot: Ballot = NO_BALLOT;
+  #highestState: State | null = null;
   /** A bitmask of the replicas that reported the highest ballot. */
-  #agreeing = 0;
-  #answered = 0;
+  #agreeingMask = 0;
+  #answeredMask = 0;
   /** A bitmask of the replicas that were unreachable or refused. */
-  #silent = 0;
+  #failedMask = 0;
   /**
    * A bitmask of the replicas that rejected read repair because they hold an unrelated newer write. They count as replies at level
    * ALL, but not as votes for the repaired state (rule 10).
    */
-  #superseded = 0;
-  #asked = 0;
+  #supersededMask = 0;
+  #queriedMask = 0;
   #repairing = false;
   #rounds = 0;
 
   constructor(private readonly options: QuorumReadOptions) {}
 
   get known(): Ballot {
-    return this.#known;
+    return this.#localBallot;
   }
 
   get rounds(): number {
@@ -68,40 +68,40 @@ export class QuorumRead {
   }
 
   get result(): ReadResult {
-    const counted = this.options.consistent ? this.#agreeing | this.#superseded : this.#answered;
-    return { accepted: this.#best, state: this.#bestState, holding: this.#agreeing, answered: counted };
+    const counted = this.options.consistent ? this.#agreeingMask | this.#supersededMask : this.#answeredMask;
+    return { accepted: this.#highestBallot, state: this.#highestState, holding: this.#agreeingMask, answered: counted };
   }
 
   /** The replicas that have not been queried yet. */
   get unasked(): readonly string[] {
-    return this.options.replicas.filter((_, index) => (this.#asked & (2 ** index)) === 0);
+    return this.options.replicas.filter((_, index) => (this.#queriedMask & (2 ** index)) === 0);
   }
 
   /** Starts the read with the local record as the first reply. The record must be durable. */
   begin(self: string, record: ReplicaRecord): void {
-    const bit = this.#bit(self);
-    this.#known = record.accepted;
-    this.#best = record.accepted;
-    this.#bestState = record.state;
-    this.#agreeing = bit;
-    this.#answered = bit;
-    this.#asked = bit;
+    const bit = this.#replicaBit(self);
+    this.#localBallot = record.accepted;
+    this.#highestBallot = record.accepted;
+    this.#highestState = record.state;
+    this.#agreeingMask = bit;
+    this.#answeredMask = bit;
+    this.#queriedMask = bit;
   }
 
   /** Marks these replicas as queried. */
   ask(replicas: readonly string[]): void {
     this.#rounds = 1;
-    for (const replica of replicas) this.#asked |= this.#bit(replica);
+    for (const replica of replicas) this.#queriedMask |= this.#replicaBit(replica);
   }
 
   /** Handles a reply to the read or, once read repair has started, to the repair. */
-  onReply(from: string, reply: ReplyOrSilence): ReadStep | undefined {
-    const bit = this.#bit(from);
+  onReply(from: string, reply: ReplyOrUnreachable): ReadStep | undefined {
+    const bit = this.#replicaBit(from);
     if (this.#repairing) return this.#onRepairReply(bit, reply);
-    if ((this.#answered & bit) !== 0) return undefined;
-    if (reply.kind === 'same') this.#count(bit, this.#known, null);
-    else if (reply.kind === 'found') this.#count(bit, reply.accepted, reply.state);
-    else return this.#onSilence(bit);
+    if ((this.#answeredMask & bit) !== 0) return undefined;
+    if (reply.kind === 'same') this.#countReply(bit, this.#localBallot, null);
+    else if (reply.kind === 'found') this.#countReply(bit, reply.accepted, reply.state);
+    else return this.#onReplicaFailure(bit);
     return this.#decide();
   }
 
@@ -110,51 +110,52 @@ export class QuorumRead {
     return this.#repairing ? { do: 'identity' } : undefined;
   }
 
-  #count(bit: number, accepted: Ballot, state: State | null): void {
-    this.#answered |= bit;
-    if (sameBallot(accepted, this.#best)) this.#agreeing |= bit;
-    else if (compareBallots(accepted, this.#best) > 0) {
-      this.#best = accepted;
-      this.#bestState = state;
-      this.#agreeing = bit;
+  #countReply(bit: number, accepted: Ballot, state: State | null): void {
+    this.#answeredMask |= bit;
+    if (sameBallot(accepted, this.#highestBallot)) this.#agreeingMask |= bit;
+    else if (compareBallots(accepted, this.#highestBallot) > 0) {
+      this.#highestBallot = accepted;
+      this.#highestState = state;
+      this.#agreeingMask = bit;
     }
   }
 
   #decide(): ReadStep | undefined {
     const { required, consistent } = this.options;
-    if (countBits(this.#agreeing) >= required) return { do: 'finish' };
-    if (countBits(this.#answered) < required) return undefined;
-    if (!consistent || this.#bestState === null) return { do: 'finish' };
+    if (countBits(this.#agreeingMask) >= required) return { do: 'finish' };
+    if (countBits(this.#answeredMask) < required) return undefined;
+    if (!consistent || this.#highestState === null) return { do: 'finish' };
     this.#repairing = true;
     this.#rounds += 1;
-    this.#agreeing = 0;
-    this.#silent = 0;
-    return { do: 'repair', ballot: this.#best, state: this.#bestState };
+    this.#agreeingMask = 0;
+    this.#failedMask = 0;
+    return { do: 'repair', ballot: this.#highestBallot, state: this.#highestState };
   }
 
-  #onSilence(bit: number): ReadStep | undefined {
-    this.#silent |= bit;
+  #onReplicaFailure(bit: number): ReadStep | undefined {
+    this.#failedMask |= bit;
     const { replicas, required } = this.options;
-    if (replicas.length - countBits(this.#silent) < required) return { do: 'fail' };
+    if (replicas.length - countBits(this.#failedMask) < required) return { do: 'fail' };
     return this.unasked.length > 0 ? { do: 'spread' } : undefined;
   }
 
-  #onRepairReply(bit: number, reply: ReplyOrSilence): ReadStep | undefined {
-    if (reply.kind === 'accepted') this.#agreeing |= bit;
+  #onRepairReply(bit: number, reply: ReplyOrUnreachable): ReadStep | undefined {
+    if (reply.kind === 'accepted') this.#agreeingMask |= bit;
     // A later state of the same owner derives from the repaired one, so it preserves that state just as well (rule 9).
-    else if (reply.kind === 'nack' && buildsOn(reply.accepted, this.#best)) this.#agreeing |= bit;
-    else if (reply.kind === 'nack' && compareBallots(reply.accepted, this.#best) > 0) this.#superseded |= bit;
-    else this.#silent |= bit;
+    else if (reply.kind === 'nack' && buildsOn(reply.accepted, this.#highestBallot)) this.#agreeingMask |= bit;
+    else if (reply.kind === 'nack' && compareBallots(reply.accepted, this.#highestBallot) > 0)
+      this.#supersededMask |= bit;
+    else this.#failedMask |= bit;
     const { replicas, required } = this.options;
     const needed = majority(replicas.length);
-    const hold = countBits(this.#agreeing | this.#superseded);
-    if (countBits(this.#agreeing) >= needed && hold >= required) return { do: 'finish' };
-    const lostMajority = replicas.length - countBits(this.#silent | this.#superseded) < needed;
-    const lostLevel = replicas.length - countBits(this.#silent) < required;
+    const hold = countBits(this.#agreeingMask | this.#supersededMask);
+    if (countBits(this.#agreeingMask) >= needed && hold >= required) return { do: 'finish' };
+    const lostMajority = replicas.length - countBits(this.#failedMask | this.#supersededMask) < needed;
+    const lostLevel = replicas.length - countBits(this.#failedMask) < required;
     return lostMajority || lostLevel ? { do: 'identity' } : undefined;
   }
 
-  #bit(replica: string): number {
+  #replicaBit(replica: string): number {
     const index = this.options.replicas.indexOf(replica);
     return index < 0 ? 0 : 2 ** index;
   }

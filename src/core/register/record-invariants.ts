@@ -4,7 +4,7 @@
  * nothing.
  */
 import type { Invariant } from '../invariants.js';
-import { compareBallots, isNone, type Ballot } from './ballot.js';
+import { compareBallots, isNoBallot, type Ballot } from './ballot.js';
 import type { ReplicaRecord } from './register.js';
 
 /**
@@ -23,7 +23,7 @@ export function recordViolation(
   after: ReplicaRecord,
   floor: Ballot,
 ): Invariant | undefined {
-  if ((after.state === null) !== isNone(after.accepted)) return 'state-has-ballot';
+  if ((after.state === null) !== isNoBallot(after.accepted)) return 'state-has-ballot';
   switch (cause) {
     case 'vote':
       return voteViolation(before, after, floor);
@@ -43,7 +43,7 @@ export function floorViolation(before: Ballot, after: Ballot): Invariant | undef
 function voteViolation(before: ReplicaRecord, after: ReplicaRecord, floor: Ballot): Invariant | undefined {
   const advance = compareBallots(after.accepted, before.accepted);
   if (advance < 0) return 'accepted-never-decreases';
-  if (advance > 0 && isNone(before.accepted) && compareBallots(after.accepted, floor) <= 0)
+  if (advance > 0 && isNoBallot(before.accepted) && compareBallots(after.accepted, floor) <= 0)
     return 'accept-exceeds-floor';
   if (advance > 0 && compareBallots(after.accepted, before.promised) < 0) return 'accept-keeps-promise';
   // A vote that keeps the ballot reuses the state object, so no bytes need comparing.
@@ -54,7 +54,7 @@ function voteViolation(before: ReplicaRecord, after: ReplicaRecord, floor: Ballo
 
 function learnViolation(before: ReplicaRecord, after: ReplicaRecord, floor: Ballot): Invariant | undefined {
   // A learner deletes a record that the voters have purged, and its floor then stands for that record.
-  const kept = isNone(after.accepted) ? floor : after.accepted;
+  const kept = isNoBallot(after.accepted) ? floor : after.accepted;
   return compareBallots(kept, before.accepted) < 0 ? 'accepted-never-decreases' : undefined;
 }
 
@@ -66,6 +66,6 @@ function purgeViolation({ promised, accepted, state, maxOpTime }: ReplicaRecord,
 }
 
 /** Describes a record for the log, without its value. */
-export function factsOf({ promised, accepted, state, maxOpTime }: ReplicaRecord): object {
+export function recordLogFields({ promised, accepted, state, maxOpTime }: ReplicaRecord): object {
   return { promised, accepted, hasState: state !== null, maxOpTime };
 }

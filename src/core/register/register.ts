@@ -4,8 +4,8 @@
  */
 import {
   compareBallots,
-  isNone,
-  isWellFormed,
+  isNoBallot,
+  isWellFormedBallot,
   maxBallot,
   NO_BALLOT,
   sameBallot,
@@ -15,13 +15,19 @@ import {
 import { sameState, type State } from './state.js';
 import { sameVersion } from './version.js';
 
-/** The node asserts the invariants that are named here whenever it replaces a record (record-invariants.ts). */
+/**
+ * A replica's Paxos state for one key. The field comments name invariants, which the node asserts whenever it replaces
+ * a record (record-invariants.ts).
+ */
 export interface ReplicaRecord {
-  /** On a voter, it never decreases (`promised-never-decreases`), and bars lower accepts (`accept-keeps-promise`). */
+  /**
+   * The highest promised ballot. On a voter, this ballot never decreases (`promised-never-decreases`), and no lower
+   * ballot is accepted (`accept-keeps-promise`).
+   */
   readonly promised: Ballot;
   /**
-   * Never decreases while the record exists (`accepted-never-decreases`). A voter's first one is above the floor
-   * (`accept-exceeds-floor`).
+   * The ballot of the accepted state, which never decreases while the record exists (`accepted-never-decreases`). The
+   * first ballot that a voter accepts must exceed its ballot floor (`accept-exceeds-floor`).
    */
   readonly accepted: Ballot;
   /**
@@ -59,7 +65,7 @@ export interface ReplicaContext {
 }
 
 /** How far a new ballot may exceed an existing one without being checked against the clock. */
-export const STEP_ABOVE: Micros = 1_000;
+export const BALLOT_STEP_MAX_MICROS: Micros = 1_000;
 
 /**
  * Justifies a ballot far ahead of a replica's clock: another replica already holds such a ballot (rule 1). Without
@@ -94,13 +100,13 @@ export interface Alarm {
   readonly reason: string;
 }
 
-interface Changed {
+interface RecordChanged {
   readonly kind: 'changed';
   readonly record: ReplicaRecord;
 }
 
 /** A duplicate accept. Nothing is written, but the reply must wait until the original is durable. */
-interface Unchanged {
+interface RecordUnchanged {
   readonly kind: 'unchanged';
 }
 
@@ -113,8 +119,8 @@ export function emptyRecord(floor: Ballot): ReplicaRecord {
  * Raises an empty record's promise to `floor`, the highest ballot of any purged tombstone, so that a delayed write
  * cannot restore a deleted key.
  */
-export function atFloor(record: ReplicaRecord, floor: Ballot): ReplicaRecord {
-  if (!isNone(record.accepted) || isNone(floor)) return record;
+export function raiseToFloor(record: ReplicaRecord, floor: Ballot): ReplicaRecord {
+  if (!isNoBallot(record.accepted) || isNoBallot(floor)) return record;
   return {
     ...record,
     promised: maxBallot(record.promised, floor),
@@ -128,11 +134,11 @@ export function prepare(
   ballot: Ballot,
   context: ReplicaContext,
   skewEvidence?: SkewEvidence,
-): Changed | Nack | ClockSkew | Alarm {
-  const record = atFloor(before, context.floor);
+): RecordChanged | Nack | ClockSkew | Alarm {
+  const record = raiseToFloor(before, context.floor);
   const refusal = refuseBallot(record, ballot, context, skewEvidence);
   if (refusal !== null) return refusal;
-  if (compareBallots(ballot, highest(record)) <= 0) return nack(record);
+  if (compareBallots(ballot, highestBallotOf(record)) <= 0) return nack(record);
   return { kind: 'changed', record: { ...record, promised: ballot } };
 }
 
@@ -143,8 +149,8 @@ export function accept(
   state: State,
   context: ReplicaContext,
   skewEvidence?: SkewEvidence,
-): Changed | Unchanged | Nack | ClockSkew | Alarm {
-  const record = atFloor(before, context.floor);
+): RecordChanged | RecordUnchanged | Nack | ClockSkew | Alarm {
+  const record = raiseToFloor(before, context.floor);
   if (record.state !== null && sameBallot(ballot, record.accepted)) return acceptAgain(record, record.state, state);
   const refusal = refuseBallot(record, ballot, context, skewEvidence);
   if (refusal !== null) return refusal;
@@ -160,14 +166,14 @@ export function accept(
 }
 
 /** Handles an accept of the ballot that the record has. It restores a damaged state, and keeps the promise (rule 28c). */
-function acceptAgain(record: ReplicaRecord, held: State, state: State): Changed | Unchanged | Alarm {
+function acceptAgain(record: ReplicaRecord, held: State, state: State): RecordChanged | RecordUnchanged | Alarm {
   if (!(held.isDamaged ? sameVersion(held.version, state.version) : sameState(held, state)))
     return { kind: 'alarm', reason: 'protocol violation: two different states of one key have the same ballot' };
   return held.isDamaged ? { kind: 'changed', record: { ...record, state } } : { kind: 'unchanged' };
 }
 
 /** The largest ballot this record has promised or accepted. */
-export function highest(record: ReplicaRecord): Ballot {
+export function highestBallotOf(record: ReplicaRecord): Ballot {
   return maxBallot(record.promised, record.accepted);
 }
 
@@ -189,8 +195,8 @@ function refuseBallot(
   context: ReplicaContext,
   skewEvidence: SkewEvidence | undefined,
 ): ClockSkew | Alarm | null {
-  if (!isWellFormed(ballot)) return { kind: 'alarm', reason: 'malformed ballot' };
-  if (ballot.time <= highest(record).time + STEP_ABOVE) return null;
+  if (!isWellFormedBallot(ballot)) return { kind: 'alarm', reason: 'malformed ballot' };
+  if (ballot.time <= highestBallotOf(record).time + BALLOT_STEP_MAX_MICROS) return null;
   const clock = context.now;
   const latest = clock + context.clockBound;
   return ballot.time <= latest || isJustifiedByEvidence(ballot, skewEvidence, latest) ? null : { kind: 'skew', clock };
@@ -202,12 +208,14 @@ function refuseBallot(
  */
 function isJustifiedByEvidence(ballot: Ballot, skewEvidence: SkewEvidence | undefined, latest: Micros): boolean {
   return (
-    skewEvidence !== undefined && skewEvidence.clock <= latest && ballot.time <= skewEvidence.above.time + STEP_ABOVE
+    skewEvidence !== undefined &&
+    skewEvidence.clock <= latest &&
+    ballot.time <= skewEvidence.above.time + BALLOT_STEP_MAX_MICROS
   );
 }
 
 function isBelowFloor(record: ReplicaRecord, ballot: Ballot, floor: Ballot): boolean {
-  return isNone(record.accepted) && compareBallots(ballot, floor) <= 0;
+  return isNoBallot(record.accepted) && compareBallots(ballot, floor) <= 0;
 }
 
 function nack({ promised, accepted }: ReplicaRecord): Nack {

@@ -1,6 +1,6 @@
 /** Merges peers' records into a replica that missed writes or lost data (docs/protocol.md rules 2d and 18d). */
-import { compareBallots, isNone, sameBallot, type Ballot, type Micros } from './ballot.js';
-import { atFloor, type RecordHeader, type ReplicaRecord } from './register.js';
+import { compareBallots, isNoBallot, sameBallot, type Ballot, type Micros } from './ballot.js';
+import { raiseToFloor, type RecordHeader, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
 /** A peer's record without its promised ballot. */
@@ -17,7 +17,7 @@ export interface StreamedRecord extends TransferredRecord {
 
 /** Whether a peer's record has both a state and a ballot, or neither. Any other record must be refused. */
 export function isWellFormedRecord({ accepted, state }: TransferredRecord): boolean {
-  return (state === null) === isNone(accepted);
+  return (state === null) === isNoBallot(accepted);
 }
 
 /** The approximate encoded size of a record's ballot, version and timestamps. */
@@ -35,7 +35,7 @@ export function transferBytes(key: string, { state }: TransferredRecord): number
  */
 export function mergeForCopy(before: ReplicaRecord, copied: TransferredRecord, floor: Ballot): ReplicaRecord {
   const { accepted, state, maxOpTime } = copied;
-  if (state === null || !isNone(before.accepted)) return mergeForCatchUp(before, copied, floor);
+  if (state === null || !isNoBallot(before.accepted)) return mergeForCatchUp(before, copied, floor);
   return { promised: accepted, accepted, state, maxOpTime };
 }
 
@@ -45,9 +45,9 @@ export function mergeForCatchUp(
   { accepted, state, maxOpTime }: TransferredRecord,
   floor: Ballot,
 ): ReplicaRecord {
-  const record = atFloor(before, floor);
+  const record = raiseToFloor(before, floor);
   const latest = Math.max(record.maxOpTime, maxOpTime);
-  const isAllowed = compareBallots(accepted, isNone(record.accepted) ? floor : record.accepted) > 0;
+  const isAllowed = compareBallots(accepted, isNoBallot(record.accepted) ? floor : record.accepted) > 0;
   const isNewer = state !== null && isAllowed && compareBallots(accepted, record.promised) >= 0;
   if (isNewer) return { promised: accepted, accepted, state, maxOpTime: latest };
   return latest === record.maxOpTime ? record : { ...record, maxOpTime: latest };
@@ -63,15 +63,18 @@ export function mergeForLearner(
   floor: Ballot,
 ): ReplicaRecord {
   const latest = Math.max(before.maxOpTime, maxOpTime);
-  const isOwnKept = compareBallots(before.accepted, isNone(accepted) ? floor : accepted) > 0;
+  const isOwnKept = compareBallots(before.accepted, isNoBallot(accepted) ? floor : accepted) > 0;
   const kept = isOwnKept ? before : { accepted, state };
-  return atFloor({ promised: kept.accepted, accepted: kept.accepted, state: kept.state, maxOpTime: latest }, floor);
+  return raiseToFloor(
+    { promised: kept.accepted, accepted: kept.accepted, state: kept.state, maxOpTime: latest },
+    floor,
+  );
 }
 
 /**
  * Whether the record has a promised ballot or operation timestamp newer than its accepted state. Merkle tree comparison
  * cannot detect either.
  */
-export function isAhead({ promised, accepted, state, maxOpTime }: RecordHeader): boolean {
+export function isAheadOfAcceptedState({ promised, accepted, state, maxOpTime }: RecordHeader): boolean {
   return !sameBallot(promised, accepted) || maxOpTime > (state?.opTimeMax ?? 0);
 }

@@ -11,11 +11,11 @@ export interface Skew {
 }
 
 export class SeenBallots {
-  #above: Ballot = NO_BALLOT;
+  #ballotToExceed: Ballot = NO_BALLOT;
   #highest: Ballot = NO_BALLOT;
   /** Bitmasks of the replicas that rejected this attempt: for holding a far-future ballot, and for clock skew. */
-  #beyond = 0;
-  #skewed = 0;
+  #farFutureMask = 0;
+  #skewedMask = 0;
   #skew: Skew | undefined;
 
   /** @param bound - the maximum clock skew */
@@ -23,11 +23,11 @@ export class SeenBallots {
 
   /** The ballot that the next attempt must exceed. */
   get above(): Ballot {
-    return this.#above;
+    return this.#ballotToExceed;
   }
 
   get skewed(): number {
-    return this.#skewed;
+    return this.#skewedMask;
   }
 
   /** The clock skew that a replica reported, if the last attempt failed because of it. */
@@ -36,31 +36,31 @@ export class SeenBallots {
   }
 
   attemptBegins(): void {
-    this.#beyond = 0;
-    this.#skewed = 0;
+    this.#farFutureMask = 0;
+    this.#skewedMask = 0;
     this.#skew = undefined;
   }
 
   /** Records a ballot. `replica` is the bit of the replica whose rejection reported it. */
   see(ballot: Ballot, now: Micros, replica = 0): void {
     this.#highest = maxBallot(this.#highest, ballot);
-    if (ballot.time > now + this.bound) this.#beyond |= replica;
+    if (ballot.time > now + this.bound) this.#farFutureMask |= replica;
     else this.raiseTo(ballot);
   }
 
   refusedByClock(replica: number, skew: Skew): void {
-    this.#skewed |= replica;
+    this.#skewedMask |= replica;
     this.#skew = skew;
   }
 
   raiseTo(ballot: Ballot): void {
-    this.#above = maxBallot(this.#above, ballot);
+    this.#ballotToExceed = maxBallot(this.#ballotToExceed, ballot);
   }
 
   /** Records a failed attempt. `isTooMany` returns whether losing the given replicas prevents success. */
   attemptFailed(isTooMany: (replicas: number) => boolean): void {
-    const isBlocked = isTooMany(this.#beyond | this.#skewed);
-    if (this.#beyond !== 0 && isBlocked) this.raiseTo(this.#highest);
-    if (this.#beyond !== 0 || !isBlocked) this.#skew = undefined;
+    const isBlocked = isTooMany(this.#farFutureMask | this.#skewedMask);
+    if (this.#farFutureMask !== 0 && isBlocked) this.raiseTo(this.#highest);
+    if (this.#farFutureMask !== 0 || !isBlocked) this.#skew = undefined;
   }
 }

@@ -30,7 +30,10 @@ export interface StateFields {
    * unrecognized.
    */
   readonly windowFloor: Micros;
-  /** Null if the state has none. Any copy of a state may omit them, which loses only answers to retries (rule 20i). */
+  /**
+   * The outcomes of writes with an idempotency key that are kept outside the deduplication window, or null. Any copy of
+   * a state may omit them; only the answers to retries are then lost (rule 20i).
+   */
   readonly retained?: RetainedOutcomes | null;
   /** The lock of a transaction, if the key has one. */
   readonly intent?: Intent | null;
@@ -47,9 +50,9 @@ interface PackedState {
   readonly valueAt: number;
 }
 
-type Head = Omit<StateFields, 'value' | 'window'>;
+type StateMetadata = Omit<StateFields, 'value' | 'window'>;
 
-const CONTENT_LOST = 'the content of a damaged record was read';
+const CONTENT_LOST_MESSAGE = 'the content of a damaged record was read';
 
 export class State implements StateFields {
   readonly version: Version;
@@ -73,8 +76,8 @@ export class State implements StateFields {
   #valueAt = -1;
 
   constructor(fields: StateFields);
-  constructor(head: Head, packed: PackedState);
-  constructor(fields: Head & Partial<StateFields>, packed?: PackedState) {
+  constructor(head: StateMetadata, packed: PackedState);
+  constructor(fields: StateMetadata & Partial<StateFields>, packed?: PackedState) {
     this.version = fields.version;
     this.encoding = fields.encoding;
     this.expiresAt = fields.expiresAt;
@@ -93,13 +96,13 @@ export class State implements StateFields {
   }
 
   get value(): Uint8Array | null {
-    if (this.isDamaged) throw new Error(CONTENT_LOST);
+    if (this.isDamaged) throw new Error(CONTENT_LOST_MESSAGE);
     if (this.#value === null && this.#valueAt >= 0) this.#value = this.#packed!.subarray(this.#valueAt);
     return this.#value;
   }
 
   get window(): OpWindow {
-    if (this.isDamaged) throw new Error(CONTENT_LOST);
+    if (this.isDamaged) throw new Error(CONTENT_LOST_MESSAGE);
     return this.#window ?? new OpWindow(this.#packed!.subarray(this.#windowAt, this.#windowEnd));
   }
 
@@ -203,13 +206,13 @@ export function sameState(a: State, b: State): boolean {
       a.windowFloor === b.windowFloor &&
       sameOwner(a.owner, b.owner) &&
       sameIntent(a.intent, b.intent) &&
-      retainedAgree(a.retained, b.retained) &&
+      retainedOutcomesAgree(a.retained, b.retained) &&
       sameBytes(a.value, b.value) &&
       sameBytes(a.window.bytes, b.window.bytes))
   );
 }
 
-function retainedAgree(a: RetainedOutcomes | null, b: RetainedOutcomes | null): boolean {
+function retainedOutcomesAgree(a: RetainedOutcomes | null, b: RetainedOutcomes | null): boolean {
   return a === null || b === null || (a.floor === b.floor && sameBytes(a.bytes, b.bytes));
 }
 

@@ -42,7 +42,10 @@ export interface TransactionItem {
   readonly write: ItemWrite | null;
 }
 
-/** Sent as a write to any slot. Every retry of the operation must use the same slot. */
+/**
+ * A request to check, write or read several keys atomically. It is sent as a write to a slot, an internal key that
+ * records commits. Any slot may be chosen, but every retry must use the same one.
+ */
 export interface Transaction {
   readonly kind: 'transaction';
   readonly action: TransactionAction;
@@ -56,13 +59,16 @@ export function transactionOf(action: TransactionAction, items: readonly Transac
 }
 
 /** The encoded size of an item without its key and value, at most. */
-const ITEM_BYTES = 61;
+const ITEM_OVERHEAD_BYTES = 61;
 /** Maximum UTF-8 bytes per UTF-16 code unit. */
-const UNIT_BYTES = 3;
+const BYTES_PER_CODE_UNIT_MAX = 3;
 
 /** Returns an upper bound on the encoded size of the items. */
 export function transactionBytes({ items }: Transaction): number {
-  return items.reduce((sum, item) => sum + ITEM_BYTES + UNIT_BYTES * item.key.length + pendingBytes(item), 0);
+  return items.reduce(
+    (sum, item) => sum + ITEM_OVERHEAD_BYTES + BYTES_PER_CODE_UNIT_MAX * item.key.length + pendingBytes(item),
+    0,
+  );
 }
 
 /** Idempotency records store the fingerprint, so its computation is a stored format. */

@@ -26,31 +26,39 @@ export function sameVersion(a: Version, b: Version): boolean {
 
 /** Formats the opaque string that callers pass to compare-and-set, such as `mf0x3k1q2w.0.0.9f3a…`. */
 export function formatVersion(version: Version): string {
-  return `${formatTime(version.time)}.${formatSmall(version.sub)}.${formatSmall(version.index)}.${version.incarnation}`;
+  return `${formatTime(version.time)}.${formatBase36(version.sub)}.${formatBase36(version.index)}.${version.incarnation}`;
 }
 
 /** Precomputed base-36 strings, since `sub` and `index` are usually small. */
-const SMALL = Array.from({ length: 1024 }, (_, value) => value.toString(36));
+const SMALL_BASE36_STRINGS = Array.from({ length: 1024 }, (_, value) => value.toString(36));
 
-function formatSmall(value: number): string {
-  return SMALL[value] ?? value.toString(36);
+function formatBase36(value: number): string {
+  return SMALL_BASE36_STRINGS[value] ?? value.toString(36);
 }
 
 /** Current timestamps have ten base-36 digits. Splitting them in half keeps the arithmetic in small integers. */
-const LOW = 36 ** 5;
+const FIVE_DIGIT_RANGE = 36 ** 5;
 
 function formatTime(time: Micros): string {
-  const high = Math.floor(time / LOW);
-  const low = (time - high * LOW) | 0;
-  return high < LOW / 36 || high >= LOW ? time.toString(36) : fiveDigits(high) + fiveDigits(low);
+  const high = Math.floor(time / FIVE_DIGIT_RANGE);
+  const low = (time - high * FIVE_DIGIT_RANGE) | 0;
+  return high < FIVE_DIGIT_RANGE / 36 || high >= FIVE_DIGIT_RANGE
+    ? time.toString(36)
+    : fiveDigits(high) + fiveDigits(low);
 }
 
 /** Formats five base-36 digits. This runs for every reply, and `toString(36)` needs a slow call into the V8 runtime. */
 function fiveDigits(n: number): string {
-  return String.fromCharCode(digit(n / 36 ** 4), digit(n / 36 ** 3), digit(n / 36 ** 2), digit(n / 36), digit(n));
+  return String.fromCharCode(
+    base36DigitCode(n / 36 ** 4),
+    base36DigitCode(n / 36 ** 3),
+    base36DigitCode(n / 36 ** 2),
+    base36DigitCode(n / 36),
+    base36DigitCode(n),
+  );
 }
 
-function digit(value: number): number {
+function base36DigitCode(value: number): number {
   return '0123456789abcdefghijklmnopqrstuvwxyz'.charCodeAt((value | 0) % 36);
 }
 

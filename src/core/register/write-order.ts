@@ -3,15 +3,18 @@
  * between the two sides of a partition, so a new value needs a recent ballot, and an old value must not get one.
  */
 import { BALLOT_LAG_MAX_MS } from '../defaults.js';
-import type { Seed } from './adopt-state.js';
+import type { RepairSeed } from './adopt-state.js';
 import type { Ballot, Micros } from './ballot.js';
 import { applyOperations, writesValue } from './mutation.js';
-import { isLookUp, type Operation } from './operation.js';
+import { isOutcomeLookup, type Operation } from './operation.js';
 import type { OwnerWriteContext } from './owner-path.js';
-import { highest, STEP_ABOVE, type ReplicaRecord } from './register.js';
+import { highestBallotOf, BALLOT_STEP_MAX_MICROS, type ReplicaRecord } from './register.js';
 import { State } from './state.js';
 
-/** A stale local record explains one much higher ballot. A second one shows that the key is being written. */
+/**
+ * How many times a round may meet a much higher ballot and still retry with a backdated one. The first time, the local
+ * record may just be stale. A second time shows that the key is being written.
+ */
 const OUTBIDS_MAX = 1;
 
 /** Whether the owner may write a new value under this ballot (rule 24a). */
@@ -34,19 +37,23 @@ export function expectsWrite(
 
 /** Chooses the lowest usable ballot time for each attempt of a round that writes no value (rule 24b). */
 export class BackdatedTimes {
-  #last: Micros;
-  #outbids = 0;
+  #lastBallotTime: Micros;
+  #timesOutbid = 0;
 
-  constructor(record: ReplicaRecord, operations: readonly Operation[], seed: Seed | undefined) {
+  constructor(record: ReplicaRecord, operations: readonly Operation[], seed: RepairSeed | undefined) {
     // A delayed last-writer-wins copy of these operations has the operation id as its ballot, and must be rejected.
-    const fenced = operations.filter(({ form, mutation }) => form !== 'consensus' || isLookUp(mutation));
-    this.#last = Math.max(highest(record).time, seed?.ballot.time ?? 0, ...fenced.map(({ id }) => id.time));
+    const fenced = operations.filter(({ form, mutation }) => form !== 'consensus' || isOutcomeLookup(mutation));
+    this.#lastBallotTime = Math.max(
+      highestBallotOf(record).time,
+      seed?.ballot.time ?? 0,
+      ...fenced.map(({ id }) => id.time),
+    );
   }
 
   /** Returns a past time after `above`, or undefined if the attempt must take its ballot from the clock. */
   next(above: Micros, now: Micros): Micros | undefined {
-    if (above > this.#last + STEP_ABOVE) this.#outbids += 1;
-    this.#last = Math.max(this.#last, above) + 1;
-    return this.#outbids <= OUTBIDS_MAX && this.#last < now ? this.#last : undefined;
+    if (above > this.#lastBallotTime + BALLOT_STEP_MAX_MICROS) this.#timesOutbid += 1;
+    this.#lastBallotTime = Math.max(this.#lastBallotTime, above) + 1;
+    return this.#timesOutbid <= OUTBIDS_MAX && this.#lastBallotTime < now ? this.#lastBallotTime : undefined;
   }
 }

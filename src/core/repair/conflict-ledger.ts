@@ -1,6 +1,6 @@
 /** Entries of the conflict ledger, which records writes that were discarded in favour of a concurrent write. */
 import type { Ballot, Micros } from '../register/ballot.js';
-import type { Held } from './conflicts.js';
+import type { AcceptedState } from './conflicts.js';
 import { CONFLICT_LIFETIME_MS, CONFLICT_VALUE_BYTES_MAX } from '../defaults.js';
 import type { ValueEncoding } from '../register/state.js';
 import { formatVersion, type Version } from '../register/version.js';
@@ -30,15 +30,22 @@ export interface Conflict {
 
 interface ObservedConflict {
   readonly key: string;
-  readonly loser: Held;
-  readonly winner: Held;
+  readonly loser: AcceptedState;
+  readonly winner: AcceptedState;
   readonly certain: boolean;
   readonly node: string;
   readonly now: Micros;
 }
 
 export function conflictOf({ key, loser, winner, certain, node, now }: ObservedConflict): Conflict {
-  return { key, discarded: sideOf(loser), winner: sideOf(winner), certain, heldBy: [node], seenAt: now };
+  return {
+    key,
+    discarded: toConflictSide(loser),
+    winner: toConflictSide(winner),
+    certain,
+    heldBy: [node],
+    seenAt: now,
+  };
 }
 
 /** Returns the ledger key of a discarded write. It is the same on every node, so duplicate reports can be merged. */
@@ -62,7 +69,7 @@ export function isOutdated(conflict: Conflict, now: Micros): boolean {
   return conflict.seenAt + CONFLICT_LIFETIME_MS * 1_000 <= now;
 }
 
-function sideOf({ ballot, state: { version, encoding, value } }: Held): ConflictSide {
+function toConflictSide({ ballot, state: { version, encoding, value } }: AcceptedState): ConflictSide {
   const kept = value === null ? null : value.slice(0, CONFLICT_VALUE_BYTES_MAX);
   return { version, ballot, encoding, value: kept, valueBytes: value?.length ?? 0 };
 }

@@ -21,19 +21,19 @@
  * `possible` means that the winner may have seen the loser, and `certain` that it did not. Both may include writes that
  * ended in OUTCOME_UNKNOWN, or that were already overwritten on their own side of the partition.
  */
-import { isMintedBelow, sameBallot, sameProcess, type Ballot, type Micros } from '../register/ballot.js';
+import { isEarlierBallot, sameBallot, sameProcess, type Ballot, type Micros } from '../register/ballot.js';
 import { CONCURRENT_WITHIN_MS } from '../defaults.js';
 import type { WindowEntry } from '../register/op-window.js';
 import type { State } from '../register/state.js';
 import { NO_VERSION, sameVersion } from '../register/version.js';
 
 /** A state with its accepted ballot. */
-export interface Held {
+export interface AcceptedState {
   readonly ballot: Ballot;
   readonly state: State;
 }
 
-export interface Evidence {
+export interface ConflictEvidence {
   /** The repair watermark: every local write up to this time has reached, or been replaced on, all other replicas. */
   readonly settledUntil: Micros;
   /**
@@ -52,16 +52,20 @@ export type ConflictVerdict = 'superseded' | 'certain' | 'possible';
  * Classifies a write that lost to a higher ballot. Also used for an LWW write that arrives after a newer one, with
  * `settledUntil` 0 and `base` null.
  */
-export function classifyOverwrite(loser: Held, winner: Held, evidence: Evidence): ConflictVerdict {
+export function classifyOverwrite(
+  loser: AcceptedState,
+  winner: AcceptedState,
+  evidence: ConflictEvidence,
+): ConflictVerdict {
   if (sameVersion(loser.state.version, NO_VERSION)) return 'superseded';
   // Check ballots first: they decide nearly every case, and decoding the operation histories is expensive.
   if (isSuccessor(loser.ballot, winner.ballot) || loser.ballot.time <= evidence.settledUntil) return 'superseded';
   if (evidence.base !== null && isInChain(loser.ballot, evidence.base)) return 'superseded';
-  const written = entryOf(loser.state);
-  if (knows(winner.state, loser.state)) return 'superseded';
+  const written = currentValueEntry(loser.state);
+  if (hasSeenVersion(winner.state, loser.state)) return 'superseded';
   // There is no conflict if the winning state includes a retry of the losing write, unless an earlier last-writer-wins
   // write would be lost with the loser.
-  if (written !== undefined && remembers(winner.state, written) && !buildsOnLostWrite(loser.state, winner.state))
+  if (written !== undefined && hasSeenOperation(winner.state, written) && !buildsOnLostWrite(loser.state, winner.state))
     return 'superseded';
   return winner.state.blind
     ? classifyLwwOverwrite(loser, winner, written, evidence)
@@ -69,25 +73,29 @@ export function classifyOverwrite(loser: Held, winner: Held, evidence: Evidence)
 }
 
 function classifyLwwOverwrite(
-  loser: Held,
-  winner: Held,
+  loser: AcceptedState,
+  winner: AcceptedState,
   written: WindowEntry | undefined,
-  { base, isLive }: Evidence,
+  { base, isLive }: ConflictEvidence,
 ): ConflictVerdict {
   if (isLive && Math.abs(winner.ballot.time - writtenAt(loser.state, written)) <= CONCURRENT_WITHIN_MS * 1_000)
     return 'superseded';
   // The conflict is certain if the winning write was based on a state from before the losing write was created. Use the
   // loser's version for this, because repair may have raised its ballot since.
-  return base !== null && isMintedBelow(base, loser.state.version) ? 'certain' : 'possible';
+  return base !== null && isEarlierBallot(base, loser.state.version) ? 'certain' : 'possible';
 }
 
 /** Returns when the state's value was written. The ballot cannot tell, because repair may have raised it. */
-export function writtenAt(state: State, written = entryOf(state)): Micros {
+export function writtenAt(state: State, written = currentValueEntry(state)): Micros {
   return Math.max(state.version.time, written?.opTime ?? 0);
 }
 
-function classifyConsensusOverwrite(loser: Held, winner: State, written: WindowEntry | undefined): ConflictVerdict {
-  if (!isAcknowledgedAlone(loser.state, written))
+function classifyConsensusOverwrite(
+  loser: AcceptedState,
+  winner: State,
+  written: WindowEntry | undefined,
+): ConflictVerdict {
+  if (!mayHaveSkippedConsensus(loser.state, written))
     return winner.windowFloor < loser.state.version.time && !buildsOnLostWrite(loser.state, winner)
       ? 'superseded'
       : 'possible';
@@ -96,21 +104,21 @@ function classifyConsensusOverwrite(loser: Held, winner: State, written: WindowE
 
 /** Whether the state's recent operations include a last-writer-wins write that the winning state has no record of. */
 function buildsOnLostWrite({ window }: State, winner: State): boolean {
-  return window.entries().some((entry) => entry.applied && isOwnVersion(entry) && !remembers(winner, entry));
+  return window.entries().some((entry) => entry.applied && isLwwEntry(entry) && !hasSeenOperation(winner, entry));
 }
 
 /** Returns the deduplication entry of the operation that wrote the current value, unless it was evicted. */
-function entryOf(state: State): WindowEntry | undefined {
+function currentValueEntry(state: State): WindowEntry | undefined {
   return state.window.entries().findLast(({ applied, version }) => applied && sameVersion(version, state.version));
 }
 
 /** Whether the other state's version is the winning state's current version or appears in its recent operations. */
-function knows(winner: State, { version }: State): boolean {
+function hasSeenVersion(winner: State, { version }: State): boolean {
   return sameVersion(winner.version, version) || winner.window.names(version);
 }
 
 /** Whether the state's recent operations include the entry's version or another attempt of the entry's operation. */
-function remembers({ window }: State, { version, opTime, opIncarnation }: WindowEntry): boolean {
+function hasSeenOperation({ window }: State, { version, opTime, opIncarnation }: WindowEntry): boolean {
   return window.names(version) || window.find({ time: opTime, incarnation: opIncarnation }) !== undefined;
 }
 
@@ -124,12 +132,12 @@ function isSuccessor(before: Ballot, after: Ballot): boolean {
 }
 
 /** Whether the write may have been acknowledged without consensus, as an LWW write is. */
-function isAcknowledgedAlone(state: State, written: WindowEntry | undefined): boolean {
+function mayHaveSkippedConsensus(state: State, written: WindowEntry | undefined): boolean {
   if (state.blind || state.lww || written === undefined) return true;
-  return isOwnVersion(written);
+  return isLwwEntry(written);
 }
 
 /** Whether the entry's version equals its operation id, which identifies an LWW write. */
-function isOwnVersion({ version, opTime, opIncarnation }: WindowEntry): boolean {
+function isLwwEntry({ version, opTime, opIncarnation }: WindowEntry): boolean {
   return version.time === opTime && version.incarnation === opIncarnation;
 }

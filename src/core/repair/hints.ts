@@ -32,13 +32,13 @@ export interface StoredHint {
  * `store`: write the hint to disk, replacing the previous one. `known`: an equal or newer hint exists. `overflow`: the
  * hint does not fit; delete any older hint for the key from disk.
  */
-type Addition = 'store' | 'known' | 'overflow';
+type AddHintResult = 'store' | 'known' | 'overflow';
 
 /**
  * The result of sending a hint. `delivered`: the target holds this write or a later one. `failed`: the target did not
  * reply or declined.
  */
-type Delivery = 'delivered' | 'failed';
+type DeliveryResult = 'delivered' | 'failed';
 
 interface Batch {
   readonly hints: readonly Hint[];
@@ -46,7 +46,7 @@ interface Batch {
   readonly waitMs: number | null;
 }
 
-interface Target {
+interface TargetHints {
   /** Hints by key, oldest first. */
   readonly hints: Map<string, Hint>;
   readonly sending: Map<string, Ballot>;
@@ -55,12 +55,12 @@ interface Target {
 }
 
 export class HintIndex {
-  readonly #targets = new Map<string, Target>();
+  readonly #targets = new Map<string, TargetHints>();
   /** No hint was stored before this time, so `expired` need not look at any until it is old enough. */
-  #oldestMs = Infinity;
+  #oldestStoredAtMs = Infinity;
 
   /** Adds a new hint, or one loaded from disk at startup. */
-  add(target: string, hint: Hint): Addition {
+  add(target: string, hint: Hint): AddHintResult {
     const targetHints = this.#targetOf(target);
     const before = targetHints.hints.get(hint.key);
     if (before !== undefined && compareBallots(hint.ballot, before.ballot) <= 0) return 'known';
@@ -68,7 +68,7 @@ export class HintIndex {
     if (targetHints.bytes + costOf(hint) > HINT_BYTES_MAX) return 'overflow';
     targetHints.hints.set(hint.key, hint);
     targetHints.bytes += costOf(hint);
-    this.#oldestMs = Math.min(this.#oldestMs, hint.storedAtMs);
+    this.#oldestStoredAtMs = Math.min(this.#oldestStoredAtMs, hint.storedAtMs);
     return 'store';
   }
 
@@ -90,7 +90,7 @@ export class HintIndex {
   }
 
   /** Records a delivery result. Returns true if the caller should delete the hint from disk. */
-  ended(target: string, key: string, ballot: Ballot, delivery: Delivery): boolean {
+  ended(target: string, key: string, ballot: Ballot, delivery: DeliveryResult): boolean {
     const targetHints = this.#targetOf(target);
     const sent = targetHints.sending.get(key);
     if (sent !== undefined && sameBallot(sent, ballot)) targetHints.sending.delete(key);
@@ -104,12 +104,12 @@ export class HintIndex {
   /** Removes and returns expired hints, which the caller must delete from disk. `nowMs` is wall-clock time. */
   expired(nowMs: number): { readonly target: string; readonly hint: Hint }[] {
     const expired: { target: string; hint: Hint }[] = [];
-    if (this.#oldestMs + HINT_LIFETIME_MS > nowMs) return expired;
-    this.#oldestMs = Infinity;
+    if (this.#oldestStoredAtMs + HINT_LIFETIME_MS > nowMs) return expired;
+    this.#oldestStoredAtMs = Infinity;
     for (const [target, targetHints] of this.#targets) {
       for (const hint of targetHints.hints.values()) {
         if (hint.storedAtMs + HINT_LIFETIME_MS > nowMs) {
-          this.#oldestMs = Math.min(this.#oldestMs, hint.storedAtMs);
+          this.#oldestStoredAtMs = Math.min(this.#oldestStoredAtMs, hint.storedAtMs);
           continue;
         }
         this.#drop(targetHints, hint);
@@ -137,13 +137,13 @@ export class HintIndex {
     return { hints: hints.size, bytes };
   }
 
-  #drop(targetHints: Target, hint: Hint | undefined): void {
+  #drop(targetHints: TargetHints, hint: Hint | undefined): void {
     if (hint === undefined) return;
     targetHints.hints.delete(hint.key);
     targetHints.bytes -= costOf(hint);
   }
 
-  #targetOf(target: string): Target {
+  #targetOf(target: string): TargetHints {
     let targetHints = this.#targets.get(target);
     if (targetHints === undefined) {
       const allowance = new TokenBucket({ ratePerSecond: HINT_BYTES_PER_SECOND, burst: HINT_BYTES_PER_SECOND / 4 });

@@ -3,10 +3,10 @@
  * one exchange. Trees may change during the walk, which is harmless because differing leaves are then compared key by
  * key.
  */
-import { compareBallots, isNone, NO_BALLOT, type Ballot, type Micros } from '../register/ballot.js';
+import { compareBallots, isNoBallot, NO_BALLOT, type Ballot, type Micros } from '../register/ballot.js';
 import type { Arc } from '../placement/ring.js';
 import type { MerkleForest, MerkleRequest } from './merkle-forest.js';
-import { DEPTH, DIGEST_WORDS, FAN_OUT, LEAVES } from './merkle-tree.js';
+import { DEPTH, DIGEST_WORDS, FAN_OUT, LEAF_COUNT } from './merkle-tree.js';
 
 export type MerkleStep =
   | { readonly do: 'ask'; readonly request: MerkleRequest }
@@ -39,7 +39,7 @@ export interface MerkleComparisonOptions {
   readonly leavesPerListMax?: number;
 }
 
-interface Nodes {
+interface TreeNodeBatch {
   readonly group: string;
   /** 0 for the root, DEPTH for leaves. */
   readonly level: number;
@@ -49,14 +49,14 @@ interface Nodes {
 export class MerkleComparison {
   readonly #forest: MerkleForest;
   readonly #groups: readonly string[];
-  readonly #nodesPerAsk: number;
+  readonly #nodesPerRequest: number;
   readonly #keysPerList: number;
   readonly #leavesPerListMax: number;
   #leavesPerList: number;
   /** A stack of differing tree nodes still to visit. Depth-first order keeps it small. */
-  readonly #open: Nodes[] = [];
-  #asked: MerkleRequest | undefined;
-  #listing = 0;
+  readonly #batchesToVisit: TreeNodeBatch[] = [];
+  #pendingRequest: MerkleRequest | undefined;
+  #leavesBeingListed = 0;
   #leavesDone = 0;
 
   /**
@@ -65,7 +65,7 @@ export class MerkleComparison {
   constructor(forest: MerkleForest, isSelected: (arc: Arc) => boolean, options: MerkleComparisonOptions = {}) {
     this.#forest = forest;
     this.#groups = forest.groupsOf(isSelected);
-    this.#nodesPerAsk = options.nodesPerAsk ?? 64;
+    this.#nodesPerRequest = options.nodesPerAsk ?? 64;
     this.#leavesPerList = options.leavesPerList ?? 64;
     this.#leavesPerListMax = options.leavesPerListMax ?? this.#leavesPerList;
     this.#keysPerList = options.keysPerList ?? Infinity;
@@ -73,7 +73,7 @@ export class MerkleComparison {
 
   /** The fraction of the key space compared so far, from 0 to 1. */
   get progress(): number {
-    return this.#groups.length === 0 ? 1 : this.#leavesDone / (this.#groups.length * LEAVES);
+    return this.#groups.length === 0 ? 1 : this.#leavesDone / (this.#groups.length * LEAF_COUNT);
   }
 
   begin(): MerkleStep {
@@ -83,8 +83,8 @@ export class MerkleComparison {
 
   /** Handles the peer's reply to the last `ask` step. */
   onDigests(theirs: Uint32Array): MerkleStep {
-    const asked = this.#asked;
-    this.#asked = undefined;
+    const asked = this.#pendingRequest;
+    this.#pendingRequest = undefined;
     if (asked === undefined) return { do: 'fail', reason: 'the peer sent Merkle tree digests that were not requested' };
     const ours = this.#forest.answer(asked);
     if (ours?.length !== theirs.length)
@@ -97,15 +97,15 @@ export class MerkleComparison {
 
   /** Continues after a `list` step. `keys` is the larger of the two replicas' key counts in those leaves. */
   onListed(keys: number): MerkleStep {
-    this.#leavesDone += this.#listing;
+    this.#leavesDone += this.#leavesBeingListed;
     this.#leavesPerList = this.#leavesThatFit(keys);
-    this.#listing = 0;
+    this.#leavesBeingListed = 0;
     return this.#next();
   }
 
   #onRoots(groups: readonly string[], differing: readonly number[]): void {
-    this.#leavesDone += (groups.length - differing.length) * LEAVES;
-    for (const index of differing) this.#open.push({ group: groups[index]!, level: 0, nodes: [0] });
+    this.#leavesDone += (groups.length - differing.length) * LEAF_COUNT;
+    for (const index of differing) this.#batchesToVisit.push({ group: groups[index]!, level: 0, nodes: [0] });
   }
 
   #onChildren(group: string, level: number, parents: readonly number[], differing: readonly number[]): void {
@@ -113,9 +113,9 @@ export class MerkleComparison {
     const nodes = differing.map((index) => parents[Math.floor(index / FAN_OUT)]! * FAN_OUT + (index % FAN_OUT));
     // Split inner tree nodes into request-sized batches. Leaves are split later, because their batch size adapts to the
     // key density.
-    const size = level === DEPTH ? Infinity : this.#nodesPerAsk;
+    const size = level === DEPTH ? Infinity : this.#nodesPerRequest;
     for (let at = 0; at < nodes.length; at += size)
-      this.#open.push({ group, level, nodes: nodes.slice(at, at + size) });
+      this.#batchesToVisit.push({ group, level, nodes: nodes.slice(at, at + size) });
   }
 
   /**
@@ -123,23 +123,23 @@ export class MerkleComparison {
    * doubles, because a sparse batch is a poor sample.
    */
   #leavesThatFit(keys: number): number {
-    const fitting = Math.floor((this.#listing * this.#keysPerList) / Math.max(keys, 1));
+    const fitting = Math.floor((this.#leavesBeingListed * this.#keysPerList) / Math.max(keys, 1));
     return Math.max(1, Math.min(fitting, 2 * this.#leavesPerList, this.#leavesPerListMax));
   }
 
   #next(): MerkleStep {
-    const open = this.#open.pop();
+    const open = this.#batchesToVisit.pop();
     if (open === undefined) return { do: 'finish' };
     const { group, level, nodes } = open;
     if (level < DEPTH) return this.#ask({ kind: 'children', group, level, nodes });
     const leaves = nodes.slice(0, this.#leavesPerList);
-    if (leaves.length < nodes.length) this.#open.push({ group, level, nodes: nodes.slice(leaves.length) });
-    this.#listing = leaves.length;
+    if (leaves.length < nodes.length) this.#batchesToVisit.push({ group, level, nodes: nodes.slice(leaves.length) });
+    this.#leavesBeingListed = leaves.length;
     return { do: 'list', group, leaves };
   }
 
   #ask(request: MerkleRequest): MerkleStep {
-    this.#asked = request;
+    this.#pendingRequest = request;
     return { do: 'ask', request };
   }
 }
@@ -169,7 +169,7 @@ export function compareLeaf(
   const record = (key: string, mine: Ballot, their: Ballot): void => {
     const order = compareBallots(mine, their);
     if (order === 0) return;
-    const mineIsOld = !isNone(mine) && mine.time < youngFrom;
+    const mineIsOld = !isNoBallot(mine) && mine.time < youngFrom;
     if (!mineIsOld && Math.max(mine.time, their.time) >= youngFrom) return;
     if (order > 0) push.push({ key, accepted: mine });
     else pull.push({ key, accepted: their });

@@ -6,9 +6,9 @@
  * alongside writes. Each key is added once, by the scan or by a write, whichever comes first.
  */
 import { NO_BALLOT, type Ballot } from '../register/ballot.js';
-import { groupAfter, keeps, type Arc } from '../placement/ring.js';
+import { groupAfterRebalance, isArcStoredOn, type Arc } from '../placement/ring.js';
 import { compareKeys } from '../scan/key-range.js';
-import { areNodes, DIGEST_WORDS, MerkleTree, type LeafSums } from './merkle-tree.js';
+import { areValidTreeNodes, DIGEST_WORDS, MerkleTree, type LeafSums } from './merkle-tree.js';
 
 export type MerkleRequest =
   | { readonly kind: 'roots'; readonly groups: readonly string[] }
@@ -25,36 +25,36 @@ export class MerkleForest {
    * Caches the Merkle tree of each hash ring range (arc), keyed by object identity. Null if this node does not store
    * the range.
    */
-  readonly #byArc = new Map<Arc, MerkleTree | null>();
+  readonly #treeByArc = new Map<Arc, MerkleTree | null>();
   /** The last key of the startup scan so far; null once the scan is complete. */
-  #scanned: string | null = '';
+  #lastScannedKey: string | null = '';
   /** Keys that a write added to the Merkle trees before the startup scan reached them. The scan skips these. */
-  readonly #early = new Set<string>();
+  readonly #keysWrittenBeforeScan = new Set<string>();
   #changes = new Map<MerkleTree, LeafSums>();
 
   constructor(private readonly self: string) {}
 
   /** Whether the startup scan is complete. Digests must not be compared before then. */
   get isComplete(): boolean {
-    return this.#scanned === null;
+    return this.#lastScannedKey === null;
   }
 
   /** Creates a Merkle tree for each hash ring range (arc) that this node stores, reusing existing trees. */
   setArcs(arcs: readonly Arc[]): void {
     const before = this.#trees;
     this.#trees = new Map();
-    this.#byArc.clear();
+    this.#treeByArc.clear();
     for (const arc of arcs) {
       const known = before.get(arc.group);
-      if (known !== undefined && keeps(arc, this.self)) this.#trees.set(arc.group, { tree: known.tree, arc });
+      if (known !== undefined && isArcStoredOn(arc, this.self)) this.#trees.set(arc.group, { tree: known.tree, arc });
       this.#treeOf(arc);
     }
   }
 
   /** Whether each of these arcs that this node stores has a tree, now or after {@link merge}. */
   covers(arcs: readonly Arc[]): boolean {
-    const groups = new Set([...this.#trees.values()].flatMap(({ arc }) => [arc.group, groupAfter(arc)]));
-    return arcs.every((arc) => !keeps(arc, this.self) || groups.has(arc.group));
+    const groups = new Set([...this.#trees.values()].flatMap(({ arc }) => [arc.group, groupAfterRebalance(arc)]));
+    return arcs.every((arc) => !isArcStoredOn(arc, this.self) || groups.has(arc.group));
   }
 
   /**
@@ -62,14 +62,14 @@ export class MerkleForest {
    * `arcs` is not the expected result of that step.
    */
   merge(arcs: readonly Arc[]): boolean {
-    const expected = new Set(Array.from(this.#byArc.keys(), groupAfter));
+    const expected = new Set(Array.from(this.#treeByArc.keys(), groupAfterRebalance));
     const groups = new Set(arcs.map(({ group }) => group));
     if (groups.size !== expected.size || [...groups].some((group) => !expected.has(group))) return false;
     const before = [...this.#trees.values()];
     this.#trees = new Map();
-    this.#byArc.clear();
+    this.#treeByArc.clear();
     for (const arc of arcs) this.#treeOf(arc);
-    for (const { tree, arc } of before) this.tree(groupAfter(arc))?.merge(tree);
+    for (const { tree, arc } of before) this.tree(groupAfterRebalance(arc))?.merge(tree);
     return true;
   }
 
@@ -79,8 +79,11 @@ export class MerkleForest {
   wrote(key: string, arc: Arc, before: Ballot, after: Ballot): void {
     const tree = this.#treeOf(arc);
     if (tree === null) return;
-    const isEarly = this.#scanned !== null && compareKeys(key, this.#scanned) > 0 && !this.#early.has(key);
-    if (isEarly) this.#early.add(key);
+    const isEarly =
+      this.#lastScannedKey !== null &&
+      compareKeys(key, this.#lastScannedKey) > 0 &&
+      !this.#keysWrittenBeforeScan.has(key);
+    if (isEarly) this.#keysWrittenBeforeScan.add(key);
     if (!this.#changes.has(tree)) this.#changes.set(tree, []);
     tree.update(key, isEarly ? NO_BALLOT : before, after, this.#changes.get(tree));
   }
@@ -94,13 +97,13 @@ export class MerkleForest {
 
   /** Adds a key from the startup scan, with its latest ballot. Keys must arrive in store order. */
   scanned(key: string, arc: Arc, accepted: Ballot): void {
-    this.#scanned = key;
-    if (!this.#early.delete(key)) this.#treeOf(arc)?.update(key, NO_BALLOT, accepted);
+    this.#lastScannedKey = key;
+    if (!this.#keysWrittenBeforeScan.delete(key)) this.#treeOf(arc)?.update(key, NO_BALLOT, accepted);
   }
 
   scanEnded(): void {
-    this.#scanned = null;
-    this.#early.clear();
+    this.#lastScannedKey = null;
+    this.#keysWrittenBeforeScan.clear();
   }
 
   /** Returns the sorted names of the replica sets whose hash ring range matches the predicate. */
@@ -125,17 +128,17 @@ export class MerkleForest {
       trees.forEach((tree, index) => digests.set(tree!.root(), index * DIGEST_WORDS));
       return digests;
     }
-    return areNodes(request.level, request.nodes)
+    return areValidTreeNodes(request.level, request.nodes)
       ? this.tree(request.group)?.children(request.level, request.nodes)
       : undefined;
   }
 
   #treeOf(arc: Arc): MerkleTree | null {
-    const known = this.#byArc.get(arc);
+    const known = this.#treeByArc.get(arc);
     if (known !== undefined) return known;
-    const tree = keeps(arc, this.self) ? (this.tree(arc.group) ?? new MerkleTree()) : null;
+    const tree = isArcStoredOn(arc, this.self) ? (this.tree(arc.group) ?? new MerkleTree()) : null;
     if (tree !== null) this.#trees.set(arc.group, { tree, arc });
-    this.#byArc.set(arc, tree);
+    this.#treeByArc.set(arc, tree);
     return tree;
   }
 }

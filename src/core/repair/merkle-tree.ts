@@ -5,14 +5,14 @@
  * A digest is two 32-bit sums of per-key hashes. It is therefore independent of order, and a write subtracts the old
  * hash and adds the new one. Different key sets collide with probability 2^-64.
  */
-import { isNone, type Ballot } from '../register/ballot.js';
+import { isNoBallot, type Ballot } from '../register/ballot.js';
 import { hashText } from '../util/hash.js';
 
 /** Children of an inner node. */
 export const FAN_OUT = 16;
 /** Levels below the root. */
 export const DEPTH = 4;
-export const LEAVES = FAN_OUT ** DEPTH;
+export const LEAF_COUNT = FAN_OUT ** DEPTH;
 
 /**
  * These hash seeds differ from the hash ring's, so that keys that are adjacent on the ring spread over all Merkle
@@ -22,21 +22,21 @@ const LEAF_SEED = 0x6d65726b;
 const SECOND_SEED = 0x6c652d32;
 
 const LEAF_SHIFT = 16;
-const HIGH = 2 ** 32;
+const UINT32_RANGE = 2 ** 32;
 
 /** 32-bit words per digest. */
 export const DIGEST_WORDS = 2;
 
 /** The index of each level's first node in the flat array. */
-const FIRST = Array.from({ length: DEPTH + 1 }, (_, level) => (FAN_OUT ** level - 1) / (FAN_OUT - 1));
-const NODES = (FAN_OUT ** (DEPTH + 1) - 1) / (FAN_OUT - 1);
+const LEVEL_START_INDEXES = Array.from({ length: DEPTH + 1 }, (_, level) => (FAN_OUT ** level - 1) / (FAN_OUT - 1));
+const TREE_NODE_COUNT = (FAN_OUT ** (DEPTH + 1) - 1) / (FAN_OUT - 1);
 
 /** A flat list of amounts to add to leaves: a leaf's index, then one amount per digest word. */
 export type LeafSums = number[];
 export const LEAF_SUM_WORDS = 1 + DIGEST_WORDS;
 
 export class MerkleTree {
-  readonly #sums = new Uint32Array(NODES * DIGEST_WORDS);
+  readonly #sums = new Uint32Array(TREE_NODE_COUNT * DIGEST_WORDS);
 
   /** Records a change of a key's accepted ballot, also in `changes` if given. NO_BALLOT means no record. */
   update(key: string, before: Ballot, after: Ballot, changes?: LeafSums): void {
@@ -44,23 +44,23 @@ export class MerkleTree {
     const second = hashText(key, SECOND_SEED);
     let first = 0;
     let other = 0;
-    if (!isNone(after)) {
-      first += lane(place, after);
-      other += lane(second, after);
+    if (!isNoBallot(after)) {
+      first += digestContribution(place, after);
+      other += digestContribution(second, after);
     }
-    if (!isNone(before)) {
-      first -= lane(place, before);
-      other -= lane(second, before);
+    if (!isNoBallot(before)) {
+      first -= digestContribution(place, before);
+      other -= digestContribution(second, before);
     }
-    this.addToLeaf(leafAt(place), first, other);
-    changes?.push(leafAt(place), first | 0, other | 0);
+    this.addToLeaf(leafOfHash(place), first, other);
+    changes?.push(leafOfHash(place), first | 0, other | 0);
   }
 
   /** Returns the digests of the leaves that have keys. */
   leafSums(): LeafSums {
     const found: LeafSums = [];
     const visit = (level: number, node: number): void => {
-      const at = (FIRST[level]! + node) * DIGEST_WORDS;
+      const at = (LEVEL_START_INDEXES[level]! + node) * DIGEST_WORDS;
       if (this.#sums[at] === 0 && this.#sums[at + 1] === 0) return;
       if (level === DEPTH) found.push(node, this.#sums[at]! | 0, this.#sums[at + 1]! | 0);
       else for (let child = 0; child < FAN_OUT; child += 1) visit(level + 1, node * FAN_OUT + child);
@@ -82,7 +82,7 @@ export class MerkleTree {
 
   /** Whether there are keys in this leaf. */
   hasKeys(leaf: number): boolean {
-    const at = (FIRST[DEPTH]! + leaf) * DIGEST_WORDS;
+    const at = (LEVEL_START_INDEXES[DEPTH]! + leaf) * DIGEST_WORDS;
     return this.#sums[at] !== 0 || this.#sums[at + 1] !== 0;
   }
 
@@ -94,15 +94,15 @@ export class MerkleTree {
     const digests = new Uint32Array(leaves.length * DIGEST_WORDS);
     const offsets = new Map(leaves.map((leaf, index) => [leaf, index * DIGEST_WORDS]));
     for (const [leaf, at] of offsets) {
-      const from = (FIRST[DEPTH]! + leaf) * DIGEST_WORDS;
+      const from = (LEVEL_START_INDEXES[DEPTH]! + leaf) * DIGEST_WORDS;
       digests.set(this.#sums.subarray(from, from + DIGEST_WORDS), at);
     }
     for (const { key, accepted } of records) {
       const hash = leafHashOf(key);
-      const at = offsets.get(leafAt(hash));
-      if (at === undefined || isNone(accepted)) continue;
-      digests[at] = digests[at]! - lane(hash, accepted);
-      digests[at + 1] = digests[at + 1]! - lane(hashText(key, SECOND_SEED), accepted);
+      const at = offsets.get(leafOfHash(hash));
+      if (at === undefined || isNoBallot(accepted)) continue;
+      digests[at] = digests[at]! - digestContribution(hash, accepted);
+      digests[at + 1] = digests[at + 1]! - digestContribution(hashText(key, SECOND_SEED), accepted);
     }
     return digests;
   }
@@ -112,7 +112,7 @@ export class MerkleTree {
     const words = FAN_OUT * DIGEST_WORDS;
     const digests = new Uint32Array(nodes.length * words);
     nodes.forEach((node, index) => {
-      const from = (FIRST[level + 1]! + node * FAN_OUT) * DIGEST_WORDS;
+      const from = (LEVEL_START_INDEXES[level + 1]! + node * FAN_OUT) * DIGEST_WORDS;
       digests.set(this.#sums.subarray(from, from + words), index * words);
     });
     return digests;
@@ -121,7 +121,7 @@ export class MerkleTree {
   addToLeaf(leaf: number, first: number, other: number): void {
     let node = leaf;
     for (let level = DEPTH; level >= 0; level -= 1) {
-      const at = (FIRST[level]! + node) * DIGEST_WORDS;
+      const at = (LEVEL_START_INDEXES[level]! + node) * DIGEST_WORDS;
       // Uint32Array wraps around on overflow and underflow, so the sums are modulo 2^32.
       this.#sums[at] = this.#sums[at]! + first;
       this.#sums[at + 1] = this.#sums[at + 1]! + other;
@@ -131,7 +131,7 @@ export class MerkleTree {
 }
 
 /** Validates the level and node indexes in a peer's request. */
-export function areNodes(level: number, nodes: readonly number[]): boolean {
+export function areValidTreeNodes(level: number, nodes: readonly number[]): boolean {
   if (!Number.isInteger(level) || level < 0 || level >= DEPTH) return false;
   return nodes.every((node) => Number.isInteger(node) && node >= 0 && node < FAN_OUT ** level);
 }
@@ -141,7 +141,7 @@ export function leafHashOf(key: string): number {
   return hashText(key, LEAF_SEED);
 }
 
-export function leafAt(place: number): number {
+export function leafOfHash(place: number): number {
   return place >>> LEAF_SHIFT;
 }
 
@@ -164,12 +164,12 @@ export function leafPrefix(leaf: number): string {
  * Returns a key's 32-bit contribution to a Merkle digest, from its hash and ballot. The ballot's random process id
  * makes its node id redundant.
  */
-function lane(keyHash: number, { time, sub, incarnation }: Ballot): number {
-  return hashText(incarnation, fold(fold(fold(keyHash, time | 0), Math.floor(time / HIGH)), sub));
+function digestContribution(keyHash: number, { time, sub, incarnation }: Ballot): number {
+  return hashText(incarnation, mixWord(mixWord(mixWord(keyHash, time | 0), Math.floor(time / UINT32_RANGE)), sub));
 }
 
 /** Mixes one word into the hash with MurmurHash3's finalizer. */
-function fold(hash: number, word: number): number {
+function mixWord(hash: number, word: number): number {
   let h = hash ^ Math.imul(word, 0x9e3779b1);
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);

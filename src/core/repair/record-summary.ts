@@ -33,18 +33,18 @@ interface RestoredSummary extends SummaryCounts {
 /** Encodes and restores the summary of a forest for one ring layout. */
 export class SummaryCodec {
   readonly #trees: readonly MerkleTree[];
-  readonly #layout: readonly number[];
+  readonly #layoutHash: readonly number[];
   readonly #writer = new PayloadWriter();
 
   constructor(forest: MerkleForest, ring: Ring) {
     const groups = forest.groupsOf(() => true);
     const layout = JSON.stringify([FORMAT, groups, ring.signature(({ group }) => group)]);
     this.#trees = groups.map((group) => forest.tree(group)!);
-    this.#layout = [hashText(layout, 1), hashText(layout, 2)];
+    this.#layoutHash = [hashText(layout, 1), hashText(layout, 2)];
   }
 
   hasLayoutOf(other: SummaryCodec): boolean {
-    return this.#layout.every((word, at) => word === other.#layout[at]);
+    return this.#layoutHash.every((word, at) => word === other.#layoutHash[at]);
   }
 
   snapshot(counts: SummaryCounts, ahead: readonly string[]): Uint8Array {
@@ -67,7 +67,8 @@ export class SummaryCodec {
   /** Adds a snapshot and its deltas to the empty forest. Does nothing unless all of them were made for this layout. */
   restore(parts: readonly Uint8Array[]): RestoredSummary | undefined {
     const readers = parts.map((part) => new PayloadReader(part));
-    if (!readers.every((from) => from.hasMore && this.#layout.every((word) => from.count() === word))) return undefined;
+    if (!readers.every((from) => from.hasMore && this.#layoutHash.every((word) => from.count() === word)))
+      return undefined;
     const ahead = new Set<string>();
     let counts: SummaryCounts | undefined;
     for (const from of readers) {
@@ -91,7 +92,7 @@ export class SummaryCodec {
   ): Uint8Array {
     const to = this.#writer;
     to.begin();
-    for (const word of [...this.#layout, keys, records, Number(hasForeign), ahead.length]) to.count(word);
+    for (const word of [...this.#layoutHash, keys, records, Number(hasForeign), ahead.length]) to.count(word);
     for (const [key, isAhead] of ahead) {
       to.count(Number(isAhead));
       to.text(key);

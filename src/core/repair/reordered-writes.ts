@@ -7,7 +7,7 @@ import type { Ballot } from '../register/ballot.js';
 import { isInChain } from './conflicts.js';
 
 /** A write that came directly from its coordinator. */
-interface BasedWrite {
+interface WriteWithBaseBallot {
   readonly ballot: Ballot;
   /** The ballot that the write replaced on its coordinator. */
   readonly base: Ballot;
@@ -24,25 +24,28 @@ interface PossibleConflict {
 }
 
 interface KeyHistory {
-  writes: readonly BasedWrite[];
+  writes: readonly WriteWithBaseBallot[];
   conflicts: readonly PossibleConflict[];
 }
 
-/** Forgetting is safe: the conflict then stays in the ledger. */
+/**
+ * The maximum number of keys whose recent writes are tracked. Evicting a key is safe: its possible conflicts just stay
+ * in the conflict ledger.
+ */
 const KEYS_MAX = 1_024;
-const PER_KEY_MAX = 16;
+const HISTORY_PER_KEY_MAX = 16;
 
 export class ReorderedWrites {
-  readonly #keys = new Map<string, KeyHistory>();
+  readonly #historyByKey = new Map<string, KeyHistory>();
 
   has(key: string): boolean {
-    return this.#keys.has(key);
+    return this.#historyByKey.has(key);
   }
 
   /** Records a write, and returns the possible conflicts that it shows to be ordinary overwrites. */
-  addWrite(key: string, write: BasedWrite): PossibleConflict[] {
+  addWrite(key: string, write: WriteWithBaseBallot): PossibleConflict[] {
     const history = this.#historyOf(key);
-    history.writes = [...history.writes, write].slice(-PER_KEY_MAX);
+    history.writes = [...history.writes, write].slice(-HISTORY_PER_KEY_MAX);
     const cleared = history.conflicts.filter((conflict) => isOverwrite(conflict, history.writes));
     history.conflicts = history.conflicts.filter((conflict) => !cleared.includes(conflict));
     return cleared;
@@ -53,22 +56,22 @@ export class ReorderedWrites {
     const history = this.#historyOf(key);
     if (isOverwrite(conflict, history.writes)) return false;
     history.conflicts = [...history.conflicts.filter(({ name }) => name !== conflict.name), conflict].slice(
-      -PER_KEY_MAX,
+      -HISTORY_PER_KEY_MAX,
     );
     return true;
   }
 
   #historyOf(key: string): KeyHistory {
-    let history = this.#keys.get(key);
-    if (history === undefined) this.#keys.set(key, (history = { writes: [], conflicts: [] }));
-    if (this.#keys.size > KEYS_MAX) this.#keys.delete(this.#keys.keys().next().value!);
+    let history = this.#historyByKey.get(key);
+    if (history === undefined) this.#historyByKey.set(key, (history = { writes: [], conflicts: [] }));
+    if (this.#historyByKey.size > KEYS_MAX) this.#historyByKey.delete(this.#historyByKey.keys().next().value!);
     return history;
   }
 }
 
 /** Whether one of the winner's ancestors would have replaced the loser without a conflict, had it arrived in order. */
-function isOverwrite({ loser, writtenAt, winner }: PossibleConflict, writes: readonly BasedWrite[]): boolean {
-  const writesUpTo = (last: Ballot): BasedWrite[] => writes.filter(({ ballot }) => isInChain(ballot, last));
+function isOverwrite({ loser, writtenAt, winner }: PossibleConflict, writes: readonly WriteWithBaseBallot[]): boolean {
+  const writesUpTo = (last: Ballot): WriteWithBaseBallot[] => writes.filter(({ ballot }) => isInChain(ballot, last));
   const ancestors = new Set(writesUpTo(winner));
   for (const { ballot, base, isLww } of ancestors) {
     if (isInChain(loser, base)) return true;

@@ -9,25 +9,25 @@ import type { Micros } from '../register/ballot.js';
 
 export class RepairWatermarks {
   readonly #watermarks: Map<string, Micros>;
-  readonly #comparing = new Map<string, Micros>();
-  #highest: Micros;
+  readonly #pendingWatermarks = new Map<string, Micros>();
+  #highestWatermark: Micros;
 
   /** @param watermarks - the persisted watermarks, by peer id */
   constructor(watermarks: Readonly<Record<string, Micros>> = {}) {
     this.#watermarks = new Map(Object.entries(watermarks));
-    this.#highest = Math.max(0, ...this.#watermarks.values());
+    this.#highestWatermark = Math.max(0, ...this.#watermarks.values());
   }
 
   /** Records the start of a comparison that may skip ballots at or after `youngFrom`. */
   comparisonBegins(peer: string, youngFrom: Micros): void {
-    this.#comparing.set(peer, youngFrom - 1);
-    this.#highest = Math.max(this.#highest, youngFrom - 1);
+    this.#pendingWatermarks.set(peer, youngFrom - 1);
+    this.#highestWatermark = Math.max(this.#highestWatermark, youngFrom - 1);
   }
 
   /** Advances the peer's watermark if the comparison repaired every difference (`complete`). */
   comparisonEnds(peer: string, complete: boolean): void {
-    const mark = this.#comparing.get(peer);
-    this.#comparing.delete(peer);
+    const mark = this.#pendingWatermarks.get(peer);
+    this.#pendingWatermarks.delete(peer);
     if (complete && mark !== undefined) this.#watermarks.set(peer, Math.max(mark, this.#watermarks.get(peer) ?? 0));
   }
 
@@ -36,9 +36,9 @@ export class RepairWatermarks {
    * `from` is exempt. Returns true on a change, which the caller must persist atomically with the write.
    */
   accepted(time: Micros, from: string | null): boolean {
-    if (time > this.#highest) return false;
-    const lowered = lower(this.#watermarks, time - 1, from);
-    lower(this.#comparing, time - 1, from);
+    if (time > this.#highestWatermark) return false;
+    const lowered = lowerWatermarks(this.#watermarks, time - 1, from);
+    lowerWatermarks(this.#pendingWatermarks, time - 1, from);
     return lowered;
   }
 
@@ -57,7 +57,7 @@ export class RepairWatermarks {
   }
 }
 
-function lower(watermarks: Map<string, Micros>, to: Micros, except: string | null): boolean {
+function lowerWatermarks(watermarks: Map<string, Micros>, to: Micros, except: string | null): boolean {
   let changed = false;
   for (const [peer, mark] of watermarks) {
     if (peer === except || mark <= to) continue;

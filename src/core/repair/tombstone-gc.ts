@@ -3,8 +3,8 @@
  * grace period has passed. The node remembers the highest purged ballot (the ballot floor), so that a delayed write
  * cannot resurrect the key.
  */
-import { BALLOT_SUB_MAX, isNone, maxBallot, sameBallot, type Ballot, type Micros } from '../register/ballot.js';
-import { highest, type ReplicaRecord } from '../register/register.js';
+import { BALLOT_SUB_MAX, isNoBallot, maxBallot, sameBallot, type Ballot, type Micros } from '../register/ballot.js';
+import { highestBallotOf, type ReplicaRecord } from '../register/register.js';
 import type { Inspection } from './repair-message.js';
 
 export function inspect({ promised, accepted, state, maxOpTime }: ReplicaRecord): Inspection {
@@ -12,7 +12,11 @@ export function inspect({ promised, accepted, state, maxOpTime }: ReplicaRecord)
 }
 
 /** Returns the ballot to purge if all `count` replicas hold the same tombstone and it is older than `before`. */
-export function collectable(replicas: readonly Inspection[], count: number, before: Micros): Ballot | undefined {
+export function findPurgeableBallot(
+  replicas: readonly Inspection[],
+  count: number,
+  before: Micros,
+): Ballot | undefined {
   const [first] = replicas;
   if (first === undefined || replicas.length < count) return undefined;
   const agree = replicas.every((one) => sameBallot(one.accepted, first.accepted) && isRemovable(one, before));
@@ -23,9 +27,9 @@ export function collectable(replicas: readonly Inspection[], count: number, befo
  * Returns the ballot up to which writes must be rejected once this tombstone is purged, or undefined if the record has
  * changed or cannot be purged yet.
  */
-export function collect(record: ReplicaRecord, accepted: Ballot, before: Micros): Ballot | undefined {
+export function floorAfterPurge(record: ReplicaRecord, accepted: Ballot, before: Micros): Ballot | undefined {
   if (!sameBallot(record.accepted, accepted) || !isRemovable(inspect(record), before)) return undefined;
-  const top = highest(record);
+  const top = highestBallotOf(record);
   // The returned cutoff ballot must also cover the key's operation timestamps, or an old retry could be applied again
   // after the purge (scenario D12).
   return record.maxOpTime > top.time ? { ...top, time: record.maxOpTime, sub: BALLOT_SUB_MAX } : top;
@@ -33,5 +37,5 @@ export function collect(record: ReplicaRecord, accepted: Ballot, before: Micros)
 
 function isRemovable({ promised, accepted, isTombstone, maxOpTime }: Inspection, before: Micros): boolean {
   const top = maxBallot(promised, accepted);
-  return (isTombstone || isNone(accepted)) && !isNone(top) && top.time < before && maxOpTime < before;
+  return (isTombstone || isNoBallot(accepted)) && !isNoBallot(top) && top.time < before && maxOpTime < before;
 }

@@ -8,19 +8,25 @@ import type { ValueReply } from './request.js';
 export const LOCK_QUEUE_SUFFIX = '#lock-queue';
 
 export type StoredValue = Pick<ValueReply, 'value' | 'encoding'>;
-export type ReadStored = (key: string) => Promise<StoredValue>;
+export type StoredValueReader = (key: string) => Promise<StoredValue>;
 
 /** Returns a pattern for the start of an object in the stored format (docs/sdk/values.md): a record's ID and field names. */
-function record(...names: readonly string[]): string {
+function recordPrefixPattern(...names: readonly string[]): string {
   const fields = names.map((name) => String.fromCharCode(0xa0 + name.length) + name);
   return `\xd4r.${String.fromCharCode(0x90 + names.length)}${fields.join('')}`;
 }
 
-const SOME_WAITERS = `(?:[\x91-\x9f]|\xdc..)${record('id', 'ticket', 'expiresAtMs')}`;
-const ONLY_INFERRED = `\x90${record('version', 'expiresAtMs')}`;
-const QUEUE = new RegExp(`^${record('waiters', 'inferred')}(?:${SOME_WAITERS}|${ONLY_INFERRED})`, 's');
+const WAITER_LIST_PATTERN = `(?:[\x91-\x9f]|\xdc..)${recordPrefixPattern('id', 'ticket', 'expiresAtMs')}`;
+const NO_WAITERS_PATTERN = `\x90${recordPrefixPattern('version', 'expiresAtMs')}`;
+const QUEUE_VALUE_PATTERN = new RegExp(
+  `^${recordPrefixPattern('waiters', 'inferred')}(?:${WAITER_LIST_PATTERN}|${NO_WAITERS_PATTERN})`,
+  's',
+);
 const LOCK_FIELDS = ['holder', 'token', 'ttlMs'];
-const LOCK = new RegExp(`^(?:${record(...LOCK_FIELDS)}|${record(...LOCK_FIELDS, 'expiresAtMs')})`, 's');
+const LOCK_VALUE_PATTERN = new RegExp(
+  `^(?:${recordPrefixPattern(...LOCK_FIELDS)}|${recordPrefixPattern(...LOCK_FIELDS, 'expiresAtMs')})`,
+  's',
+);
 const MATCHED_BYTES = 64;
 
 function matches(pattern: RegExp, { value, encoding }: StoredValue): boolean {
@@ -33,16 +39,16 @@ export function mayBeLockQueue(key: string): boolean {
 }
 
 export function isLockQueue(key: string, stored: StoredValue): boolean {
-  return mayBeLockQueue(key) && matches(QUEUE, stored);
+  return mayBeLockQueue(key) && matches(QUEUE_VALUE_PATTERN, stored);
 }
 
 /** Whether the key without its suffix holds a lock. This identifies a deleted queue, which has no value to match. */
-export async function belongsToLock(queueKey: string, read: ReadStored): Promise<boolean> {
-  return matches(LOCK, await read(queueKey.slice(0, -LOCK_QUEUE_SUFFIX.length)));
+export async function belongsToLock(queueKey: string, read: StoredValueReader): Promise<boolean> {
+  return matches(LOCK_VALUE_PATTERN, await read(queueKey.slice(0, -LOCK_QUEUE_SUFFIX.length)));
 }
 
 /** Returns the lock queues among keys that were listed without values. A key that cannot be read is not among them. */
-export async function lockQueuesAmong(keys: readonly string[], read: ReadStored): Promise<ReadonlySet<string>> {
+export async function lockQueuesAmong(keys: readonly string[], read: StoredValueReader): Promise<ReadonlySet<string>> {
   const isQueue = async (key: string): Promise<boolean> => {
     const stored = await read(key);
     return stored.value === null ? belongsToLock(key, read) : isLockQueue(key, stored);

@@ -1,5 +1,5 @@
 /** A node's error replies. Each message states the cause, the effect on the data and the remedy. */
-import { causeOnly } from './nested-failure.js';
+import { extractCause } from './error-cause-extraction.js';
 import type { Ballot } from '../register/ballot.js';
 import { CLOCK_BOUND_MS } from '../defaults.js';
 import type { ErrorCode, ErrorDetails } from '../errors.js';
@@ -10,7 +10,7 @@ import type { ErrorReply, Reply } from './request.js';
 import type { Version } from '../register/version.js';
 import type { CounterFailure } from '../register/counter.js';
 
-export interface Shortfall {
+export interface ReplicaShortfall {
   readonly level: Level;
   readonly required: number;
   readonly received: number;
@@ -27,35 +27,35 @@ function retryableReply(code: ErrorCode, message: string, more?: Partial<ErrorDe
 }
 
 /** Builds a non-retryable error for a request that had no effect. */
-function never(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
+function nonRetryableReply(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
   return refuse({ code, message, definite: true, retryable: false, ...more });
 }
 
-function counts(shortfall: Shortfall | undefined): Partial<ErrorDetails> {
+function shortfallDetails(shortfall: ReplicaShortfall | undefined): Partial<ErrorDetails> {
   if (shortfall === undefined) return {};
   const { required, received, missing } = shortfall;
   return { required, received, missing };
 }
 
-function names(missing: readonly string[]): string {
+function formatNodeNames(missing: readonly string[]): string {
   return missing.length === 0 ? 'unknown' : missing.join(', ');
 }
 
-export function unavailable(shortfall: Shortfall): ErrorReply {
+export function unavailable(shortfall: ReplicaShortfall): ErrorReply {
   const { level, required, received, missing } = shortfall;
   return retryableReply(
     'UNAVAILABLE',
-    `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${names(missing)}. ` +
+    `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${formatNodeNames(missing)}. ` +
       'Nothing was done. Retry when they are back, or ask for a lower level',
-    counts(shortfall),
+    shortfallDetails(shortfall),
   );
 }
 
 /** Builds the error for a read that reaches enough replicas, of which some have no space for the key's value. */
-export function readNeedsSpace({ level, required, received }: Shortfall, full: readonly string[]): ErrorReply {
+export function readNeedsSpace({ level, required, received }: ReplicaShortfall, full: readonly string[]): ErrorReply {
   return retryableReply(
     'UNAVAILABLE',
-    `a read at ${level} needs ${required} replicas that hold this key's value, and the disk is full on ${names(full)}. ` +
+    `a read at ${level} needs ${required} replicas that hold this key's value, and the disk is full on ${formatNodeNames(full)}. ` +
       'Read at QUORUM, or free disk space',
     { required, received: received - full.length, missing: full },
   );
@@ -64,22 +64,22 @@ export function readNeedsSpace({ level, required, received }: Shortfall, full: r
 /**
  * Builds the error for an unreachable majority, if the policy or the kind of write (`isDecided`) requires a majority.
  */
-export function noMajority(policy: string, isDecided: boolean, shortfall: Shortfall): ErrorReply {
+export function noMajority(policy: string, isDecided: boolean, shortfall: ReplicaShortfall): ErrorReply {
   const { required, received, missing } = shortfall;
   const why = isDecided
     ? 'for a write that only a majority can decide (it has a condition or an operation id, or started under PC/EC)'
     : `under ${policy}`;
   return retryableReply(
     'UNAVAILABLE',
-    `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${names(missing)}. ` +
+    `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${formatNodeNames(missing)}. ` +
       'Nothing was done. Try another node, retry when they are back, or read with allowStale',
-    counts(shortfall),
+    shortfallDetails(shortfall),
   );
 }
 
 /** The write was applied, but on fewer replicas than its level requires. */
 export function levelNotMet(
-  { level, required, received, missing }: Shortfall,
+  { level, required, received, missing }: ReplicaShortfall,
   version: Version,
   why = 'some replicas did not answer in time',
 ): ErrorReply {
@@ -87,7 +87,7 @@ export function levelNotMet(
     {
       code: 'LEVEL_NOT_MET',
       message:
-        `the write was applied on ${received} of the ${required} copies that ${level} asks for; missing: ${names(missing)} (${why}). ` +
+        `the write was applied on ${received} of the ${required} copies that ${level} asks for; missing: ${formatNodeNames(missing)} (${why}). ` +
         'It stays applied and readers will see it; do not send it again as a new write',
       definite: false,
       retryable: false,
@@ -99,21 +99,21 @@ export function levelNotMet(
   );
 }
 
-export function outcomeUnknown(why: string, shortfall?: Shortfall): ErrorReply {
+export function outcomeUnknown(why: string, shortfall?: ReplicaShortfall): ErrorReply {
   return refuse({
     code: 'OUTCOME_UNKNOWN',
-    message: `${causeOnly(why)}: the write may have been applied, now or later. Retry with the same operation id, or read the key`,
+    message: `${extractCause(why)}: the write may have been applied, now or later. Retry with the same operation id, or read the key`,
     definite: false,
     retryable: true,
-    ...counts(shortfall),
+    ...shortfallDetails(shortfall),
   });
 }
 
-export function timeout(why: string, shortfall?: Shortfall): ErrorReply {
+export function timeout(why: string, shortfall?: ReplicaShortfall): ErrorReply {
   return retryableReply(
     'TIMEOUT',
     `${why} before the deadline. Nothing was written; retry with a longer timeout`,
-    counts(shortfall),
+    shortfallDetails(shortfall),
   );
 }
 
@@ -121,17 +121,17 @@ export function timeout(why: string, shortfall?: Shortfall): ErrorReply {
  * Turns a definite refusal into OUTCOME_UNKNOWN, because an attempt made before the key was rebalanced may have been
  * applied (docs/protocol.md rule 7f).
  */
-export function afterMove(reply: Reply): Reply {
+export function unknownAfterRebalance(reply: Reply): Reply {
   const isKnown = reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH';
   return isKnown
     ? reply
     : outcomeUnknown(
-        `the key moved to other nodes during the write, and the retry failed: ${causeOnly(reply.error.message)}`,
+        `the key moved to other nodes during the write, and the retry failed: ${extractCause(reply.error.message)}`,
       );
 }
 
 /** Reports a write that missed its deadline: OUTCOME_UNKNOWN if a replica may have accepted it, otherwise TIMEOUT. */
-export function late(mayHaveApplied: boolean, shortfall?: Shortfall): ErrorReply {
+export function deadlineMissed(mayHaveApplied: boolean, shortfall?: ReplicaShortfall): ErrorReply {
   return mayHaveApplied
     ? outcomeUnknown('not enough replicas answered in time', shortfall)
     : timeout('not enough replicas answered', shortfall);
@@ -144,7 +144,7 @@ export function stillLocked(mayHaveApplied: boolean): ErrorReply {
 }
 
 export function tooOld(floor: number): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'TOO_OLD',
     "the operation is older than this key's deduplication window, so it was not sent. Retry it as a new operation",
     { floor },
@@ -152,7 +152,7 @@ export function tooOld(floor: number): ErrorReply {
 }
 
 export function opMismatch(): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'OP_MISMATCH',
     'this operation id was used with another payload or by another user, or was resolved as not applied. ' +
       'Nothing was changed; use one id for one write',
@@ -160,7 +160,7 @@ export function opMismatch(): ErrorReply {
 }
 
 /** The key's state as read by a conditional write whose condition failed. */
-export interface Found {
+export interface ObservedKeyState {
   readonly version: Version;
   readonly existed: boolean;
   readonly receipt: ReceiptShape;
@@ -169,7 +169,7 @@ export interface Found {
   readonly serverMicros: number;
 }
 
-export function conditionFailed(found: Found): ErrorReply {
+export function conditionFailed(found: ObservedKeyState): ErrorReply {
   const message = found.existed
     ? "the key's version differs from the expected one. Nothing was changed; read the key again to get its current version"
     : 'the key has no value. Nothing was changed';
@@ -177,7 +177,7 @@ export function conditionFailed(found: Found): ErrorReply {
 }
 
 /** Describes the skew between two clocks. It names both hosts, since either clock may be the wrong one. */
-export function skewed(who: string, { replica, ahead }: Skew): string {
+export function describeClockSkew(who: string, { replica, ahead }: Skew): string {
   return (
     `the clock of ${who} is ${(ahead / 1e6).toFixed(1)} s ahead of the clock of ${replica} ` +
     `(maximum skew: ${CLOCK_BOUND_MS / 1_000} s)`
@@ -185,25 +185,28 @@ export function skewed(who: string, { replica, ahead }: Skew): string {
 }
 
 export function clockSkew(who: string, skew: Skew): ErrorReply {
-  return retryableReply('CLOCK_SKEW', `${skewed(who, skew)}. Nothing was done; check NTP on both hosts`);
+  return retryableReply('CLOCK_SKEW', `${describeClockSkew(who, skew)}. Nothing was done; check NTP on both hosts`);
 }
 
 export function overloaded(what: string): ErrorReply {
   return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
 }
 
-/** Not retryable, because space rarely returns within a call's timeout. See `isDiskFullError`. */
+/**
+ * Builds the error for a write that full disks prevent. It is not retryable, because space is rarely freed within a
+ * call's timeout. See `isDiskFullError`.
+ */
 export function diskFull(full: readonly string[], required: number, usable: number): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'OVERLOADED',
-    `the disk is full on ${names(full)}: this write needs ${required} replicas with free space, and has ${usable}. ` +
+    `the disk is full on ${formatNodeNames(full)}: this write needs ${required} replicas with free space, and has ${usable}. ` +
       'Nothing was written. Reads and deletes still work; delete data, free disk space or add nodes',
     { required, missing: full },
   );
 }
 
 /** Sheds a request that would time out behind the large values already in flight. */
-export function tooLate(neededMs: number, timeoutMs: number): ErrorReply {
+export function wouldMissDeadline(neededMs: number, timeoutMs: number): ErrorReply {
   return overloaded(
     `this node is busy with large values and needs ${Math.ceil(neededMs)} ms for this request, whose timeout is ` +
       `${Math.floor(timeoutMs)} ms`,
@@ -242,7 +245,7 @@ export function notVoting(why: string): ErrorReply {
 }
 
 export function invalid(message: string): ErrorReply {
-  return never('INVALID_ARGUMENT', `${message}. Nothing was done`);
+  return nonRetryableReply('INVALID_ARGUMENT', `${message}. Nothing was done`);
 }
 
 export function unreadable(why: string): ErrorReply {
@@ -258,20 +261,20 @@ export function reservedKey(): ErrorReply {
  * nodes.
  */
 export function membershipMismatch(): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'CONDITION_FAILED',
     'the client and this node have different membership configurations. Nothing was read',
   );
 }
 
 /** Refuses a scan because too few of the replicas `replicas` can be read, so that their keys could be missing. */
-export function scanIncomplete(replicas: readonly string[], shortfall: Shortfall): ErrorReply {
+export function scanIncomplete(replicas: readonly string[], shortfall: ReplicaShortfall): ErrorReply {
   return retryableReply(
     'UNAVAILABLE',
-    `keys cannot be listed at ${shortfall.level}: ${names(shortfall.missing)} cannot be read, and keys whose replicas ` +
+    `keys cannot be listed at ${shortfall.level}: ${formatNodeNames(shortfall.missing)} cannot be read, and keys whose replicas ` +
       `are ${replicas.join(', ')} could be missing. Nothing was changed; when these nodes are back, continue from the last ` +
       'cursor or start again',
-    counts(shortfall),
+    shortfallDetails(shortfall),
   );
 }
 
@@ -284,7 +287,7 @@ const SCAN_UNSUPPORTED =
  * and unary gRPC callers know the refusal by its code.
  */
 export function scanUnsupported(): ErrorReply {
-  return never('CONDITION_FAILED', SCAN_UNSUPPORTED, { reason: 'scan-unsupported' });
+  return nonRetryableReply('CONDITION_FAILED', SCAN_UNSUPPORTED, { reason: 'scan-unsupported' });
 }
 
 const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, string]>> = {
@@ -301,7 +304,7 @@ const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, str
 };
 
 export function counterError(failure: CounterFailure): ErrorDetails {
-  return { ...never(...COUNTER_PROBLEMS[failure]).error, incrementFailure: failure };
+  return { ...nonRetryableReply(...COUNTER_PROBLEMS[failure]).error, incrementFailure: failure };
 }
 
 /**
@@ -322,25 +325,25 @@ const INCREMENT_UNSUPPORTED =
 
 /** Refuses an increment during a rolling upgrade. The SDK then falls back to compare-and-set. */
 export function incrementUnsupported(): ErrorReply {
-  return never('UNAVAILABLE', INCREMENT_UNSUPPORTED, { reason: 'increment-unsupported' });
+  return nonRetryableReply('UNAVAILABLE', INCREMENT_UNSUPPORTED, { reason: 'increment-unsupported' });
 }
 
 export function computedWritesUnsupported(): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'UNAVAILABLE',
     'increment and keepExpiry in a transaction need nodes of release 0.4.0 or later, and no such replica is reachable. Nothing was done; finish the upgrade, or read the key and put it',
   );
 }
 
 export function transactionsUnsupported(): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'UNAVAILABLE',
     'this node runs a release without transactions. Nothing was done; upgrade every node, then run "fulcrum transactions --enable"',
   );
 }
 
 export function transactionsDisabled(): ErrorReply {
-  return never(
+  return nonRetryableReply(
     'UNAVAILABLE',
     'transactions are not enabled on this cluster, because it has run an older release. Nothing was done; ' +
       'upgrade every node, then run "fulcrum transactions --enable", which ends rollback',

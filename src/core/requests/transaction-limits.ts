@@ -1,5 +1,5 @@
 /** Validates a transaction, in the client and again in the node before anything is locked. */
-import { isReserved } from '../idempotency/idempotency-record.js';
+import { isReservedKey } from '../idempotency/idempotency-record.js';
 import { countedBytes, isTtl, keyProblem } from '../limits/key-value-limits.js';
 import { incrementProblem, isAddition } from '../register/counter.js';
 import { KEEP_EXPIRY } from '../register/operation.js';
@@ -34,7 +34,7 @@ export function valuesProblem(what: 'transaction' | 'snapshot', bytes: number): 
 function itemProblem({ key, write }: TransactionItem, before: TransactionItem | undefined): string | undefined {
   const problem = keyProblem(key);
   if (problem !== undefined) return problem;
-  if (isReserved(key)) return 'keys that begin with the character U+0000 are reserved for cluster metadata';
+  if (isReservedKey(key)) return 'keys that begin with the character U+0000 are reserved for cluster metadata';
   if (before !== undefined && before.key >= key) return `the key ${JSON.stringify(key)} is repeated or out of order`;
   if (isAddition(write)) {
     const invalid = incrementProblem(write);

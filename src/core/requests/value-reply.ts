@@ -14,11 +14,15 @@ interface RecordRead extends Pick<ReplicaRecord, 'accepted' | 'state'> {
 }
 
 /** Returns the full state if it was requested and has a value. */
-function stateIf(fullState: true | undefined, value: Uint8Array | null, state: State | null): State | undefined {
+function stateIfRequested(
+  fullState: true | undefined,
+  value: Uint8Array | null,
+  state: State | null,
+): State | undefined {
   return fullState === true && value !== null ? state! : undefined;
 }
 
-function expiryIf(value: Uint8Array | null, state: State | null): Micros | undefined {
+function expiryOfValue(value: Uint8Array | null, state: State | null): Micros | undefined {
   return value === null || state!.expiresAt === 0 ? undefined : state!.expiresAt;
 }
 
@@ -40,8 +44,8 @@ export function valueReply(
     accepted,
     unchanged: isKnown ? (value === null ? 'absent' : 'found') : undefined,
     behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,
-    expiresAt: expiryIf(value, state),
-    state: stateIf(fullState, value, state),
+    expiresAt: expiryOfValue(value, state),
+    state: stateIfRequested(fullState, value, state),
     receipt,
     serverMicros,
   };

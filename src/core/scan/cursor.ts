@@ -7,7 +7,7 @@
 import { hashText } from '../util/hash.js';
 import type { KeyRange } from './key-range.js';
 import { LEVELS, type Level } from '../level.js';
-import { splitMac, type Sealed } from './mac.js';
+import { splitMac, type PayloadWithMac } from './mac.js';
 
 const VERSION = 1;
 const HEAD_BYTES = 6;
@@ -35,13 +35,15 @@ export function encodeCursor({ level, fingerprint, reverse, position }: Cursor):
 }
 
 /** Splits a cursor into payload and MAC. On failure, returns a message fragment that follows "the cursor". */
-export function openCursor(bytes: Uint8Array | undefined): Sealed | string {
-  if (bytes === undefined || bytes.length === 0) return NOT_OURS;
+export function splitCursorMac(bytes: Uint8Array | undefined): PayloadWithMac | string {
+  if (bytes === undefined || bytes.length === 0) return FOREIGN_CURSOR_MESSAGE;
   if (bytes[0]! > VERSION) {
     return `was made by a later version of the SDK (cursor version ${bytes[0]}, supported up to ${VERSION}): upgrade this SDK, or start without a cursor`;
   }
   const sealed = splitMac(bytes);
-  return bytes[0] !== VERSION || sealed === undefined || sealed.encoded.length <= HEAD_BYTES ? NOT_OURS : sealed;
+  return bytes[0] !== VERSION || sealed === undefined || sealed.encoded.length <= HEAD_BYTES
+    ? FOREIGN_CURSOR_MESSAGE
+    : sealed;
 }
 
 /** Decodes a payload whose MAC has been verified. Returns undefined if it is malformed. */
@@ -58,4 +60,5 @@ export function rangeFingerprint({ from, to, reverse }: KeyRange): number {
   return hashText(JSON.stringify([from, to, reverse]));
 }
 
-const NOT_OURS = "was not issued by this SDK: pass the previous page's nextCursor unchanged, or start without a cursor";
+const FOREIGN_CURSOR_MESSAGE =
+  "was not issued by this SDK: pass the previous page's nextCursor unchanged, or start without a cursor";

@@ -2,7 +2,15 @@
  * Remembers long runs of deleted keys, so that later scans can skip them (docs/protocol.md rule 22d). A span may be
  * skipped only if the same replicas confirm that no key in it has received a value since they listed it.
  */
-import { compareEnds, compareIn, compareKeys, keyAfter, restAfter, upTo, type KeyRange } from './key-range.js';
+import {
+  compareEnds,
+  compareInScanOrder,
+  compareKeys,
+  keyAfter,
+  rangeAfterKey,
+  rangeThroughKey,
+  type KeyRange,
+} from './key-range.js';
 import type { MergedRow } from './range-merge.js';
 import type { CreatedBounds, CreationMark } from './range-rows.js';
 
@@ -37,7 +45,7 @@ export class DeletedSpans {
     let best: DeletedSpan | undefined;
     for (const span of this.#spans) {
       if (span.signature !== signature || span.reverse !== range.reverse || !coversStart(span, range)) continue;
-      if (best === undefined || compareIn(range, endOf(span), endOf(best)) > 0) best = span;
+      if (best === undefined || compareInScanOrder(range, endOf(span), endOf(best)) > 0) best = span;
     }
     return best;
   }
@@ -49,11 +57,11 @@ export class DeletedSpans {
       for (end = start; end < rows.length && isUnanimousTombstone(rows[end]!);) end += 1;
       const before = start === 0 ? skipped : undefined;
       if (before === undefined && end - start < SPAN_TOMBSTONES_MIN) continue;
-      const first = before ?? (start === 0 ? range : restAfter(range, rows[start - 1]!.row.key));
-      const bounds = end === start ? first : upTo(first, rows[end - 1]!.row.key);
+      const first = before ?? (start === 0 ? range : rangeAfterKey(range, rows[start - 1]!.row.key));
+      const bounds = end === start ? first : rangeThroughKey(first, rows[end - 1]!.row.key);
       let span: DeletedSpan = { from: bounds.from, to: bounds.to, reverse: range.reverse, signature, marks };
       // Join two spans under the older marks, which are valid for both.
-      if (start === 0 && previous?.signature === signature && previous !== skipped) span = joined(previous, span);
+      if (start === 0 && previous?.signature === signature && previous !== skipped) span = joinSpans(previous, span);
       this.#add(span);
       last = end === rows.length ? span : undefined;
     }
@@ -95,7 +103,7 @@ function endOf({ from, to, reverse }: DeletedSpan): string {
   return reverse ? from : to;
 }
 
-function joined(first: DeletedSpan, second: DeletedSpan): DeletedSpan {
+function joinSpans(first: DeletedSpan, second: DeletedSpan): DeletedSpan {
   return first.reverse ? { ...first, from: second.from } : { ...first, to: second.to };
 }
 

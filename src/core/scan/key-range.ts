@@ -52,24 +52,24 @@ export function endOfPrefix(prefix: string): string {
 }
 
 /** Returns the intersection of two ranges, with the direction of the first. */
-export function narrowed(range: KeyRange, other: { readonly from: string; readonly to: string }): KeyRange {
+export function intersectRanges(range: KeyRange, other: { readonly from: string; readonly to: string }): KeyRange {
   const from = compareKeys(range.from, other.from) < 0 ? other.from : range.from;
   return { from, to: lowerEnd(range.to, other.to), reverse: range.reverse };
 }
 
 /** Returns the part of a range that remains after the key `through`. */
-export function restAfter(range: KeyRange, through: string): KeyRange {
+export function rangeAfterKey(range: KeyRange, through: string): KeyRange {
   return range.reverse ? { ...range, to: through } : { ...range, from: keyAfter(through) };
 }
 
 /** Returns the part of a range up to and including the key `through`, in scan order. */
-export function upTo(range: KeyRange, through: string): KeyRange {
+export function rangeThroughKey(range: KeyRange, through: string): KeyRange {
   return range.reverse ? { ...range, from: through } : { ...range, to: keyAfter(through) };
 }
 
 /** Removes the reserved key space from a range. Returns undefined if the result is empty. */
 export function publicRange(range: KeyRange): KeyRange | undefined {
-  const open = narrowed(range, { from: FIRST_KEY, to: '' });
+  const open = intersectRanges(range, { from: FIRST_KEY, to: '' });
   return open.to !== '' && compareKeys(open.from, open.to) >= 0 ? undefined : open;
 }
 
@@ -78,7 +78,7 @@ export function isInRange(key: string, { from, to }: { readonly from: string; re
 }
 
 /** Compares two keys in the order of a range. */
-export function compareIn({ reverse }: KeyRange, a: string, b: string): number {
+export function compareInScanOrder({ reverse }: KeyRange, a: string, b: string): number {
   return reverse ? compareKeys(b, a) : compareKeys(a, b);
 }
 
@@ -113,12 +113,12 @@ export function compareKeys(a: string, b: string): number {
   for (let i = 0; i < length; i += 1) {
     const unitOfA = a.charCodeAt(i);
     const unitOfB = b.charCodeAt(i);
-    if (unitOfA !== unitOfB) return rank(unitOfA) - rank(unitOfB);
+    if (unitOfA !== unitOfB) return codeUnitSortRank(unitOfA) - codeUnitSortRank(unitOfB);
   }
   return a.length - b.length;
 }
 
 /** Sorts surrogates last, since they encode the code points above U+FFFF. */
-function rank(unit: number): number {
+function codeUnitSortRank(unit: number): number {
   return unit >= 0xd800 && unit <= 0xdfff ? unit + 0x1_0000 : unit;
 }

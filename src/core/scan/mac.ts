@@ -2,7 +2,7 @@
 export const MAC_BYTES = 16;
 
 /** A payload and its MAC. */
-export interface Sealed {
+export interface PayloadWithMac {
   readonly encoded: Uint8Array;
   readonly mac: Uint8Array;
 }
@@ -23,7 +23,7 @@ export function joinMac(encoded: Uint8Array, mac: Uint8Array): Uint8Array {
 }
 
 /** Splits off the trailing MAC. Returns undefined if the input is too short. */
-export function splitMac(bytes: Uint8Array): Sealed | undefined {
+export function splitMac(bytes: Uint8Array): PayloadWithMac | undefined {
   const end = bytes.length - MAC_BYTES;
   return end > 0 ? { encoded: bytes.subarray(0, end), mac: bytes.subarray(end) } : undefined;
 }

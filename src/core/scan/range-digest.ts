@@ -2,16 +2,16 @@
 import { hashText } from '../util/hash.js';
 import type { RangeRow } from './range-rows.js';
 
-const WORD = 2 ** 32;
+const UINT32_RANGE = 2 ** 32;
 
 /** Two independently seeded 32-bit hashes. */
-type Lanes = [low: number, high: number];
-const SEEDS: Lanes = [0x2f6b_1c35, 0x71a9_40d3];
+type HashPair = [low: number, high: number];
+const SEEDS: HashPair = [0x2f6b_1c35, 0x71a9_40d3];
 
 /** Returns a 64-bit hash of the rows' keys, ballots and statuses. Equal ballots imply equal states (rule 5). */
 export function digestOf(rows: readonly RangeRow[]): Uint32Array {
   // A few processes wrote all the rows, so each incarnation is hashed only once.
-  const writers = new Map<string, Lanes>();
+  const writers = new Map<string, HashPair>();
   let [low, high] = SEEDS;
   for (const { key, accepted, status } of rows) {
     const { time, sub, incarnation } = accepted;
@@ -19,9 +19,9 @@ export function digestOf(rows: readonly RangeRow[]): Uint32Array {
     if (writer === undefined)
       writers.set(incarnation, (writer = [hashText(incarnation, SEEDS[0]), hashText(incarnation, SEEDS[1])]));
     // The upper word of a time has 21 bits, which leaves the top bit for the status.
-    const upper = Math.floor(time / WORD) | (status === 'expired' ? 1 << 31 : 0);
-    low = hashText(key, mixed(mixed(mixed(mixed(low, time | 0), upper), sub | 0), writer[0] | 0)) | 0;
-    high = hashText(key, mixed(mixed(mixed(mixed(high, writer[1] | 0), sub | 0), upper), time | 0)) | 0;
+    const upper = Math.floor(time / UINT32_RANGE) | (status === 'expired' ? 1 << 31 : 0);
+    low = hashText(key, mixWord(mixWord(mixWord(mixWord(low, time | 0), upper), sub | 0), writer[0] | 0)) | 0;
+    high = hashText(key, mixWord(mixWord(mixWord(mixWord(high, writer[1] | 0), sub | 0), upper), time | 0)) | 0;
   }
   return Uint32Array.of(low, high);
 }
@@ -31,7 +31,7 @@ export function sameDigest(a: Uint32Array, b: Uint32Array): boolean {
 }
 
 /** Mixes a word into a hash with MurmurHash3's finalizer. */
-function mixed(hash: number, word: number): number {
+function mixWord(hash: number, word: number): number {
   let h = hash ^ word;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);

@@ -4,7 +4,7 @@
  */
 import { countBits, requiredReplicas, type Level } from '../level.js';
 import { compareBallots } from '../register/ballot.js';
-import { compareIn, type KeyRange } from './key-range.js';
+import { compareInScanOrder, type KeyRange } from './key-range.js';
 import type { RangeRow, RowContent, RowStatus } from './range-rows.js';
 
 /** One replica's rows, which are complete up to and including `through`. */
@@ -52,7 +52,8 @@ export function mergeListings(listings: readonly Listing[], rules: MergeRules): 
   const rows: MergedRow[] = [];
   for (;;) {
     const key = smallestKey(listings, next, range);
-    if (key === undefined || (through !== null && compareIn(range, key, through) > 0)) return { rows, through };
+    if (key === undefined || (through !== null && compareInScanOrder(range, key, through) > 0))
+      return { rows, through };
     const merged = takeKey(listings, next, key, rules);
     if (merged !== undefined) rows.push(merged);
   }
@@ -83,7 +84,7 @@ function mergeIdentical(listings: readonly Listing[], { level, replicasOf }: Mer
 function commonEnd(listings: readonly Listing[], range: KeyRange): string | null {
   let end: string | null = null;
   for (const { through } of listings)
-    if (through !== null && (end === null || compareIn(range, through, end) < 0)) end = through;
+    if (through !== null && (end === null || compareInScanOrder(range, through, end) < 0)) end = through;
   return end;
 }
 
@@ -91,7 +92,11 @@ function smallestKey(listings: readonly Listing[], next: readonly number[], rang
   let smallest: string | undefined;
   for (let i = 0; i < listings.length; i += 1) {
     const key = listings[i]!.rows[next[i]!]?.key;
-    if (key !== undefined && key !== smallest && (smallest === undefined || compareIn(range, key, smallest) < 0))
+    if (
+      key !== undefined &&
+      key !== smallest &&
+      (smallest === undefined || compareInScanOrder(range, key, smallest) < 0)
+    )
       smallest = key;
   }
   return smallest;

@@ -74,9 +74,15 @@ export interface RangeReply {
   readonly digest: Uint32Array | null;
   /** The last key examined; null at the end of the range. */
   readonly through: string | null;
-  /** Taken before the rows were read, so any creation that the rows do not show comes after it. */
+  /**
+   * The replica's position in its sequence of created keys, noted before the rows were read. Any new key that the rows
+   * lack was therefore created after this position.
+   */
   readonly mark: CreationMark;
-  /** False if the replica no longer remembers back to the mark of the message's `check`. */
+  /**
+   * False if the replica could not run the request's `check`, because its history of created keys no longer reaches
+   * back to `check.since`.
+   */
   readonly isChecked: boolean;
   /** The keys that `check` found, or null if there are none. */
   readonly created: CreatedBounds | null;

@@ -7,7 +7,7 @@
  * Every other key becomes a candidate, which a read at the requested level can confirm.
  */
 import { sameBallot, type Ballot } from '../register/ballot.js';
-import { compareIn, type KeyPage, type KeyRange } from './key-range.js';
+import { compareInScanOrder, type KeyPage, type KeyRange } from './key-range.js';
 import { majority, requiredReplicas, type Level } from '../level.js';
 
 export interface Candidate {
@@ -21,15 +21,15 @@ export interface ScanMergeOptions {
   readonly deleted?: boolean | undefined;
 }
 
-interface Listed {
+interface ListedKey {
   readonly key: string;
   /** The tombstone's ballot; null if the key has a value. */
   readonly deleted: Ballot | null;
 }
 
 /** One replica's current page and read position. */
-class List {
-  entries: readonly Listed[] = [];
+class ReplicaListing {
+  entries: readonly ListedKey[] = [];
   next = 0;
   /** The last key examined on the replica; undefined before the first page, null at the end of the range. */
   through: string | null | undefined;
@@ -38,7 +38,7 @@ class List {
   /** True if the listed keys may have no value. */
   isDoubtful = false;
 
-  get first(): Listed | undefined {
+  get first(): ListedKey | undefined {
     return this.entries[this.next];
   }
 
@@ -50,8 +50,8 @@ class List {
 export class ScanMerge {
   readonly #range: KeyRange;
   readonly #replicasOf: (key: string) => readonly string[];
-  readonly #lists: ReadonlyMap<string, List>;
-  #through: string | undefined;
+  readonly #listingByNode: ReadonlyMap<string, ReplicaListing>;
+  #lastMergedKey: string | undefined;
 
   readonly #includesDeleted: boolean;
 
@@ -64,23 +64,23 @@ export class ScanMerge {
     this.#includesDeleted = deleted;
     this.#range = range;
     this.#replicasOf = replicasOf;
-    this.#lists = new Map(nodes.map((node) => [node, new List()]));
+    this.#listingByNode = new Map(nodes.map((node) => [node, new ReplicaListing()]));
   }
 
   /** The last key returned or skipped, if any. */
   get through(): string | undefined {
-    return this.#through;
+    return this.#lastMergedKey;
   }
 
   /** Whether the merge has reached the end of the range. */
   get isDone(): boolean {
-    return this.awaitingPage.length === 0 && this.#smallest() === undefined;
+    return this.awaitingPage.length === 0 && this.#smallestKey() === undefined;
   }
 
   /** The replicas whose next page is needed before the merge can continue. */
   get awaitingPage(): readonly string[] {
     const awaitingPage: string[] = [];
-    for (const [node, list] of this.#lists) {
+    for (const [node, list] of this.#listingByNode) {
       if (!list.isAtEnd && list.first === undefined) awaitingPage.push(node);
     }
     return awaitingPage;
@@ -88,8 +88,8 @@ export class ScanMerge {
 
   /** Supplies a replica's next page, which must start after `throughOf(node)`. */
   add(node: string, page: KeyPage): void {
-    const list = this.#lists.get(node)!;
-    list.entries = this.#interleaved(page);
+    const list = this.#listingByNode.get(node)!;
+    list.entries = this.#mergeKeysAndTombstones(page);
     list.next = 0;
     list.through = page.through;
     list.isDoubtful = page.doubtful === true;
@@ -97,48 +97,48 @@ export class ScanMerge {
 
   /** The key up to which a replica was read. */
   throughOf(node: string): string | undefined {
-    return this.#lists.get(node)!.through ?? undefined;
+    return this.#listingByNode.get(node)!.through ?? undefined;
   }
 
   /** Marks a replica as failed. The keys that it has already listed are still used. */
   lose(node: string): void {
-    this.#lists.get(node)!.isLost = true;
+    this.#listingByNode.get(node)!.isLost = true;
   }
 
   /** Returns the next candidate, or undefined if the merge is done or needs another page. */
   next(): Candidate | undefined {
-    const bound = this.#bound();
-    for (let key = this.#smallest(); key !== undefined && this.#isWithin(key, bound); key = this.#smallest()) {
-      this.#through = key;
+    const bound = this.#commonListingEnd();
+    for (let key = this.#smallestKey(); key !== undefined && this.#isWithin(key, bound); key = this.#smallestKey()) {
+      this.#lastMergedKey = key;
       const candidate = this.#take(key);
       if (candidate !== undefined) return candidate;
     }
-    if (typeof bound === 'string') this.#through = bound;
+    if (typeof bound === 'string') this.#lastMergedKey = bound;
     return undefined;
   }
 
   /**
    * Returns the key up to which all replicas are listed; undefined if one has not started, null if all have finished.
    */
-  #bound(): string | null | undefined {
+  #commonListingEnd(): string | null | undefined {
     let bound: string | null = null;
-    for (const list of this.#lists.values()) {
+    for (const list of this.#listingByNode.values()) {
       if (list.isAtEnd) continue;
       if (list.through == null) return undefined;
-      if (bound === null || compareIn(this.#range, list.through, bound) < 0) bound = list.through;
+      if (bound === null || compareInScanOrder(this.#range, list.through, bound) < 0) bound = list.through;
     }
     return bound;
   }
 
   #isWithin(key: string, bound: string | null | undefined): boolean {
     if (bound === undefined) return false;
-    return bound === null || compareIn(this.#range, key, bound) <= 0;
+    return bound === null || compareInScanOrder(this.#range, key, bound) <= 0;
   }
 
-  #smallest(): string | undefined {
+  #smallestKey(): string | undefined {
     let smallest: string | undefined;
-    for (const { first } of this.#lists.values()) {
-      if (first !== undefined && (smallest === undefined || compareIn(this.#range, first.key, smallest) < 0))
+    for (const { first } of this.#listingByNode.values()) {
+      if (first !== undefined && (smallest === undefined || compareInScanOrder(this.#range, first.key, smallest) < 0))
         smallest = first.key;
     }
     return smallest;
@@ -155,7 +155,7 @@ export class ScanMerge {
     let values = 0;
     let replicaValues = 0;
     let isDoubtful = false;
-    for (const [node, list] of this.#lists) {
+    for (const [node, list] of this.#listingByNode) {
       if (list.first?.key !== key) continue;
       const { deleted } = list.first;
       list.next += 1;
@@ -170,11 +170,11 @@ export class ScanMerge {
     return { key, isConfirmed: replicaValues >= needed && tombstones.length === 0 && !isDoubtful };
   }
 
-  #interleaved({ keys, deleted }: KeyPage): Listed[] {
-    const listed: Listed[] = [];
+  #mergeKeysAndTombstones({ keys, deleted }: KeyPage): ListedKey[] {
+    const listed: ListedKey[] = [];
     let next = 0;
     for (const key of keys) {
-      for (; next < deleted.length && compareIn(this.#range, deleted[next]!.key, key) < 0; next += 1) {
+      for (; next < deleted.length && compareInScanOrder(this.#range, deleted[next]!.key, key) < 0; next += 1) {
         listed.push({ key: deleted[next]!.key, deleted: deleted[next]!.accepted });
       }
       listed.push({ key, deleted: null });
@@ -192,7 +192,7 @@ function holdsMajority(tombstones: readonly Ballot[], needed: number): boolean {
  * Returns a replica set with fewer responsive nodes than the level requires, so that the scan could miss its keys.
  * Returns undefined if every set is covered.
  */
-export function uncovered(
+export function findUncoveredReplicaSet(
   replicaSets: readonly (readonly string[])[],
   lost: ReadonlySet<string>,
   level: Level,

@@ -1,6 +1,6 @@
 /**
- * A set of keys that can be listed in order. `add` only appends the key to a queue, and the queue is sorted in when a
- * range is needed, so writes pay almost nothing if nobody scans.
+ * A set of keys that can be listed in order. `add` only appends the key to a queue. Queued keys are inserted into the
+ * sorted list when a range is requested, so writes cost almost nothing unless there are scans.
  */
 import { compareKeys, type KeyRange } from './key-range.js';
 
@@ -8,31 +8,32 @@ import { compareKeys, type KeyRange } from './key-range.js';
 const CHUNK_KEYS_MAX = 256;
 
 export class SortedKeys {
-  /** Sorted, disjoint and never empty. */
+  /** The sorted list of keys, split into non-empty chunks that do not overlap. */
   readonly #chunks: string[][] = [];
-  #queue: string[] = [];
-  #next = 0;
+  #unsortedKeys: string[] = [];
+  #nextUnsortedIndex = 0;
 
   /** The number of keys that `sort` has yet to process. */
   get unsorted(): number {
-    return this.#queue.length - this.#next;
+    return this.#unsortedKeys.length - this.#nextUnsortedIndex;
   }
 
   add(key: string): void {
-    this.#queue.push(key);
+    this.#unsortedKeys.push(key);
   }
 
-  /** Sorts in up to `count` queued keys. */
+  /** Moves up to `count` keys from the queue into the sorted list. */
   sort(count: number): void {
     if (this.unsorted === 0) return;
-    const end = Math.min(this.#queue.length, this.#next + count);
-    for (; this.#next < end; this.#next += 1) this.insert(this.#queue[this.#next]!);
+    const end = Math.min(this.#unsortedKeys.length, this.#nextUnsortedIndex + count);
+    for (; this.#nextUnsortedIndex < end; this.#nextUnsortedIndex += 1)
+      this.insert(this.#unsortedKeys[this.#nextUnsortedIndex]!);
     if (this.unsorted > 0) return;
-    this.#queue = [];
-    this.#next = 0;
+    this.#unsortedKeys = [];
+    this.#nextUnsortedIndex = 0;
   }
 
-  /** Returns the first `limit` keys of the range in scan order. Sorts in all queued keys first. */
+  /** Returns the first `limit` keys of the range in scan order, after moving all queued keys into the sorted list. */
   within(range: KeyRange, limit: number): string[] {
     this.sort(Infinity);
     const chunks = this.#chunks;
@@ -52,7 +53,9 @@ export class SortedKeys {
     return found;
   }
 
-  /** Sorts a key in at once. Returns false if it was already sorted in. */
+  /**
+   * Inserts a key directly into the sorted list, bypassing the queue. Returns false if the list already has the key.
+   */
   insert(key: string): boolean {
     // A scan inserts its keys in ascending order, which needs no search.
     const highest = this.#chunks.at(-1)?.at(-1);

@@ -7,7 +7,7 @@
  * that only a minority held. The record must also have the seen version, a version created later, or the seen version
  * in its window. Otherwise it counts as behind, which may cause a needless wait but never a stale read.
  */
-import { compareBallots, isNone, type Ballot } from '../register/ballot.js';
+import { compareBallots, isNoBallot, type Ballot } from '../register/ballot.js';
 import type { ReplicaRecord } from '../register/register.js';
 import { NO_VERSION, sameVersion, type Version } from '../register/version.js';
 
@@ -25,19 +25,19 @@ export function satisfiesSession(
   { accepted, state }: Pick<ReplicaRecord, 'accepted' | 'state'>,
   seen: SeenState,
 ): boolean {
-  if (state === null || isNone(accepted)) return false;
+  if (state === null || isNoBallot(accepted)) return false;
   const order = compareBallots(accepted, seen.accepted);
   if (order <= 0) return order === 0;
   const { version } = seen;
   if (sameVersion(version, NO_VERSION) || sameVersion(state.version, version)) return true;
-  return isCreatedAbove(state.version, seen.accepted) || state.window.names(version);
+  return isCreatedAfterBallot(state.version, seen.accepted) || state.window.names(version);
 }
 
 /**
  * Whether the version was certainly created after the ballot. Returns false for two processes in the same microsecond,
  * because a version lacks the node id that breaks the tie.
  */
-export function isCreatedAbove(version: Version, ballot: Ballot): boolean {
+export function isCreatedAfterBallot(version: Version, ballot: Ballot): boolean {
   if (version.time !== ballot.time) return version.time > ballot.time;
   return version.incarnation === ballot.incarnation && version.sub > ballot.sub;
 }

@@ -6,7 +6,7 @@
  *   process: name length 1 | name, UTF-8 | incarnation 8
  *   key: hash 8 | time 8 | process index 2 | sub 4 | flags 1 | version 22, if flagged
  */
-import { isWellFormed, sameProcess, type Ballot, type ProcessId } from '../register/ballot.js';
+import { isWellFormedBallot, sameProcess, type Ballot, type ProcessId } from '../register/ballot.js';
 import type { SeenState } from './seen-state.js';
 import { hashText } from '../util/hash.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../register/version.js';
@@ -23,11 +23,11 @@ export interface SeenKeyState extends SeenState {
 export type KeyHash = number;
 
 const ABSENT = 1;
-const NAMELESS = 2;
-const APART = 4;
-const FLAGS = ABSENT | NAMELESS | APART;
+const HAS_NO_VERSION = 2;
+const EXPLICIT_VERSION = 4;
+const KNOWN_FLAGS = ABSENT | HAS_NO_VERSION | EXPLICIT_VERSION;
 const VERSION_BYTES = 22;
-const KEY_BYTES = 23;
+const KEY_ENTRY_BYTES = 23;
 const SECOND_SEED = 0x5e55;
 
 export function hashOfKey(key: string): KeyHash {
@@ -37,12 +37,12 @@ export function hashOfKey(key: string): KeyHash {
 /** Encodes a session token without its MAC. */
 export function encodeSeenStates(seenStates: ReadonlyMap<KeyHash, SeenKeyState>): Uint8Array {
   const processes: ProcessId[] = [];
-  const indexes = [...seenStates.values()].map(({ accepted }) => indexOf(accepted, processes));
+  const indexes = [...seenStates.values()].map(({ accepted }) => findOrAddProcess(accepted, processes));
   const names = processes.map(({ node }) => new TextEncoder().encode(node));
   const head = names.reduce((bytes, name) => bytes + 1 + name.length + 8, 1 + 2);
-  const apart = [...seenStates.values()].filter((seenState) => (flagsOf(seenState) & APART) !== 0).length;
-  const bytes = new Uint8Array(head + 4 + seenStates.size * KEY_BYTES + apart * VERSION_BYTES);
-  const out = new Fields(bytes);
+  const apart = [...seenStates.values()].filter((seenState) => (flagsOf(seenState) & EXPLICIT_VERSION) !== 0).length;
+  const bytes = new Uint8Array(head + 4 + seenStates.size * KEY_ENTRY_BYTES + apart * VERSION_BYTES);
+  const out = new BinaryCursor(bytes);
   out.uint8(SESSION_TOKEN_VERSION);
   out.uint16(processes.length);
   for (const [index, { incarnation }] of processes.entries()) {
@@ -62,7 +62,7 @@ export function encodeSeenStates(seenStates: ReadonlyMap<KeyHash, SeenKeyState>)
 /** Decodes a token whose MAC has been verified. Returns undefined if it is malformed. */
 export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState> | undefined {
   try {
-    const from = new Fields(encoded);
+    const from = new BinaryCursor(encoded);
     from.takeUint8();
     const processes: ProcessId[] = [];
     for (let left = from.takeUint16(); left > 0; left -= 1) {
@@ -72,7 +72,7 @@ export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState
     const seenStates = new Map<KeyHash, SeenKeyState>();
     for (let left = from.takeUint32(); left > 0; left -= 1) {
       const [hash, seenState] = readSeenState(from, processes);
-      if (!isWellFormed(seenState.accepted)) return undefined;
+      if (!isWellFormedBallot(seenState.accepted)) return undefined;
       seenStates.set(hash, seenState);
     }
     return from.isAtEnd ? seenStates : undefined;
@@ -81,7 +81,7 @@ export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState
   }
 }
 
-function indexOf(accepted: Ballot, processes: ProcessId[]): number {
+function findOrAddProcess(accepted: Ballot, processes: ProcessId[]): number {
   const known = processes.findIndex((process) => sameProcess(process, accepted));
   if (known >= 0) return known;
   return processes.push({ node: accepted.node, incarnation: accepted.incarnation }) - 1;
@@ -89,11 +89,11 @@ function indexOf(accepted: Ballot, processes: ProcessId[]): number {
 
 function flagsOf({ accepted, version, absent }: SeenKeyState): number {
   const flags = absent ? ABSENT : 0;
-  if (sameVersion(version, NO_VERSION)) return flags | NAMELESS;
-  return sameVersion(version, versionOf(accepted, 0)) ? flags : flags | APART;
+  if (sameVersion(version, NO_VERSION)) return flags | HAS_NO_VERSION;
+  return sameVersion(version, versionOf(accepted, 0)) ? flags : flags | EXPLICIT_VERSION;
 }
 
-function writeSeenState(out: Fields, hash: KeyHash, seenState: SeenKeyState, process: number): void {
+function writeSeenState(out: BinaryCursor, hash: KeyHash, seenState: SeenKeyState, process: number): void {
   const { accepted, version } = seenState;
   out.float64(hash);
   out.float64(accepted.time);
@@ -101,35 +101,35 @@ function writeSeenState(out: Fields, hash: KeyHash, seenState: SeenKeyState, pro
   out.uint32(accepted.sub);
   const flags = flagsOf(seenState);
   out.uint8(flags);
-  if ((flags & APART) === 0) return;
+  if ((flags & EXPLICIT_VERSION) === 0) return;
   out.float64(version.time);
   out.incarnation(version.incarnation);
   out.uint32(version.sub);
   out.uint16(version.index);
 }
 
-function readSeenState(from: Fields, processes: readonly ProcessId[]): [KeyHash, SeenKeyState] {
+function readSeenState(from: BinaryCursor, processes: readonly ProcessId[]): [KeyHash, SeenKeyState] {
   const hash = from.takeFloat64();
   const time = from.takeFloat64();
   const { node, incarnation } = processes[from.takeUint16()] ?? { node: '', incarnation: '' };
   const accepted = { time, node, incarnation, sub: from.takeUint32() };
   const flags = from.takeUint8();
-  if ((flags & ~FLAGS) !== 0) throw new RangeError('the session token has unknown flags');
+  if ((flags & ~KNOWN_FLAGS) !== 0) throw new RangeError('the session token has unknown flags');
   return [hash, { accepted, version: readVersion(from, flags, accepted), absent: (flags & ABSENT) !== 0 }];
 }
 
-function readVersion(from: Fields, flags: number, accepted: Ballot): Version {
-  if ((flags & NAMELESS) !== 0) return NO_VERSION;
-  if ((flags & APART) === 0) return versionOf(accepted, 0);
+function readVersion(from: BinaryCursor, flags: number, accepted: Ballot): Version {
+  if ((flags & HAS_NO_VERSION) !== 0) return NO_VERSION;
+  if ((flags & EXPLICIT_VERSION) === 0) return versionOf(accepted, 0);
   const time = from.takeFloat64();
   return { time, incarnation: from.takeIncarnation(), sub: from.takeUint32(), index: from.takeUint16() };
 }
 
 /** A sequential binary reader and writer. Reading past the end throws a RangeError. */
-class Fields {
+class BinaryCursor {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -137,7 +137,7 @@ class Fields {
   }
 
   get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
+    return this.#offset === this.#bytes.length;
   }
 
   uint8(value: number): void {
@@ -167,8 +167,8 @@ class Fields {
 
   take(length: number): Uint8Array {
     const at = this.#advance(length);
-    if (this.#at > this.#bytes.length) throw new RangeError('the session token is truncated');
-    return this.#bytes.subarray(at, this.#at);
+    if (this.#offset > this.#bytes.length) throw new RangeError('the session token is truncated');
+    return this.#bytes.subarray(at, this.#offset);
   }
 
   takeUint8(): number {
@@ -193,8 +193,8 @@ class Fields {
   }
 
   #advance(bytes: number): number {
-    const at = this.#at;
-    this.#at += bytes;
+    const at = this.#offset;
+    this.#offset += bytes;
     return at;
   }
 }

@@ -14,7 +14,10 @@ const GIBIBYTE = 1024 * MEBIBYTE;
 /** A node on a small disk uses smaller segments for its write-ahead log, down to this size. */
 export const SEGMENT_BYTES_MIN = 256 * 1024;
 
-/** A larger value adds data even if it replaces one of its own size, because that one stays on disk for a while. */
+/**
+ * The largest value that can overwrite another without counting as added data. Larger values always count, because the
+ * replaced value stays on disk for a while.
+ */
 export const REPLACEMENT_BYTES_MAX = 4 * 1024;
 
 /** Returns the space that is kept for checkpoints, compaction and deletes on a file system of this size. */
@@ -22,7 +25,10 @@ export function reserveBytesOf(capacityBytes: number): number {
   return Math.floor(Math.min(capacityBytes / 4, 32 * MEBIBYTE + capacityBytes / 16, GIBIBYTE));
 }
 
-/** A level is left only with some space to spare, so that it does not change with every checkpoint. */
+/**
+ * Classifies the free disk space. Recovering from `low` or `full` requires an extra margin (hysteresis), so that the
+ * level does not change with every checkpoint.
+ */
 export function diskLevelOf(freeBytes: number, capacityBytes: number, before: DiskLevel): DiskLevel {
   const reserve = reserveBytesOf(capacityBytes);
   const margin = reserve / 8;

@@ -27,7 +27,7 @@ export function textBytes(text: string): number {
   return 2 + utf8Length(text);
 }
 
-/** The caller sizes the buffer. */
+/** Writes fields one after another into a buffer, which the caller must make large enough. */
 export class ByteWriter {
   constructor(
     readonly bytes: Uint8Array,
@@ -39,15 +39,15 @@ export class ByteWriter {
   }
 
   uint16(value: number): void {
-    writeUint16(this.bytes, this.#take(2), value);
+    writeUint16(this.bytes, this.#advance(2), value);
   }
 
   uint32(value: number): void {
-    writeUint32(this.bytes, this.#take(4), value);
+    writeUint32(this.bytes, this.#advance(4), value);
   }
 
   uint64(value: number): void {
-    writeUint64(this.bytes, this.#take(8), value);
+    writeUint64(this.bytes, this.#advance(8), value);
   }
 
   /** A sign byte and the magnitude. */
@@ -58,7 +58,7 @@ export class ByteWriter {
 
   id({ time, incarnation }: AttemptId): void {
     this.uint64(time);
-    putIncarnation(this.bytes, this.#take(INCARNATION_BYTES), incarnation);
+    putIncarnation(this.bytes, this.#advance(INCARNATION_BYTES), incarnation);
   }
 
   version(version: Version): void {
@@ -69,18 +69,18 @@ export class ByteWriter {
 
   block(block: Uint8Array): void {
     this.uint32(block.length);
-    this.bytes.set(block, this.#take(block.length));
+    this.bytes.set(block, this.#advance(block.length));
   }
 
   text(text: string): void {
     const length = utf8Length(text);
     this.uint16(length);
-    const at = this.#take(length);
+    const at = this.#advance(length);
     if (length === text.length) for (let i = 0; i < length; i += 1) this.bytes[at + i] = text.charCodeAt(i);
     else encoder.encodeInto(text, this.bytes.subarray(at, at + length));
   }
 
-  #take(count: number): number {
+  #advance(count: number): number {
     this.at += count;
     return this.at - count;
   }
@@ -94,19 +94,19 @@ export class ByteReader {
   ) {}
 
   uint8(max: number): number {
-    return atMost(this.bytes[this.#take(1)]!, max);
+    return checkAtMost(this.bytes[this.#advance(1)]!, max);
   }
 
   uint16(max = 0xffff): number {
-    return atMost(readUint16(this.bytes, this.#take(2)), max);
+    return checkAtMost(readUint16(this.bytes, this.#advance(2)), max);
   }
 
   uint32(): number {
-    return readUint32(this.bytes, this.#take(4));
+    return readUint32(this.bytes, this.#advance(4));
   }
 
   uint64(): number {
-    return atMost(readUint64(this.bytes, this.#take(8)), Number.MAX_SAFE_INTEGER);
+    return checkAtMost(readUint64(this.bytes, this.#advance(8)), Number.MAX_SAFE_INTEGER);
   }
 
   signed(): number {
@@ -114,7 +114,7 @@ export class ByteReader {
   }
 
   incarnation(): string {
-    return readIncarnation(this.bytes, this.#take(INCARNATION_BYTES));
+    return readIncarnation(this.bytes, this.#advance(INCARNATION_BYTES));
   }
 
   id(): AttemptId {
@@ -127,12 +127,12 @@ export class ByteReader {
 
   /** Returns a view of the input. */
   block(): Uint8Array {
-    return this.bytes.subarray(this.#take(this.uint32()), this.at);
+    return this.bytes.subarray(this.#advance(this.uint32()), this.at);
   }
 
   text(): string {
     const { bytes } = this;
-    const from = this.#take(this.uint16());
+    const from = this.#advance(this.uint16());
     let text = '';
     if (this.at - from <= SHORT_TEXT_MAX)
       for (let i = from; i < this.at && bytes[i]! < 0x80; i += 1) text += String.fromCharCode(bytes[i]!);
@@ -149,14 +149,14 @@ export class ByteReader {
     if (this.at !== this.bytes.length) throw new RangeError('the data has unexpected trailing bytes');
   }
 
-  #take(count: number): number {
+  #advance(count: number): number {
     if (this.at + count > this.bytes.length) throw new RangeError('the data is truncated');
     this.at += count;
     return this.at - count;
   }
 }
 
-function atMost(value: number, max: number): number {
+function checkAtMost(value: number, max: number): number {
   if (value > max) throw new RangeError(`a field is ${value}, above its limit of ${max}`);
   return value;
 }

@@ -1,6 +1,9 @@
-/** How a backup changes the mark of a slot (docs/protocol.md rule T12). Every change may be repeated or arrive late. */
+/**
+ * Creates, renews and removes backup marks (docs/protocol.md rule T12). A mark makes a transaction slot record the keys
+ * that are committed during a backup. Every change may be repeated or arrive late.
+ */
 import type { Micros } from '../register/ballot.js';
-import { liveMark, SLOT_COUNT, type BackupMark, type Slot } from './slot.js';
+import { activeBackupMark, SLOT_COUNT, type BackupMark, type Slot } from './slot.js';
 
 /** The backup that holds this slot may replace the marks of other backups in all other slots. */
 export const FIRST_SLOT = 0;
@@ -43,19 +46,20 @@ export function markRequestProblem({ action, backup, pauseMs, slots }: MarkReque
 }
 
 /** Returns the slot's next mark, or undefined if the backup has no mark there and may not create one. */
-export function changedMark(
+export function applyMarkChange(
   stored: Slot,
   { action, backup, pauseMs }: MarkChange,
   { slot, received }: MarkRequest['slots'][number],
   now: Micros,
 ): BackupMark | null | undefined {
   const { mark } = stored;
-  // An expired mark that is still stored has missed nothing, because a commit either adds to a mark or removes it.
+  // An expired mark can be renewed if it is still stored. Every commit either adds its keys to the mark or removes the
+  // mark, so no key is missing.
   if (mark?.backup === backup) {
     if (action === 'remove') return null;
     const taken = received === mark.sequence ? mark.keys : [...new Set([...mark.taken, ...mark.keys])];
     return { ...mark, changedAt: now, pauseMs, sequence: mark.sequence + 1, keys: [], taken };
   }
-  if (action !== 'mark' || (slot === FIRST_SLOT && liveMark(stored, now) !== null)) return undefined;
+  if (action !== 'mark' || (slot === FIRST_SLOT && activeBackupMark(stored, now) !== null)) return undefined;
   return { backup, createdAt: now, changedAt: now, pauseMs, sequence: 1, keys: [], taken: [] };
 }

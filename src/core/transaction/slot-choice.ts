@@ -5,19 +5,22 @@ import type { Transaction } from '../register/transaction.js';
 import type { Ring } from '../placement/ring.js';
 import { SLOT_COUNT, slotKey } from './slot.js';
 
-/** Slots with the key's primary save a hop, but fewer than this would concentrate the commits on too few keys. */
-const NEAR_SLOTS_MIN = 8;
+/**
+ * A slot that has the same primary replica as the key saves a network hop. Such slots are preferred only if there are
+ * at least this many, so that commits do not concentrate on a few slots.
+ */
+const SAME_PRIMARY_SLOTS_MIN = 8;
 
 /** Returns the slot for a new transaction. */
 export type ChooseSlot = (transaction: Transaction, idempotencyKey: string | null) => number;
 
-export class SlotChoice {
+export class SlotChooser {
   #ring: Ring | undefined;
   #ringVersion = 0;
   #replicasOfSlots: readonly (readonly string[])[] = [];
-  /** By a key's replicas, in ring order. */
-  readonly #nearSlots = new Map<string, readonly number[]>();
-  #turn: number | undefined;
+  /** Caches the preferred slots for each list of replicas. The map key is the replica ids in ring order. */
+  readonly #colocatedSlots = new Map<string, readonly number[]>();
+  #roundRobinCounter: number | undefined;
 
   /** @param randomUnit - returns a number from 0 to 1, so that processes start at different slots */
   constructor(
@@ -26,17 +29,18 @@ export class SlotChoice {
   ) {}
 
   /**
-   * Prefers a slot with the replicas of a written key. Such a slot has a majority whenever that key has one, even
-   * before anyone has noticed an outage.
+   * Returns the slot for a new transaction, preferring one that is stored on the same replicas as a written key. Such a
+   * slot is available whenever that key is, even during an outage that has not been detected yet.
    */
   next(ring: Ring, { items }: Transaction, idempotencyKey: string | null): number {
-    this.#follow(ring);
-    const turn = (this.#turn = (this.#turn ?? Math.floor(this.randomUnit() * SLOT_COUNT)) + 1);
+    this.#syncWithRing(ring);
+    const turn = (this.#roundRobinCounter =
+      (this.#roundRobinCounter ?? Math.floor(this.randomUnit() * SLOT_COUNT)) + 1);
     const written = items.filter(({ write }) => write !== null);
     const keys = (written.length > 0 ? written : items).map(({ key }) => key);
     if (idempotencyKey !== null) keys.push(idempotencyRecordKey(idempotencyKey));
     for (const key of keys) {
-      const slots = this.#near(ring.replicasOf(key));
+      const slots = this.#findColocatedSlots(ring.replicasOf(key));
       if (slots.length > 0) return slots[turn % slots.length]!;
     }
     for (let step = 0; step < SLOT_COUNT; step += 1) {
@@ -47,23 +51,23 @@ export class SlotChoice {
     return turn % SLOT_COUNT;
   }
 
-  #follow(ring: Ring): void {
+  #syncWithRing(ring: Ring): void {
     if (ring === this.#ring && ring.version === this.#ringVersion) return;
     this.#ring = ring;
     this.#ringVersion = ring.version;
     this.#replicasOfSlots = Array.from({ length: SLOT_COUNT }, (_, slot) => ring.replicasOf(slotKey(slot)));
-    this.#nearSlots.clear();
+    this.#colocatedSlots.clear();
   }
 
-  #near(wanted: readonly string[]): readonly number[] {
+  #findColocatedSlots(wanted: readonly string[]): readonly number[] {
     const name = wanted.join();
-    const known = this.#nearSlots.get(name);
+    const known = this.#colocatedSlots.get(name);
     if (known !== undefined) return known;
     const all = this.#replicasOfSlots;
     const sameReplicas = [...all.keys()].filter((slot) => wanted.every((id) => all[slot]!.includes(id)));
     const samePrimary = sameReplicas.filter((slot) => all[slot]![0] === wanted[0]);
-    const slots = samePrimary.length >= NEAR_SLOTS_MIN ? samePrimary : sameReplicas;
-    this.#nearSlots.set(name, slots);
+    const slots = samePrimary.length >= SAME_PRIMARY_SLOTS_MIN ? samePrimary : sameReplicas;
+    this.#colocatedSlots.set(name, slots);
     return slots;
   }
 }

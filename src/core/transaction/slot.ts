@@ -60,7 +60,7 @@ export function commitOf({ commits }: Slot, attempt: AttemptId): CommitEntry | u
 }
 
 /** Returns the slot's mark, unless its backup has abandoned it. */
-export function liveMark({ mark }: Slot, now: Micros): BackupMark | null {
+export function activeBackupMark({ mark }: Slot, now: Micros): BackupMark | null {
   return mark !== null && isChangedWithin(mark, MARK_LIFETIME_MS, now) ? mark : null;
 }
 
@@ -77,7 +77,7 @@ function isChangedWithin({ changedAt }: BackupMark, ms: number, now: Micros): bo
 export function withCommit(slot: Slot, entry: CommitEntry, released: readonly AttemptId[], now: Micros): Slot {
   const commits = slot.commits.filter(({ attempt }) => !released.some((done) => sameAttempt(done, attempt)));
   if (entry.writes.length > 0) commits.push(entry);
-  const mark = liveMark(slot, now);
+  const mark = activeBackupMark(slot, now);
   return { generation: slot.generation, commits, mark: mark && withKeys(mark, entry) };
 }
 

@@ -1,11 +1,11 @@
 /** The replies to transactions and to their steps. */
-import { counterError, type Found } from '../requests/refusals.js';
+import { counterError, type ObservedKeyState } from '../requests/refusals.js';
 import { isAddition, type CounterFailure } from '../register/counter.js';
 import type { ErrorReply, MutateReply, Reply, SnapshotReply, ValueReply } from '../requests/request.js';
 import type { Transaction } from '../register/transaction.js';
 
 /** Answers a lock that does not wait for another attempt's intent, and a tentative put whose condition failed. */
-export const BLOCKED: ErrorReply = {
+export const BLOCKED_REPLY: ErrorReply = {
   kind: 'error',
   error: {
     code: 'ABORTED',
@@ -19,7 +19,7 @@ export function isBlocked(reply: Reply): boolean {
   return reply.kind === 'error' && reply.error.code === 'ABORTED';
 }
 
-export function isMismatch(reply: Reply): reply is ErrorReply & Found {
+export function isMismatch(reply: Reply): reply is ErrorReply & ObservedKeyState {
   return reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED';
 }
 
@@ -36,13 +36,13 @@ export function sumsByKey({ items }: Transaction, { sums }: MutateReply): Record
 }
 
 /**
- * `item` is the index of the item whose check or increment failed, if it is known. `found` then describes that item's
- * key.
+ * Builds the CONDITION_FAILED reply to a transaction. `item` is the index of the item whose check or increment failed,
+ * if known. `found` then describes that item's key.
  */
-export function checkFailed(
+export function failedCheckReply(
   { items }: Transaction,
   item: number | undefined,
-  found: Found,
+  found: ObservedKeyState,
   incrementFailure?: CounterFailure,
 ): ErrorReply {
   const failed = item === undefined ? undefined : items[item];

@@ -9,14 +9,14 @@ export function hasControls(text: string): boolean {
 
 /** Replaces control characters with `\uXXXX`, except tabs and line ends. JSON text keeps its meaning. */
 export function escapeControls(text: string): string {
-  return text.replace(CONTROL_EXCEPT_LAYOUT, escaped);
+  return text.replace(CONTROL_EXCEPT_LAYOUT, toUnicodeEscape);
 }
 
 /** Like {@link escapeControls}, but also replaces tabs and line ends. */
 export function escapeToOneLine(text: string): string {
-  return text.replace(CONTROL, escaped);
+  return text.replace(CONTROL, toUnicodeEscape);
 }
 
-function escaped(character: string): string {
+function toUnicodeEscape(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

@@ -4,30 +4,30 @@
  */
 export class SlidingWindow {
   readonly #sliceMs: number;
-  readonly #count: number;
-  readonly #empty: (index: number) => void;
+  readonly #sliceCount: number;
+  readonly #clearSlice: (index: number) => void;
   #index = 0;
-  #endMs = -Infinity;
+  #sliceEndMs = -Infinity;
 
   constructor(windowMs: number, count: number, empty: (index: number) => void) {
     this.#sliceMs = windowMs / count;
-    this.#count = count;
-    this.#empty = empty;
+    this.#sliceCount = count;
+    this.#clearSlice = empty;
   }
 
   /** Expires old slices and returns the current one's index. The index is unchanged if the clock goes back. */
   at(nowMs: number): number {
-    if (nowMs >= this.#endMs) this.#advance(nowMs);
+    if (nowMs >= this.#sliceEndMs) this.#advance(nowMs);
     return this.#index;
   }
 
   #advance(nowMs: number): void {
     const endMs = (Math.floor(nowMs / this.#sliceMs) + 1) * this.#sliceMs;
-    const passed = Math.min(this.#count, Math.round((endMs - this.#endMs) / this.#sliceMs));
+    const passed = Math.min(this.#sliceCount, Math.round((endMs - this.#sliceEndMs) / this.#sliceMs));
     for (let step = 0; step < passed; step += 1) {
-      this.#index = (this.#index + 1) % this.#count;
-      this.#empty(this.#index);
+      this.#index = (this.#index + 1) % this.#sliceCount;
+      this.#clearSlice(this.#index);
     }
-    this.#endMs = endMs;
+    this.#sliceEndMs = endMs;
   }
 }

@@ -35,7 +35,7 @@ const HEAP_BYTES = {
   collection: 500,
   error: 1_500,
 } as const;
-/** Half of the heap of a node with 512 MiB. */
+/** The heap budget of one request: half the heap of a node that has 512 MiB of memory. */
 const HEAP_BYTES_MAX = 128 * 1024 * 1024;
 
 /** The budget for building the values of one request. Its methods throw INVALID_ARGUMENT once it is spent. */
@@ -47,7 +47,7 @@ export class DecodeBudget {
 
   constructor(private readonly clocks: ProcessClocks) {}
 
-  /** Call this before creating an object. */
+  /** Charges the estimated heap size of `count` objects to the budget. Call this before creating them. */
   allocate(kind: keyof typeof HEAP_BYTES, count = 1): void {
     this.#heapBytes += HEAP_BYTES[kind] * count;
     if (this.#heapBytes > HEAP_BYTES_MAX)
@@ -60,7 +60,10 @@ export class DecodeBudget {
     return compactObject(names, valueOf);
   }
 
-  /** Call this for each object that will be encoded. */
+  /**
+   * Charges the budget for the hidden classes that a new list of field names creates. Call this for each object that
+   * will be encoded.
+   */
   chargeShape(names: readonly string[]): void {
     const shapes = (this.#shapes ??= new Set());
     const { size } = shapes;

@@ -3,13 +3,13 @@ import { avoidSparseArray, compactObject } from './decode-budget.js';
 /** The fields of a stored Error other than its name, message and cause. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-const STANDARD = new Set(['name', 'message', 'cause', 'stack']);
+const STANDARD_FIELD_NAMES = new Set(['name', 'message', 'cause', 'stack']);
 /** Error properties that are stored even if they are not enumerable, as in DOMException and AggregateError. */
-const WELL_KNOWN = ['code', 'errors'];
+const ALWAYS_STORED_FIELDS = ['code', 'errors'];
 
 export function errorFieldNames(error: Error): string[] {
-  const names = new Set([...Object.keys(error), ...WELL_KNOWN.filter((name) => name in error)]);
-  return [...names].filter((name) => !STANDARD.has(name));
+  const names = new Set([...Object.keys(error), ...ALWAYS_STORED_FIELDS.filter((name) => name in error)]);
+  return [...names].filter((name) => !STANDARD_FIELD_NAMES.has(name));
 }
 
 export function errorFields(error: Error): Fields {
@@ -22,7 +22,7 @@ export function withErrorFields(error: Error, fields: Fields): Error {
   if (isAggregate) Object.setPrototypeOf(error, AggregateError.prototype);
   avoidSparseArray(error, Object.keys(fields));
   for (const [name, value] of Object.entries(fields)) {
-    const enumerable = !STANDARD.has(name) && !(isAggregate && name === 'errors');
+    const enumerable = !STANDARD_FIELD_NAMES.has(name) && !(isAggregate && name === 'errors');
     Object.defineProperty(error, name, { value, enumerable, writable: true, configurable: true });
   }
   return error;

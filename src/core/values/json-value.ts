@@ -8,7 +8,7 @@
  * A plain object that looks like one of these is wrapped as {"$object": …}.
  */
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
-import { parseDate } from './date-text.js';
+import { parseDate } from './date-parser.js';
 import { type FulcrumError, invalidArgument } from '../errors.js';
 import { compactObject, type DecodeBudget } from './decode-budget.js';
 import { errorFields, withErrorFields } from './error-fields.js';
@@ -16,7 +16,7 @@ import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from '../defaults.js';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-const MARKS = [
+const TYPE_TAGS = [
   '$bytes',
   '$date',
   '$bigint',
@@ -29,12 +29,12 @@ const MARKS = [
   '$error',
   '$object',
 ] as const;
-type Mark = (typeof MARKS)[number];
+type TypeTag = (typeof TYPE_TAGS)[number];
 
 /** Returns the object's type tag, or undefined for a plain object. */
-export function markOf(object: object): Mark | undefined {
+export function typeTagOf(object: object): TypeTag | undefined {
   const names = Object.keys(object);
-  return names.length === 1 ? MARKS.find((mark) => mark === names[0]) : undefined;
+  return names.length === 1 ? TYPE_TAGS.find((mark) => mark === names[0]) : undefined;
 }
 
 /**
@@ -51,7 +51,8 @@ export class JsonSizeBudget {
 
   take(length: number): void {
     this.#used += length;
-    if (this.#used > this.lengthMax) throw refusal(`is longer than ${this.lengthMax / 1024 / 1024} MiB`);
+    if (this.#used > this.lengthMax)
+      throw unconvertibleValueError(`is longer than ${this.lengthMax / 1024 / 1024} MiB`);
   }
 }
 
@@ -62,7 +63,8 @@ export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): 
     case 'undefined':
       return { $undefined: true };
     case 'bigint':
-      if (BigInt.asIntN(BIGINT_BITS_MAX, value) !== value) throw refusal(`has more than ${BIGINT_BITS_MAX} bits`);
+      if (BigInt.asIntN(BIGINT_BITS_MAX, value) !== value)
+        throw unconvertibleValueError(`has more than ${BIGINT_BITS_MAX} bits`);
       return { $bigint: value.toString() };
     case 'number':
       return Number.isFinite(value) && !Object.is(value, -0)
@@ -73,19 +75,19 @@ export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): 
       return value;
     case 'object':
       if (value === null) return null;
-      if (depth > NESTING_MAX) throw refusal(`is nested more than ${NESTING_MAX} deep`);
+      if (depth > NESTING_MAX) throw unconvertibleValueError(`is nested more than ${NESTING_MAX} deep`);
       return objectToJson(value, room, depth + 1);
     default:
-      throw refusal(`is a ${typeof value}`);
+      throw unconvertibleValueError(`is a ${typeof value}`);
   }
 }
 
 // oxlint-disable-next-line no-control-regex -- JSON escapes control characters.
-const ESCAPED = /["\\\u0000-\u001f]/;
+const NEEDS_JSON_ESCAPE = /["\\\u0000-\u001f]/;
 
 /** Returns the length of a string in JSON, where one character can take six. */
 function escapedLength(text: string): number {
-  return ESCAPED.test(text) ? JSON.stringify(text).length - 2 : text.length;
+  return NEEDS_JSON_ESCAPE.test(text) ? JSON.stringify(text).length - 2 : text.length;
 }
 
 function objectToJson(value: object, room: JsonSizeBudget, depth: number): Json {
@@ -99,7 +101,7 @@ function objectToJson(value: object, room: JsonSizeBudget, depth: number): Json 
     room.take(escapedLength(name) + 4);
     return convert(Reflect.get(value, name));
   });
-  return markOf(plain) === undefined ? plain : { $object: plain };
+  return typeTagOf(plain) === undefined ? plain : { $object: plain };
 }
 
 /** Converts a built-in type such as Date or RegExp. Returns undefined for a plain object. */
@@ -135,17 +137,17 @@ export function fromJson(json: Json, depth = 1, budget?: DecodeBudget): unknown 
     return (json as readonly Json[]).map(convert);
   }
   const object = json as Fields;
-  const mark = markOf(object);
+  const mark = typeTagOf(object);
   if (mark === undefined) return fieldsOf(object, convert, budget);
-  const kind = ALLOCATIONS[mark];
+  const kind = ALLOCATION_KIND_BY_TAG[mark];
   if (kind !== undefined) budget?.allocate(kind);
-  return markedValue(mark, object[mark]!, convert, budget);
+  return decodeTaggedValue(mark, object[mark]!, convert, budget);
 }
 
 type Fields = { readonly [key: string]: Json };
-type Convert = (item: Json) => unknown;
+type JsonItemDecoder = (item: Json) => unknown;
 
-function fieldsOf(fields: Fields, convert: Convert, budget: DecodeBudget | undefined): Record<string, unknown> {
+function fieldsOf(fields: Fields, convert: JsonItemDecoder, budget: DecodeBudget | undefined): Record<string, unknown> {
   const names = Object.keys(fields);
   const valueOf = (name: string): unknown => convert(fields[name]!);
   budget?.chargeShape(names);
@@ -153,7 +155,7 @@ function fieldsOf(fields: Fields, convert: Convert, budget: DecodeBudget | undef
 }
 
 /** What each tag allocates. The budget builds collections and objects itself. */
-const ALLOCATIONS: Partial<Record<Mark, 'builtIn' | 'error'>> = {
+const ALLOCATION_KIND_BY_TAG: Partial<Record<TypeTag, 'builtIn' | 'error'>> = {
   $bytes: 'builtIn',
   $date: 'builtIn',
   $buffer: 'builtIn',
@@ -161,7 +163,12 @@ const ALLOCATIONS: Partial<Record<Mark, 'builtIn' | 'error'>> = {
   $error: 'error',
 };
 
-function markedValue(mark: Mark, content: Json, convert: Convert, budget: DecodeBudget | undefined): unknown {
+function decodeTaggedValue(
+  mark: TypeTag,
+  content: Json,
+  convert: JsonItemDecoder,
+  budget: DecodeBudget | undefined,
+): unknown {
   switch (mark) {
     case '$bytes':
       return bytesOf(mark, content);
@@ -183,21 +190,23 @@ function markedValue(mark: Mark, content: Json, convert: Convert, budget: Decode
     case '$error':
       return errorOf(listOf(mark, content), convert);
     case '$object':
-      if (content === null || typeof content !== 'object' || Array.isArray(content)) throw malformed(mark, 'an object');
+      if (content === null || typeof content !== 'object' || Array.isArray(content))
+        throw malformedTagError(mark, 'an object');
       return fieldsOf(content as Fields, convert, budget);
   }
 }
 
-function bytesOf(mark: Mark, content: Json | undefined): Uint8Array<ArrayBuffer> {
+function bytesOf(mark: TypeTag, content: Json | undefined): Uint8Array<ArrayBuffer> {
   const bytes = typeof content === 'string' ? Buffer.from(content, 'base64') : undefined;
-  if (bytes?.toString('base64') !== content) throw malformed(mark, 'base64');
+  if (bytes?.toString('base64') !== content) throw malformedTagError(mark, 'base64');
   return new Uint8Array(bytes!);
 }
 
 function dateOf(text: string): Date {
   const parsed = parseDate(text);
-  if (parsed === undefined) throw malformed('$date', 'an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
-  if (parsed.lacksZone) throw malformed('$date', 'a time zone after the time, such as Z or +01:00');
+  if (parsed === undefined)
+    throw malformedTagError('$date', 'an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
+  if (parsed.lacksZone) throw malformedTagError('$date', 'a time zone after the time, such as Z or +01:00');
   return parsed.date;
 }
 
@@ -205,30 +214,35 @@ function dateOf(text: string): Date {
 const DIGITS_MAX = Math.ceil(BIGINT_BITS_MAX * Math.log10(2));
 
 function bigintOf(digits: string): bigint {
-  if (!/^-?[0-9]+$/.test(digits)) throw malformed('$bigint', 'digits');
-  if (digits.length > DIGITS_MAX + 1) throw malformed('$bigint', `at most ${DIGITS_MAX} digits`);
+  if (!/^-?[0-9]+$/.test(digits)) throw malformedTagError('$bigint', 'digits');
+  if (digits.length > DIGITS_MAX + 1) throw malformedTagError('$bigint', `at most ${DIGITS_MAX} digits`);
   return BigInt(digits);
 }
 
 function numberOf(name: string): number {
   if (!['NaN', 'Infinity', '-Infinity', '-0'].includes(name))
-    throw malformed('$number', 'NaN, Infinity, -Infinity or -0');
+    throw malformedTagError('$number', 'NaN, Infinity, -Infinity or -0');
   return Number(name);
 }
 
-function collectionOf(mark: Mark, list: readonly Json[], convert: Convert, budget: DecodeBudget | undefined): object {
+function collectionOf(
+  mark: TypeTag,
+  list: readonly Json[],
+  convert: JsonItemDecoder,
+  budget: DecodeBudget | undefined,
+): object {
   if (mark === '$set') return budget?.set(list.map(convert)) ?? new Set(list.map(convert));
   const entries = list.map((pair) => pairOf(mark, pair, convert));
   return budget?.map(entries) ?? new Map(entries);
 }
 
-function pairOf(mark: Mark, pair: Json, convert: Convert): [unknown, unknown] {
-  if (!Array.isArray(pair) || pair.length !== 2) throw malformed(mark, 'a list of [key, value]');
+function pairOf(mark: TypeTag, pair: Json, convert: JsonItemDecoder): [unknown, unknown] {
+  if (!Array.isArray(pair) || pair.length !== 2) throw malformedTagError(mark, 'a list of [key, value]');
   return [convert(pair[0] as Json), convert(pair[1] as Json)];
 }
 
 type BufferKind = new (buffer: ArrayBuffer) => ArrayBufferView;
-const BUFFERS = new Map<string, BufferKind>(
+const BUFFER_VIEW_CLASSES = new Map<string, BufferKind>(
   Object.entries({
     DataView,
     Int8Array,
@@ -247,52 +261,53 @@ const BUFFERS = new Map<string, BufferKind>(
 function bufferOf([name, content]: readonly Json[]): ArrayBuffer | ArrayBufferView {
   const { buffer } = bytesOf('$buffer', content);
   if (name === 'ArrayBuffer') return buffer;
-  const Kind = BUFFERS.get(textOf('$buffer', name));
-  if (Kind === undefined) throw malformed('$buffer', `[one of ArrayBuffer, ${[...BUFFERS.keys()].join(', ')}; base64]`);
-  return wellFormed('$buffer', `a whole number of ${Kind.name} elements`, () => new Kind(buffer));
+  const Kind = BUFFER_VIEW_CLASSES.get(textOf('$buffer', name));
+  if (Kind === undefined)
+    throw malformedTagError('$buffer', `[one of ArrayBuffer, ${[...BUFFER_VIEW_CLASSES.keys()].join(', ')}; base64]`);
+  return constructOrThrow('$buffer', `a whole number of ${Kind.name} elements`, () => new Kind(buffer));
 }
 
 function regexpOf([source, flags]: readonly Json[], budget: DecodeBudget | undefined): RegExp {
   if (typeof source === 'string' && typeof flags === 'string') budget?.chargePattern(source, flags);
-  return wellFormed(
+  return constructOrThrow(
     '$regexp',
     '[source, flags]',
     () => new RegExp(textOf('$regexp', source), textOf('$regexp', flags)),
   );
 }
 
-function errorOf([name, message, cause = null, fields = {}]: readonly Json[], convert: Convert): Error {
+function errorOf([name, message, cause = null, fields = {}]: readonly Json[], convert: JsonItemDecoder): Error {
   const error = new Error(textOf('$error', message), { cause: convert(cause) });
   error.name = textOf('$error', name);
   const extra = convert(fields);
   if (Object.prototype.toString.call(extra) !== '[object Object]')
-    throw malformed('$error', 'the error fields as an object');
+    throw malformedTagError('$error', 'the error fields as an object');
   return withErrorFields(error, extra as Fields);
 }
 
-function wellFormed<T>(mark: Mark, what: string, make: () => T): T {
+function constructOrThrow<T>(mark: TypeTag, what: string, make: () => T): T {
   try {
     return make();
   } catch (cause) {
-    throw malformed(mark, what, cause);
+    throw malformedTagError(mark, what, cause);
   }
 }
 
-function textOf(mark: Mark, content: Json | undefined): string {
-  if (typeof content !== 'string') throw malformed(mark, 'text');
+function textOf(mark: TypeTag, content: Json | undefined): string {
+  if (typeof content !== 'string') throw malformedTagError(mark, 'text');
   return content;
 }
 
-function listOf(mark: Mark, content: Json): readonly Json[] {
-  if (!Array.isArray(content)) throw malformed(mark, 'a list');
+function listOf(mark: TypeTag, content: Json): readonly Json[] {
+  if (!Array.isArray(content)) throw malformedTagError(mark, 'a list');
   return content as readonly Json[];
 }
 
-function malformed(mark: Mark, what: string, cause?: unknown): FulcrumError {
+function malformedTagError(mark: TypeTag, what: string, cause?: unknown): FulcrumError {
   return invalidArgument(`"${mark}" must hold ${what}`, cause);
 }
 
-function refusal(problem: string): FulcrumError {
+function unconvertibleValueError(problem: string): FulcrumError {
   const message = `This value ${problem}, and is not shown as JSON. It is unchanged: read it with the SDK.`;
   return invalidArgument(message);
 }
@@ -309,7 +324,7 @@ export function parseJson(text: string): Json {
   } catch (cause) {
     throw invalidArgument(`it is not JSON (${(cause as Error).message})`, cause);
   }
-  const changed = changedNumber(text);
+  const changed = findLossyNumber(text);
   if (changed === undefined) return json;
   const advice = /^-?\d+$/.test(changed) ? `{"$bigint": "${shorten(changed)}"}, or as text` : 'as text';
   const problem = `the number ${shorten(changed)} would come back as ${Number(changed)}: send it as ${advice}`;
@@ -370,14 +385,14 @@ export function endOfString(text: string, start: number): number {
 }
 
 /** A quick test for numbers that might lose precision. Most documents have none. */
-const SUSPECT = /\d{16}|[eE]\+?\d{3}/;
+const MAY_LOSE_PRECISION = /\d{16}|[eE]\+?\d{3}/;
 const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Returns the first number in valid JSON text that parsing would change. Rounding a fraction is allowed. */
-function changedNumber(json: string): string | undefined {
-  if (!SUSPECT.test(json)) return undefined;
+function findLossyNumber(json: string): string | undefined {
+  if (!MAY_LOSE_PRECISION.test(json)) return undefined;
   for (const [token] of json.matchAll(TEXT_OR_NUMBER)) {
-    if (token.startsWith('"') || !SUSPECT.test(token)) continue;
+    if (token.startsWith('"') || !MAY_LOSE_PRECISION.test(token)) continue;
     const number = Number(token);
     if (!Number.isFinite(number) || (/^-?\d+$/.test(token) && String(number) !== token)) return token;
   }

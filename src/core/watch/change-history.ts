@@ -25,37 +25,37 @@ export class ChangeHistory {
   /** Changes in position order. Superseded entries are compacted away periodically. */
   #entries: Entry[] = [];
   /** The index of the first entry that has not been evicted. */
-  #first = 0;
-  readonly #newest = new Map<string, Entry>();
-  #begin = 0;
-  #end = 0;
+  #firstRetainedIndex = 0;
+  readonly #newestByKey = new Map<string, Entry>();
+  #lastEvictedPosition = 0;
+  #lastPosition = 0;
 
   /** @param keysMax - the number of distinct keys to keep; the oldest changes are evicted beyond it */
   constructor(private readonly keysMax: number) {}
 
   /** The position of the last change. */
   get end(): number {
-    return this.#end;
+    return this.#lastPosition;
   }
 
   /** Whether the history still has every change after this position. */
   reaches(position: number): boolean {
-    return position >= this.#begin && position <= this.#end;
+    return position >= this.#lastEvictedPosition && position <= this.#lastPosition;
   }
 
   /** Appends a change. Returns false if it duplicates the key's latest change. */
   add(key: string, accepted: Ballot, deleted = false): boolean {
-    const before = this.#newest.get(key);
+    const before = this.#newestByKey.get(key);
     if (before !== undefined) {
       if (sameBallot(before.accepted, accepted)) return false;
       before.isNewest = false;
     }
-    this.#end += 1;
-    const entry = { key, accepted, deleted, position: this.#end, isNewest: true };
+    this.#lastPosition += 1;
+    const entry = { key, accepted, deleted, position: this.#lastPosition, isNewest: true };
     this.#entries.push(entry);
-    this.#newest.set(key, entry);
-    while (this.#newest.size > this.keysMax) this.#dropFirst();
-    if (this.#entries.length > 2 * this.#newest.size + 1_000) this.#compact();
+    this.#newestByKey.set(key, entry);
+    while (this.#newestByKey.size > this.keysMax) this.#dropFirst();
+    if (this.#entries.length > 2 * this.#newestByKey.size + 1_000) this.#compact();
     return true;
   }
 
@@ -68,24 +68,24 @@ export class ChangeHistory {
       changes.push({ key, accepted, deleted });
       if (changes.length === limit) return { changes, position: through };
     }
-    return { changes, position: this.#end };
+    return { changes, position: this.#lastPosition };
   }
 
   #dropFirst(): void {
-    const { key, position, isNewest } = this.#entries[this.#first]!;
-    this.#first += 1;
-    this.#begin = position;
-    if (isNewest) this.#newest.delete(key);
+    const { key, position, isNewest } = this.#entries[this.#firstRetainedIndex]!;
+    this.#firstRetainedIndex += 1;
+    this.#lastEvictedPosition = position;
+    if (isNewest) this.#newestByKey.delete(key);
   }
 
   #compact(): void {
-    this.#entries = this.#entries.slice(this.#first).filter(({ isNewest }) => isNewest);
-    this.#first = 0;
+    this.#entries = this.#entries.slice(this.#firstRetainedIndex).filter(({ isNewest }) => isNewest);
+    this.#firstRetainedIndex = 0;
   }
 
   /** Binary search for the first entry after `position`. */
   #indexAfter(position: number): number {
-    let low = this.#first;
+    let low = this.#firstRetainedIndex;
     let high = this.#entries.length;
     while (low < high) {
       const middle = (low + high) >>> 1;

@@ -15,13 +15,13 @@ export interface ChangeLogPosition {
 }
 
 /** Returns the id of a process's change log. */
-export function logOf(node: string, incarnation: string): string {
+export function changeLogId(node: string, incarnation: string): string {
   return `${node}/${incarnation}`;
 }
 
 /** Whether the log belongs to this node. One address, such as a load balancer's, may lead to several nodes. */
 export function isLogOf({ log }: ChangeLogPosition, node: string): boolean {
-  return log.startsWith(logOf(node, ''));
+  return log.startsWith(changeLogId(node, ''));
 }
 
 export function nodeOfLog({ log }: ChangeLogPosition): string {
@@ -33,7 +33,7 @@ export type ChangeLogPositions = ReadonlyMap<string, ChangeLogPosition>;
 class FollowedLog {
   /** The position up to which changes were received; undefined before the first subscription. */
   position: ChangeLogPosition | undefined;
-  /** The logical time (`#opening`) at which the log was last resumed after a gap. */
+  /** The logical time (`#logicalTime`) at which the log was last resumed after a gap. */
   brokenAt = 0;
   /** Whether no change up to `position` is missing. */
   isCovered = false;
@@ -46,13 +46,13 @@ class FollowedLog {
 
 export class GapDetector {
   readonly #logs = new Map<string, FollowedLog>();
-  #opening = 0;
+  #logicalTime = 0;
   #hasBegun: boolean;
 
   /** @param known - the positions to resume from; omit to watch only future changes */
   constructor(known?: ChangeLogPositions) {
     this.#hasBegun = known !== undefined;
-    for (const [node, position] of known ?? []) Object.assign(this.#log(node), { position, isCovered: true });
+    for (const [node, position] of known ?? []) Object.assign(this.#followedLogOf(node), { position, isCovered: true });
   }
 
   /** Returns the position at which to resume a node's log, or undefined to start at its end. */
@@ -62,8 +62,8 @@ export class GapDetector {
 
   /** Records that a subscription request is about to be sent to the node. */
   asks(node: string): void {
-    this.#opening += 1;
-    this.#log(node).askedAt = this.#opening;
+    this.#logicalTime += 1;
+    this.#followedLogOf(node).askedAt = this.#logicalTime;
   }
 
   /**
@@ -71,14 +71,14 @@ export class GapDetector {
    * a gap; the caller must then request the other logs' end positions again.
    */
   opened(node: string, position: ChangeLogPosition, end: number): boolean {
-    const log = this.#log(node);
+    const log = this.#followedLogOf(node);
     const isBreak = log.position?.log !== position.log || log.position.position !== position.position;
     log.end = end;
     log.position = position;
     if (isBreak) {
       log.isCovered = !this.#hasBegun;
-      this.#opening += 1;
-      log.brokenAt = this.#opening;
+      this.#logicalTime += 1;
+      log.brokenAt = this.#logicalTime;
     }
     this.#recordRead(log);
     return isBreak && this.#hasBegun;
@@ -86,7 +86,7 @@ export class GapDetector {
 
   /** Records that the node's changes up to `position` have been received. */
   reached(node: string, position: number): void {
-    const log = this.#log(node);
+    const log = this.#followedLogOf(node);
     log.position = { log: log.position!.log, position };
     this.#recordRead(log);
   }
@@ -97,7 +97,7 @@ export class GapDetector {
    */
   judge(replicaSets: readonly (readonly string[])[]): 'complete' | 'waiting' | 'broken' {
     this.#closeGaps(replicaSets);
-    const isComplete = meetsMajorities(replicaSets, (node) => this.#logs.get(node)?.isCovered === true);
+    const isComplete = intersectsAllMajorities(replicaSets, (node) => this.#logs.get(node)?.isCovered === true);
     if (!isComplete) return this.#hasBegun ? 'broken' : 'waiting';
     this.#hasBegun = true;
     return 'complete';
@@ -113,8 +113,8 @@ export class GapDetector {
    * every majority is enough, so a node that is down does not delay this.
    */
   isRead(replicaSets: readonly (readonly string[])[]): boolean {
-    return meetsMajorities(replicaSets, (node) => {
-      const { isCovered, askedAt, readUntil } = this.#logs.get(node) ?? UNKNOWN;
+    return intersectsAllMajorities(replicaSets, (node) => {
+      const { isCovered, askedAt, readUntil } = this.#logs.get(node) ?? UNFOLLOWED_LOG;
       return isCovered && readUntil > 0 && readUntil === askedAt;
     });
   }
@@ -132,8 +132,8 @@ export class GapDetector {
   #closeGaps(replicaSets: readonly (readonly string[])[]): void {
     for (const [node, log] of this.#logs) {
       if (log.isCovered || log.position === undefined) continue;
-      log.isCovered = meetsMajorities(replicaSets, (other) => {
-        const { isCovered, readUntil } = this.#logs.get(other) ?? UNKNOWN;
+      log.isCovered = intersectsAllMajorities(replicaSets, (other) => {
+        const { isCovered, readUntil } = this.#logs.get(other) ?? UNFOLLOWED_LOG;
         return other !== node && isCovered && readUntil > log.brokenAt;
       });
     }
@@ -143,17 +143,20 @@ export class GapDetector {
     if (log.position!.position >= log.end) log.readUntil = log.askedAt;
   }
 
-  #log(node: string): FollowedLog {
+  #followedLogOf(node: string): FollowedLog {
     let log = this.#logs.get(node);
     if (log === undefined) this.#logs.set(node, (log = new FollowedLog()));
     return log;
   }
 }
 
-const UNKNOWN = new FollowedLog();
+const UNFOLLOWED_LOG = new FollowedLog();
 
 /** Whether the nodes that match `has` intersect every majority of every replica set. */
-export function meetsMajorities(replicaSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
+export function intersectsAllMajorities(
+  replicaSets: readonly (readonly string[])[],
+  has: (node: string) => boolean,
+): boolean {
   return replicaSets.every(
     (replicas) => replicas.filter((replica) => !has(replica)).length < majority(replicas.length),
   );

@@ -58,22 +58,22 @@ export interface L4Stats {
 export class L4Balancer {
   readonly #nodes: L4Node[];
   /** Client sockets that stay paused until a connection to a node is open. */
-  readonly #waiting = new Set<Socket>();
+  readonly #waitingClients = new Set<Socket>();
   readonly #server: Server;
   /** Stops the health checks. */
-  readonly #checks = new AbortController();
+  readonly #healthCheckAbort = new AbortController();
   #stopped: Promise<void> | undefined;
-  #whenEmpty: () => void = () => undefined;
+  #onDrained: () => void = () => undefined;
   #lastIndex = -1;
-  #retried = 0;
-  #tooMany = 0;
-  #noNode = 0;
+  #retryCount = 0;
+  #refusedOverLimit = 0;
+  #refusedNoHealthyNode = 0;
 
   private constructor(private readonly options: L4Options) {
     this.#nodes = options.backends.map((backend, index) => new L4Node(backend, index));
     this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (client) => void this.#accept(client));
     this.#server.maxConnections = options.connectionsMax ?? L4_CONNECTIONS_MAX;
-    this.#server.on('drop', () => (this.#tooMany += 1));
+    this.#server.on('drop', () => (this.#refusedOverLimit += 1));
   }
 
   /** Health-checks every node, then listens. Rejects with the socket error, such as EADDRINUSE. */
@@ -84,7 +84,7 @@ export class L4Balancer {
       await listen(balancer.#server, options.port, options.host);
       balancer.#server.on('error', ({ message }) => balancer.#emit({ event: 'notAccepted', reason: message }));
     } catch (error) {
-      balancer.#checks.abort();
+      balancer.#healthCheckAbort.abort();
       throw error;
     }
     return balancer;
@@ -97,12 +97,12 @@ export class L4Balancer {
   /** Replaces the list of backends. Existing connections to removed nodes stay open. */
   use(backends: readonly L4Backend[]): void {
     for (const node of this.#nodes.filter(({ isMember }) => isMember)) {
-      if (backends.some((backend) => isSame(backend, node.backend))) continue;
+      if (backends.some((backend) => isSameBackend(backend, node.backend))) continue;
       node.isMember = false;
       this.#emit({ event: 'nodeRemoved', node: node.name });
     }
     for (const backend of backends) {
-      if (this.#nodes.some((node) => node.isMember && isSame(backend, node.backend))) continue;
+      if (this.#nodes.some((node) => node.isMember && isSameBackend(backend, node.backend))) continue;
       const node = new L4Node(backend, this.#nodes.length);
       this.#nodes.push(node);
       this.#emit({ event: 'nodeAdded', node: node.name });
@@ -117,8 +117,8 @@ export class L4Balancer {
       connections: {
         open: total(({ connections }) => connections.open),
         total: total(({ connections }) => connections.total),
-        retried: this.#retried,
-        refused: { tooMany: this.#tooMany, noNode: this.#noNode },
+        retried: this.#retryCount,
+        refused: { tooMany: this.#refusedOverLimit, noNode: this.#refusedNoHealthyNode },
       },
       bytes: { up: total(({ bytes }) => bytes.up), down: total(({ bytes }) => bytes.down) },
       nodes,
@@ -136,18 +136,18 @@ export class L4Balancer {
 
   /** Resets all open connections immediately, even while draining. */
   cut(): void {
-    for (const client of this.#waiting) client.resetAndDestroy();
+    for (const client of this.#waitingClients) client.resetAndDestroy();
     for (const node of this.#nodes) node.cutAll();
   }
 
   async #stop(drainMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    const empty = new Promise<void>((resolve) => (this.#whenEmpty = resolve));
+    const empty = new Promise<void>((resolve) => (this.#onDrained = resolve));
     this.#notifyIfDrained();
     const drain = setTimeout(() => this.cut(), drainMs);
     await empty;
     clearTimeout(drain);
-    this.#checks.abort();
+    this.#healthCheckAbort.abort();
     await closed;
   }
 
@@ -159,19 +159,19 @@ export class L4Balancer {
   async #check(node: L4Node): Promise<void> {
     const { checkPeriodMs = L4_CHECK_PERIOD_MS } = this.options;
     const finding = await checkNode(node.backend, () => node.health.kind === 'down', this.#dialOptions);
-    if (this.#checks.signal.aborted || !node.isMember) return;
+    if (this.#healthCheckAbort.signal.aborted || !node.isMember) return;
     if (finding !== undefined) this.#updateHealth(node, finding);
-    sleep(checkPeriodMs, undefined, { signal: this.#checks.signal }).then(
+    sleep(checkPeriodMs, undefined, { signal: this.#healthCheckAbort.signal }).then(
       () => void this.#check(node),
       () => undefined,
     );
   }
 
   async #accept(client: Socket): Promise<void> {
-    this.#waiting.add(client);
+    this.#waitingClients.add(client);
     client.on('error', () => undefined);
-    const found = await this.#connectSomewhere(client);
-    this.#waiting.delete(client);
+    const found = await this.#connectToHealthyNode(client);
+    this.#waitingClients.delete(client);
     if (found === undefined) {
       if (!client.destroyed) client.resetAndDestroy();
     } else {
@@ -184,10 +184,10 @@ export class L4Balancer {
    * Tries the healthy nodes one by one until a connection succeeds. The client does not notice failed attempts, because
    * no data has been forwarded yet.
    */
-  async #connectSomewhere(client: Socket): Promise<{ node: L4Node; socket: Socket } | undefined> {
+  async #connectToHealthyNode(client: Socket): Promise<{ node: L4Node; socket: Socket } | undefined> {
     const tried = new Set<L4Node>();
     for (let node = this.#pick(client, tried); node !== undefined; node = this.#pick(client, tried)) {
-      if (tried.size > 0) this.#retried += 1;
+      if (tried.size > 0) this.#retryCount += 1;
       tried.add(node);
       const dialled = await node.dial(this.#dialOptions);
       if (dialled.kind === 'failed') {
@@ -199,7 +199,7 @@ export class L4Balancer {
       }
       if (client.destroyed) return undefined;
     }
-    this.#noNode += 1;
+    this.#refusedNoHealthyNode += 1;
     return undefined;
   }
 
@@ -230,10 +230,10 @@ export class L4Balancer {
 
   /** Completes a pending `stop` if no connections remain. */
   #notifyIfDrained(): void {
-    if (this.#waiting.size === 0 && this.#nodes.every(({ connections }) => connections === 0)) this.#whenEmpty();
+    if (this.#waitingClients.size === 0 && this.#nodes.every(({ connections }) => connections === 0)) this.#onDrained();
   }
 }
 
-function isSame(one: L4Backend, other: L4Backend): boolean {
+function isSameBackend(one: L4Backend, other: L4Backend): boolean {
   return one.name === other.name && formatAddress(one.address) === formatAddress(other.address);
 }

@@ -3,7 +3,7 @@ import { get } from 'node:http';
 import { connect } from 'node:net';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
 import type { L4Backend } from './l4-node.js';
-import { afterDeadline, dialNode, type L4DialOptions } from './l4-dial.js';
+import { startSocketTimeout, dialNode, type L4DialOptions } from './l4-dial.js';
 import type { L4CheckResult } from './l4-health.js';
 
 const OK: L4CheckResult = { kind: 'ok' };
@@ -48,7 +48,7 @@ function askReadiness(http: HostPort, { timeoutMs, lookup }: L4DialOptions): Pro
     const request = get({ ...http, path: '/readyz', createConnection: () => socket }, ({ statusCode }) =>
       finish(statusCode === 200 ? undefined : `returned ${statusCode}`),
     );
-    const cancel = afterDeadline(socket, http, timeoutMs, () => finish(`timed out after ${timeoutMs} ms`, true));
+    const cancel = startSocketTimeout(socket, http, timeoutMs, () => finish(`timed out after ${timeoutMs} ms`, true));
     request.on('error', ({ code, message }: NodeJS.ErrnoException) => finish(`failed: ${code ?? message}`));
   });
 }

@@ -31,7 +31,7 @@ export function dialNode(address: HostPort, { timeoutMs, lookup }: L4DialOptions
       resolve(dialled);
     };
     const connected = (): void => finish({ kind: 'connected', socket });
-    const cancel = afterDeadline(socket, address, timeoutMs, () => {
+    const cancel = startSocketTimeout(socket, address, timeoutMs, () => {
       finish({
         kind: 'failed',
         finding: { kind: 'failed', reason: `connecting to the node timed out after ${timeoutMs} ms`, timedOut: true },
@@ -39,11 +39,13 @@ export function dialNode(address: HostPort, { timeoutMs, lookup }: L4DialOptions
     });
     socket.once('connect', connected);
     // Keep this listener, so that an error cannot crash the process before the caller adds its own.
-    socket.on('error', (error: NodeJS.ErrnoException) => finish({ kind: 'failed', finding: findingOf(error) }));
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      finish({ kind: 'failed', finding: classifyConnectError(error) }),
+    );
   });
 }
 
-function findingOf({
+function classifyConnectError({
   code = 'an error',
   message,
 }: NodeJS.ErrnoException): Exclude<L4CheckResult, { kind: 'ok' }> | undefined {
@@ -57,7 +59,7 @@ function findingOf({
  * stall, timers fire before socket events, so a plain timer would fail a node that responded in time. The timeout
  * starts when the socket has resolved its host name.
  */
-export function afterDeadline(socket: Socket, { host }: HostPort, timeoutMs: number, run: () => void): () => void {
+export function startSocketTimeout(socket: Socket, { host }: HostPort, timeoutMs: number, run: () => void): () => void {
   let immediate: NodeJS.Immediate | undefined;
   let timer: NodeJS.Timeout | undefined;
   const start = (): void => void (timer = setTimeout(() => (immediate = setImmediate(run)), timeoutMs));

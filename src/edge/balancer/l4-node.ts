@@ -43,9 +43,9 @@ export class L4Node implements L4Candidate {
   isMember = true;
   readonly #relays = new Set<L4Relay>();
   #pendingDials = 0;
-  #total = 0;
-  #failed = 0;
-  #cut = 0;
+  #totalConnections = 0;
+  #failedDials = 0;
+  #resetConnectionCount = 0;
   /** Bytes transferred by connections that have closed. */
   #bytes: L4Bytes = { up: 0, down: 0 };
 
@@ -72,12 +72,12 @@ export class L4Node implements L4Candidate {
     this.#pendingDials += 1;
     const dialled = await dialNode(this.backend.address, options);
     this.#pendingDials -= 1;
-    if (dialled.kind === 'failed') this.#failed += 1;
+    if (dialled.kind === 'failed') this.#failedDials += 1;
     return dialled;
   }
 
   carry(client: Socket, socket: Socket, over: () => void): void {
-    this.#total += 1;
+    this.#totalConnections += 1;
     const relay = new L4Relay(client, socket, (bytes) => {
       this.#relays.delete(relay);
       this.#bytes = sum(this.#bytes, bytes);
@@ -96,7 +96,7 @@ export class L4Node implements L4Candidate {
   /** Resets the connections of a failed node, so that its clients reconnect elsewhere. Returns their number. */
   abandon(): number {
     const count = this.cutAll();
-    this.#cut += count;
+    this.#resetConnectionCount += count;
     return count;
   }
 
@@ -106,7 +106,12 @@ export class L4Node implements L4Candidate {
       node: backend.name,
       address: formatAddress(backend.address),
       state: health.kind,
-      connections: { open: this.#relays.size, total: this.#total, failed: this.#failed, cut: this.#cut },
+      connections: {
+        open: this.#relays.size,
+        total: this.#totalConnections,
+        failed: this.#failedDials,
+        cut: this.#resetConnectionCount,
+      },
       bytes: [...this.#relays].reduce((bytes, relay) => sum(bytes, relay.bytes), this.#bytes),
     };
   }
@@ -132,7 +137,7 @@ export class L4Relay {
     for (const socket of [client, node]) {
       socket.setNoDelay(true).setKeepAlive(true, L4_KEEPALIVE_MS);
       socket.on('error', () => this.cut());
-      socket.on('close', () => this.#closed(socket));
+      socket.on('close', () => this.#onSocketClosed(socket));
     }
     // `pipe` applies backpressure and propagates a half-close in each direction separately.
     client.pipe(node);
@@ -152,7 +157,7 @@ export class L4Relay {
     }
   }
 
-  #closed(socket: Socket): void {
+  #onSocketClosed(socket: Socket): void {
     // After a clean close, let the other socket flush its remaining data.
     const isClean = socket.readableEnded && socket.writableFinished;
     if (!isClean) this.cut();

@@ -39,30 +39,30 @@ export function pickNode<T extends L4Candidate>(
 ): T | undefined {
   switch (strategy) {
     case 'least-connections':
-      return nextOf(fewestOf(candidates), draw.lastIndex);
+      return pickRoundRobin(withFewestConnections(candidates), draw.lastIndex);
     case 'round-robin':
-      return nextOf(candidates, draw.lastIndex);
+      return pickRoundRobin(candidates, draw.lastIndex);
     case 'power-of-two':
       return new PowerOfTwo({ unit: draw.random }).pick(
         candidates.map((candidate) => ({ candidate, score: () => candidate.connections })),
         0,
       )?.candidate;
     case 'source-hash':
-      return highestOf(candidates, draw.source);
+      return pickByRendezvousHash(candidates, draw.source);
   }
 }
 
-function fewestOf<T extends L4Candidate>(candidates: readonly T[]): readonly T[] {
+function withFewestConnections<T extends L4Candidate>(candidates: readonly T[]): readonly T[] {
   const fewest = Math.min(...candidates.map(({ connections }) => connections));
   return candidates.filter(({ connections }) => connections === fewest);
 }
 
 /** Returns the first candidate after index `lastIndex`, wrapping around at the end. */
-function nextOf<T extends L4Candidate>(candidates: readonly T[], lastIndex: number): T | undefined {
+function pickRoundRobin<T extends L4Candidate>(candidates: readonly T[], lastIndex: number): T | undefined {
   return candidates.find(({ index }) => index > lastIndex) ?? candidates[0];
 }
 
-function highestOf<T extends L4Candidate>(candidates: readonly T[], source: string): T | undefined {
+function pickByRendezvousHash<T extends L4Candidate>(candidates: readonly T[], source: string): T | undefined {
   let highest: T | undefined;
   let max = -1;
   for (const candidate of candidates) {

@@ -15,7 +15,7 @@ import type { MutateResult } from '../../client/results.js';
 import { FulcrumError } from '../../core/errors.js';
 import { formatVersion, parseVersion } from '../../core/register/version.js';
 import type { Clock } from '../../ports/clock.js';
-import type { GatewayResponse } from './exchange.js';
+import type { GatewayResponse } from './http-messages.js';
 import { failedHeader, preconditionFailed, type Preconditions } from './preconditions.js';
 
 /** How many races with other writers a request may lose. */
@@ -42,25 +42,25 @@ export async function writeIf(
   write: ConditionalWrite,
 ): Promise<MutateResult | GatewayResponse> {
   const { level, opId } = write.options;
-  const only = onlyExpectation(conditions);
+  const only = toExpectedVersion(conditions);
   if (only !== undefined) return write.send(only, opId);
   const expect = impossibleVersion(opId === undefined ? [] : [JSON.stringify(conditions), ...write.content]);
-  let outcome = await orConflict(client.delete(write.key, { level, opId, expect })).catch(failedCheck);
+  let outcome = await catchConflict(client.delete(write.key, { level, opId, expect })).catch(rethrowAsCheckError);
   for (let step = 0, conflicts = 0; outcome instanceof FulcrumError; step += 1) {
     const { currentVersion, receipt } = outcome;
     // A repeated request must reach the same verdict, so with an idempotency key the verdict cannot depend on the time.
     const nowMs = opId === undefined ? clock.physicalMicros() / 1_000 : Infinity;
     const failed = failedHeader(conditions, { exists: currentVersion !== 'absent', version: currentVersion }, nowMs);
     if (failed !== undefined) return preconditionFailed(failed, { currentVersion, receipt });
-    if (receipt?.replayed !== true && conflicts++ > CONFLICTS_MAX) throw contended(write.key);
+    if (receipt?.replayed !== true && conflicts++ > CONFLICTS_MAX) throw contentionError(write.key);
     const stepId = opId === undefined ? undefined : `gateway/${digestOf([opId])}/${step}`;
-    outcome = await orConflict(write.send(currentVersion!, stepId));
+    outcome = await catchConflict(write.send(currentVersion!, stepId));
   }
   return outcome;
 }
 
 /** Returns the SDK's `expect` option if it can express the preconditions by itself. */
-function onlyExpectation({ match, noneMatch, unmodifiedSinceMs }: Preconditions): string | undefined {
+function toExpectedVersion({ match, noneMatch, unmodifiedSinceMs }: Preconditions): string | undefined {
   if (match === undefined) return noneMatch === '*' ? 'absent' : undefined;
   if (match === '*' || match.length !== 1 || (noneMatch ?? unmodifiedSinceMs) !== undefined) return undefined;
   const version = match[0]!.slice(1, -1);
@@ -79,7 +79,7 @@ function digestOf(parts: ConditionalWrite['content']): string {
 }
 
 /** Resolves with the error if the write's condition failed. */
-function orConflict(write: Promise<MutateResult>): Promise<MutateResult | FulcrumError> {
+function catchConflict(write: Promise<MutateResult>): Promise<MutateResult | FulcrumError> {
   return write.catch((error: unknown) => {
     const isConflict = error instanceof FulcrumError && error.code === 'CONDITION_FAILED';
     if (isConflict && error.currentVersion !== undefined) return error;
@@ -88,13 +88,13 @@ function orConflict(write: Promise<MutateResult>): Promise<MutateResult | Fulcru
 }
 
 /** Rethrows an error of the version look-up, which must not tell the caller that a delete was attempted. */
-function failedCheck(error: unknown): never {
+function rethrowAsCheckError(error: unknown): never {
   if (!(error instanceof FulcrumError)) throw error;
   const message = error.message.replace('conditional delete', 'precondition check');
   throw new FulcrumError({ ...error.toJSON(), message }, { cause: error.cause });
 }
 
-function contended(key: string): FulcrumError {
+function contentionError(key: string): FulcrumError {
   const message = `Other writers kept changing ${JSON.stringify(key)} during this conditional write. Nothing was changed. Retry later.`;
   return new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true });
 }

@@ -1,11 +1,11 @@
 /** Cross-origin resource sharing (the Fetch standard) for the origins that the operator names. */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { GatewayRequest, GatewayResponse } from './exchange.js';
+import type { GatewayRequest, GatewayResponse } from './http-messages.js';
 
 const METHODS = 'GET, HEAD, PUT, POST, DELETE';
 const PREFLIGHT_MAX_AGE_SECONDS = 600;
 /** The response headers that a browser would otherwise hide from scripts. */
-const EXPOSED = [
+const EXPOSED_HEADERS = [
   ...['accept-encoding', 'age', 'allow', 'cache-status', 'etag', 'fulcrum-guarantee', 'fulcrum-receipt'],
   ...['idempotency-replayed', 'link', 'location', 'retry-after', 'www-authenticate'],
 ].join(', ');
@@ -44,7 +44,7 @@ export class Cors {
     const { vary } = response.headers;
     const headers = { ...response.headers, vary: vary === undefined ? 'origin' : `${vary}, origin` };
     if (!this.allows(request)) return { ...response, headers };
-    const shared = { 'access-control-allow-origin': request.origin!, 'access-control-expose-headers': EXPOSED };
+    const shared = { 'access-control-allow-origin': request.origin!, 'access-control-expose-headers': EXPOSED_HEADERS };
     return { ...response, headers: { ...headers, ...shared } };
   }
 }

@@ -3,7 +3,7 @@
  * rebinding) and cross-site writes (CSRF). Users are authenticated separately, by the nodes.
  */
 import type { IncomingHttpHeaders } from 'node:http';
-import { isForeign, type HostNames } from '../host-names.js';
+import { isDisallowedHost, type HostAllowlist } from '../host-allowlist.js';
 
 interface AccessRefusal {
   readonly status: 403 | 421;
@@ -11,13 +11,13 @@ interface AccessRefusal {
 }
 
 export function accessRefusal(
-  names: HostNames,
+  names: HostAllowlist,
   method: string,
   headers: IncomingHttpHeaders,
   isOriginAllowed = false,
 ): AccessRefusal | undefined {
   const host = headers.host?.toLowerCase() ?? '';
-  if (isForeign(names, host)) {
+  if (isDisallowedHost(names, host)) {
     const reason = `The host name ${host} is not allowed. Use the gateway's IP address, or start it with --allow-host.`;
     return { status: 421, reason };
   }

@@ -19,22 +19,27 @@ import type { MetricFamily, MetricsPage } from '../../ports/metrics.js';
 import { CacheAnalytics } from './cache/cache-analytics.js';
 import { cachePage, PAGE_HEADERS } from './cache/cache-page.js';
 import { Cors } from './cors.js';
-import { TooLarge, UnsupportedCoding, type GatewayResponse, type GatewayRequest } from './exchange.js';
+import {
+  BodyTooLargeError,
+  UnsupportedEncodingError,
+  type GatewayResponse,
+  type GatewayRequest,
+} from './http-messages.js';
 import { freshnessOf, type Freshness, type FreshnessOptions } from './cache-directives.js';
 import { accessRefusal } from './gateway-access.js';
 import { gatewayMetrics } from './gateway-metrics.js';
 import { tokenIn } from '../http-authorization.js';
-import { hostNames, type HostNames } from '../host-names.js';
-import { openHttpPort, connectionSecurityOf } from '../http-port.js';
+import { buildHostAllowlist, type HostAllowlist } from '../host-allowlist.js';
+import { startHttpListener, connectionSecurityOf } from '../http-listener.js';
 import { JSON_TYPE, send, sendStream } from '../http-server.js';
-import { listUnder } from './kv-listing.js';
+import { listPrefix } from './kv-listing.js';
 import { readKey } from './kv-read.js';
-import { watchUnder } from './kv-watch.js';
-import { deleteKey, postUnder, putKey } from './kv-write.js';
+import { watchPrefix } from './kv-watch.js';
+import { deleteKey, createUnderPrefix, putKey } from './kv-write.js';
 import { conditionalRead, preconditionsOf } from './preconditions.js';
-import { AUTH_CHALLENGE, problem, problemOf } from './problem-details.js';
+import { AUTH_CHALLENGE, problem, errorToResponse } from './problem-details.js';
 import type { UserClients } from './user-clients.js';
-import { RequestBodies } from './request-bodies.js';
+import { RequestBodyReader } from './request-bodies.js';
 
 interface GatewayOptions extends FreshnessOptions {
   /**
@@ -75,14 +80,14 @@ export interface Gateway {
 
 /** Time limit for receiving a request. The SDK's timeout limits its processing. */
 const REQUEST_TIMEOUT_MS = 30_000;
-const KEYS_AT = '/kv/';
+const KV_PATH_PREFIX = '/kv/';
 
 /** Starts the gateway. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const { nearCache } = options.client;
   if (nearCache === undefined) throw invalidArgument('A gateway needs a client with a near cache.');
   const site = new GatewayHandler(options, nearCache);
-  const server = await openHttpPort(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
+  const server = await startHttpListener(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     void site.serve(request, response);
   });
   return {
@@ -104,13 +109,13 @@ class GatewayHandler {
   readonly #options: GatewayOptions;
   readonly #cache: NearCache;
   readonly #freshness: Freshness;
-  readonly #hosts: HostNames;
+  readonly #allowedHosts: HostAllowlist;
   readonly #cors: Cors;
   readonly #analytics = new CacheAnalytics();
   readonly #metrics: MetricsPage;
-  readonly #bodies = new RequestBodies();
+  readonly #bodies = new RequestBodyReader();
   /** Response counts by HTTP status. */
-  readonly #answers = new Map<number, number>();
+  readonly #responsesByStatus = new Map<number, number>();
 
   constructor(options: GatewayOptions, cache: NearCache) {
     this.#options = options;
@@ -120,9 +125,11 @@ class GatewayHandler {
     options.client.onEvent(({ kind }) => {
       if (kind === 'unauthenticated') this.#requiresAuth = this.#isAnonymousRejected = true;
     });
-    this.#hosts = hostNames(options.host, options.allowedHosts ?? []);
+    this.#allowedHosts = buildHostAllowlist(options.host, options.allowedHosts ?? []);
     this.#cors = new Cors(options.allowedOrigins ?? []);
-    this.#metrics = options.metrics(() => gatewayMetrics(this.#analyse(), cache.stats, this.#answers));
+    this.#metrics = options.metrics(() =>
+      gatewayMetrics(this.#buildCacheReport(), cache.stats, this.#responsesByStatus),
+    );
   }
 
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -132,17 +139,17 @@ class GatewayHandler {
       // costly, because it captures a stack trace.
       if (!response.writableFinished) gone.abort();
     });
-    const exchange = exchangeOf(request, this.#bodies, gone.signal);
-    const answer = this.#isPrivate(request)
-      ? await this.#answer(exchange)
+    const exchange = toGatewayRequest(request, this.#bodies, gone.signal);
+    const answer = this.#isTransportAllowed(request)
+      ? await this.#routeRequest(exchange)
       : problem(403, 'Remote access to this gateway requires HTTPS. Nothing was done.', {
           definite: true,
         });
-    const checked = this.#checked(exchange, answer);
-    const { status, headers, body, pieces } = exchange.path.startsWith(KEYS_AT)
+    const checked = this.#applyPreconditions(exchange, answer);
+    const { status, headers, body, pieces } = exchange.path.startsWith(KV_PATH_PREFIX)
       ? this.#cors.share(request.headers, checked)
       : checked;
-    this.#answers.set(status, (this.#answers.get(status) ?? 0) + 1);
+    this.#responsesByStatus.set(status, (this.#responsesByStatus.get(status) ?? 0) + 1);
     if (response.destroyed) return;
     // Disable keep-alive during shutdown, or if the request body is unread and would otherwise have to be drained.
     if (!request.complete || this.isEnding) response.setHeader('connection', 'close');
@@ -160,13 +167,13 @@ class GatewayHandler {
   }
 
   /** Applies a read's preconditions to a response without validators: a listing, a stream or a status page. */
-  #checked(exchange: GatewayRequest, answer: GatewayResponse): GatewayResponse {
+  #applyPreconditions(exchange: GatewayRequest, answer: GatewayResponse): GatewayResponse {
     if (exchange.method !== 'GET' || answer.status !== 200 || 'etag' in answer.headers) return answer;
     const nowMs = this.#options.clock.physicalMicros() / 1_000;
     return conditionalRead(preconditionsOf(exchange, nowMs), undefined, answer.headers, nowMs) ?? answer;
   }
 
-  #isPrivate(request: IncomingMessage): boolean {
+  #isTransportAllowed(request: IncomingMessage): boolean {
     const { isLocal, isEncrypted } = connectionSecurityOf(request);
     return isLocal || isEncrypted || this.#options.tls === undefined;
   }
@@ -174,40 +181,41 @@ class GatewayHandler {
   #report(): object {
     const { entries, bytes, evicted } = this.#cache.stats;
     const { freshMs, refreshMs, fallbackMs } = this.#freshness;
-    return { freshMs, refreshMs, fallbackMs, ...this.#analyse(), held: { entries, bytes, evicted } };
+    return { freshMs, refreshMs, fallbackMs, ...this.#buildCacheReport(), held: { entries, bytes, evicted } };
   }
 
-  async #answer(exchange: GatewayRequest): Promise<GatewayResponse> {
+  async #routeRequest(exchange: GatewayRequest): Promise<GatewayResponse> {
     try {
       const refusal = accessRefusal(
-        this.#hosts,
+        this.#allowedHosts,
         exchange.method,
         exchange.headers,
         this.#cors.allows(exchange.headers),
       );
       if (refusal !== undefined) return problem(refusal.status, refusal.reason, { definite: true });
-      if (!exchange.path.startsWith(KEYS_AT)) return await this.#statusRoutes(exchange);
-      return this.#cors.preflight(exchange) ?? (await this.#asUser(exchange));
+      if (!exchange.path.startsWith(KV_PATH_PREFIX)) return await this.#handleStatusRequest(exchange);
+      return this.#cors.preflight(exchange) ?? (await this.#handleAsUser(exchange));
     } catch (error) {
       const isExpected =
-        [FulcrumError, TooLarge, UnsupportedCoding].some((type) => error instanceof type) || exchange.signal.aborted;
+        [FulcrumError, BodyTooLargeError, UnsupportedEncodingError].some((type) => error instanceof type) ||
+        exchange.signal.aborted;
       if (!isExpected) {
         this.#options.log.error({ error, path: exchange.path }, 'Failed to handle a request');
       }
-      return problemOf(error);
+      return errorToResponse(error);
     }
   }
 
-  async #asUser(exchange: GatewayRequest): Promise<GatewayResponse> {
+  async #handleAsUser(exchange: GatewayRequest): Promise<GatewayResponse> {
     const { client, users } = this.#options;
     const token = users && tokenIn(exchange.headers);
     if (token === undefined && this.#requiresAuth) {
       const why = 'Authentication required: send Authorization: Bearer NAME:SECRET, or use Basic authentication.';
       return problem(401, `${why} Nothing was done.`, { code: 'UNAUTHENTICATED', definite: true }, AUTH_CHALLENGE);
     }
-    if (token === undefined) return this.#keys(exchange, client, this.#cache);
+    if (token === undefined) return this.#handleKeyRequest(exchange, client, this.#cache);
     const answer = await users!.use(token, async (own, keepOpen) => {
-      const response = await this.#keys(exchange, own, own.nearCache!);
+      const response = await this.#handleKeyRequest(exchange, own, own.nearCache!);
       if (response.pieces !== undefined) keepOpen(exchange.signal);
       return response;
     });
@@ -215,14 +223,14 @@ class GatewayHandler {
     return { ...answer, headers: { ...answer.headers, vary: 'authorization' } };
   }
 
-  async #keys(exchange: GatewayRequest, client: Client, cache: NearCache): Promise<GatewayResponse> {
+  async #handleKeyRequest(exchange: GatewayRequest, client: Client, cache: NearCache): Promise<GatewayResponse> {
     const { clock } = this.#options;
     const { method, path } = exchange;
-    const key = keyOf(path.slice(KEYS_AT.length));
+    const key = keyOf(path.slice(KV_PATH_PREFIX.length));
     if (path.endsWith('/')) {
       if (method === 'GET')
-        return exchange.query.has('watch') ? watchUnder(client, key, exchange) : listUnder(client, key, exchange);
-      return method === 'POST' ? postUnder({ client, clock }, key, exchange) : wrongMethod('GET, HEAD, POST');
+        return exchange.query.has('watch') ? watchPrefix(client, key, exchange) : listPrefix(client, key, exchange);
+      return method === 'POST' ? createUnderPrefix({ client, clock }, key, exchange) : wrongMethod('GET, HEAD, POST');
     }
     if (method === 'PUT') return putKey({ client, clock }, key, exchange);
     if (method === 'DELETE') return deleteKey({ client, clock }, key, exchange);
@@ -231,11 +239,15 @@ class GatewayHandler {
     return readKey(deps, key, exchange);
   }
 
-  async #statusRoutes({ method, path }: GatewayRequest): Promise<GatewayResponse> {
+  async #handleStatusRequest({ method, path }: GatewayRequest): Promise<GatewayResponse> {
     if (method !== 'GET') return wrongMethod('GET, HEAD');
     switch (path) {
       case '/':
-        return { status: 200, headers: PAGE_HEADERS, body: cachePage(this.#analyse(), this.#freshness, this.#cache) };
+        return {
+          status: 200,
+          headers: PAGE_HEADERS,
+          body: cachePage(this.#buildCacheReport(), this.#freshness, this.#cache),
+        };
       case '/cache':
         return json(200, this.#report());
       case '/metrics': {
@@ -251,11 +263,11 @@ class GatewayHandler {
         return json(ready ? 200 : 503, { ready, connected });
       }
       default:
-        return problem(404, `Unknown path ${path}. Keys are at ${KEYS_AT}KEY.`, { definite: true });
+        return problem(404, `Unknown path ${path}. Keys are at ${KV_PATH_PREFIX}KEY.`, { definite: true });
     }
   }
 
-  #analyse(): ReturnType<CacheAnalytics['report']> {
+  #buildCacheReport(): ReturnType<CacheAnalytics['report']> {
     const report = this.#analytics.report(this.#options.clock.monotonicMs());
     return this.#requiresAuth ? { ...report, prefixes: [], keys: [] } : report;
   }
@@ -270,7 +282,7 @@ function keyOf(encoded: string): string {
   }
 }
 
-function exchangeOf(request: IncomingMessage, bodies: RequestBodies, signal: AbortSignal): GatewayRequest {
+function toGatewayRequest(request: IncomingMessage, bodies: RequestBodyReader, signal: AbortSignal): GatewayRequest {
   const { url = '/', method = 'GET', headers } = request;
   const queryAt = url.indexOf('?');
   return {

@@ -1,39 +1,39 @@
 /** GET /kv/PREFIX/: lists keys with cursor or offset pagination. */
 import type { Client } from '../../client/client.js';
 import type { Page, PageOptions } from '../../client/scan/scan-options.js';
-import type { GatewayResponse, GatewayRequest } from './exchange.js';
+import type { GatewayResponse, GatewayRequest } from './http-messages.js';
 import { forwardedPrefix } from './forwarded-prefix.js';
 import { JSON_TYPE } from '../http-server.js';
 import { JsonSizeBudget, toJson } from '../../core/values/json-value.js';
-import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
+import { rejectUnknownParams, parseBooleanParam, levelOf, parseIntegerParam } from './kv-query.js';
 
-const NAMES = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;
+const ALLOWED_QUERY_PARAMS = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;
 
 /**
  * Lists one page of the keys and values under a prefix. Every page except the last has a `Link: <…>; rel="next"` header
  * (RFC 8288).
  */
-export async function listUnder(
+export async function listPrefix(
   client: Pick<Client, 'page'>,
   prefix: string,
   exchange: GatewayRequest,
 ): Promise<GatewayResponse> {
   const { query, signal, path } = exchange;
-  checkNames(query, NAMES);
+  rejectUnknownParams(query, ALLOWED_QUERY_PARAMS);
   const options: PageOptions = {
     prefix,
     from: query.get('from') ?? undefined,
     to: query.get('to') ?? undefined,
-    limit: numberOf(query, 'limit'),
+    limit: parseIntegerParam(query, 'limit'),
     cursor: query.get('cursor') ?? undefined,
-    offset: numberOf(query, 'offset'),
-    reverse: flagOf(query, 'reverse'),
+    offset: parseIntegerParam(query, 'offset'),
+    reverse: parseBooleanParam(query, 'reverse'),
     level: levelOf(query),
     signal,
   };
   const { items, pagination } = await client.page(options);
   const headers: Record<string, string> = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
-  const next = nextOf(query, pagination);
+  const next = nextPageQuery(query, pagination);
   if (next !== undefined)
     headers['link'] = `<${forwardedPrefix(exchange.headers)}${path}?${next.toString()}>; rel="next"`;
   const room = new JsonSizeBudget();
@@ -42,7 +42,10 @@ export async function listUnder(
 }
 
 /** Builds the next page's query, using an offset if the request did and a cursor otherwise. */
-function nextOf(query: URLSearchParams, { nextCursor, nextOffset }: Page['pagination']): URLSearchParams | undefined {
+function nextPageQuery(
+  query: URLSearchParams,
+  { nextCursor, nextOffset }: Page['pagination'],
+): URLSearchParams | undefined {
   if (nextCursor === undefined) return undefined;
   const next = new URLSearchParams(query);
   if (nextOffset !== undefined) next.set('offset', String(nextOffset));

@@ -9,13 +9,13 @@ export function levelOf(query: URLSearchParams): Level | undefined {
 }
 
 /** Parses a non-negative integer. The SDK validates its range. */
-export function numberOf(query: URLSearchParams, name: string): number | undefined {
+export function parseIntegerParam(query: URLSearchParams, name: string): number | undefined {
   const given = query.get(name);
   if (given === null) return undefined;
   return /^\d{1,15}$/.test(given) ? Number(given) : refuse(`${name} must be a whole number, not ${given}`);
 }
 
-export function flagOf(query: URLSearchParams, name: string): boolean | undefined {
+export function parseBooleanParam(query: URLSearchParams, name: string): boolean | undefined {
   const given = query.get(name);
   if (given === null) return undefined;
   if (given === '' || given === 'true') return true;
@@ -23,7 +23,7 @@ export function flagOf(query: URLSearchParams, name: string): boolean | undefine
 }
 
 /** Rejects unknown parameters, so that typos are not silently ignored. */
-export function checkNames(query: URLSearchParams, known: readonly string[]): void {
+export function rejectUnknownParams(query: URLSearchParams, known: readonly string[]): void {
   for (const name of query.keys()) {
     if (!known.includes(name)) refuse(`unknown parameter ${name}; supported parameters are ${known.join(', ')}`);
   }

@@ -14,11 +14,11 @@ import {
   type Freshness,
 } from './cache-directives.js';
 import { cacheStatus, lookupOutcome, type ServedOutcome, type LookupOutcome } from './cache/cache-lookup.js';
-import type { GatewayResponse, GatewayRequest } from './exchange.js';
-import { checkNames, levelOf } from './kv-query.js';
+import type { GatewayResponse, GatewayRequest } from './http-messages.js';
+import { rejectUnknownParams, levelOf } from './kv-query.js';
 import { conditionalRead, preconditionsOf, type Preconditions } from './preconditions.js';
 import { problem } from './problem-details.js';
-import { receiptHeaders, representationOf } from './representation.js';
+import { receiptHeaders, representationOf } from './body-codec.js';
 import { entityTag, lastModifiedMs } from './validators.js';
 
 interface ReadDeps {
@@ -39,7 +39,7 @@ interface LookupResult {
 
 export async function readKey(deps: ReadDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const { clock, cache, analytics, freshness } = deps;
-  checkNames(exchange.query, ['level']);
+  rejectUnknownParams(exchange.query, ['level']);
   const level = levelOf(exchange.query);
   const directives = directivesOf(exchange.headers['cache-control'], exchange.headers.pragma);
   const startedMs = clock.monotonicMs();
@@ -66,7 +66,7 @@ export async function readKey(deps: ReadDeps, key: string, exchange: GatewayRequ
   }
   try {
     const looked = await lookUp(deps, key, { level, directives, allowedMs, heldAgeMs, exchange });
-    const answer = answerOf(deps, exchange, level, conditions, looked);
+    const answer = buildReadResponse(deps, exchange, level, conditions, looked);
     record(looked.outcome, Buffer.byteLength(answer.body));
     return answer;
   } catch (error) {
@@ -93,7 +93,7 @@ async function lookUp({ client, cache }: ReadDeps, key: string, asked: LookupReq
   return { result, outcome: lookupOutcome(result.source, heldAgeMs !== undefined), ageMs: result.ageMs, heldAgeMs };
 }
 
-function answerOf(
+function buildReadResponse(
   deps: ReadDeps,
   exchange: GatewayRequest,
   level: Level | undefined,

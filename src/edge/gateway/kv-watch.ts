@@ -3,11 +3,11 @@ import type { Client } from '../../client/client.js';
 import type { WatchedChange } from '../../client/watch/watch-options.js';
 import type { Watcher } from '../../client/watch/watcher.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { GatewayResponse, GatewayRequest } from './exchange.js';
+import type { GatewayResponse, GatewayRequest } from './http-messages.js';
 import { toJson } from '../../core/values/json-value.js';
-import { checkNames, flagOf } from './kv-query.js';
+import { rejectUnknownParams, parseBooleanParam } from './kv-query.js';
 
-const NAMES = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;
+const ALLOWED_QUERY_PARAMS = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;
 /** Delay before a browser reconnects and resumes from its last event. */
 const RETRY_MS = 1_000;
 /**
@@ -25,13 +25,13 @@ const HEADERS = {
 };
 
 /** Responds once the watch has begun, so that every write after the browser's `open` event is delivered. */
-export async function watchUnder(
+export async function watchPrefix(
   client: Pick<Client, 'watch'>,
   prefix: string,
   exchange: GatewayRequest,
 ): Promise<GatewayResponse> {
   const { query, headers, signal } = exchange;
-  checkNames(query, NAMES);
+  rejectUnknownParams(query, ALLOWED_QUERY_PARAMS);
   const last = headers['last-event-id'];
   const cursor = last === undefined ? (query.get('cursor') ?? undefined) : String(last);
   const watch = client.watch({
@@ -40,7 +40,7 @@ export async function watchUnder(
     to: query.get('to') ?? undefined,
     cursor,
     // A reconnecting browser reuses the original URL, so ignore `snapshot` when resuming.
-    snapshot: cursor === undefined && flagOf(query, 'snapshot'),
+    snapshot: cursor === undefined && parseBooleanParam(query, 'snapshot'),
     signal,
   });
   if ((await timedWait(watch.begun, START_TIMEOUT_MS)()) === 'timeout') {

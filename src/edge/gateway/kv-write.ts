@@ -5,13 +5,13 @@ import type { MutateOptions, PutOptions } from '../../client/calls/options.js';
 import type { MutateResult } from '../../client/results.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import { writeIf, type WriteDeps } from './conditional-write.js';
-import type { GatewayResponse, GatewayRequest } from './exchange.js';
+import type { GatewayResponse, GatewayRequest } from './http-messages.js';
 import { forwardedPrefix } from './forwarded-prefix.js';
 import { JSON_TYPE } from '../http-server.js';
-import { checkNames, levelOf, numberOf } from './kv-query.js';
+import { rejectUnknownParams, levelOf, parseIntegerParam } from './kv-query.js';
 import { failedHeader, preconditionFailed, preconditionsOf } from './preconditions.js';
 import { problem } from './problem-details.js';
-import { receiptHeaders, valueOf } from './representation.js';
+import { receiptHeaders, decodeBody } from './body-codec.js';
 import { entityTag } from './validators.js';
 
 export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
@@ -23,7 +23,7 @@ export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequ
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
   const options = putOptionsOf(exchange);
   const body = await exchange.body();
-  const value = valueOf(body, type);
+  const value = decodeBody(body, type);
   const result = await (conditions === undefined
     ? client.put(key, value, options)
     : writeIf(deps, conditions, {
@@ -32,13 +32,13 @@ export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequ
         content: ['PUT', String(options.ttlMs), body],
         send: (expect, opId) => client.compareAndSet(key, value, { ...options, expect, opId }),
       }));
-  return 'status' in result ? result : written(result.existed === false ? 201 : 200, result);
+  return 'status' in result ? result : buildWriteResponse(result.existed === false ? 201 : 200, result);
 }
 
 export async function deleteKey(deps: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const { client, clock } = deps;
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
-  checkNames(exchange.query, ['level']);
+  rejectUnknownParams(exchange.query, ['level']);
   const options = mutateOptionsOf(exchange.query, exchange.headers);
   const result = await (conditions === undefined
     ? client.delete(key, options)
@@ -48,7 +48,7 @@ export async function deleteKey(deps: WriteDeps, key: string, exchange: GatewayR
         content: ['DELETE'],
         send: (expect, opId) => client.delete(key, { ...options, expect, opId }),
       }));
-  return 'status' in result ? result : written(200, result);
+  return 'status' in result ? result : buildWriteResponse(200, result);
 }
 
 /**
@@ -56,7 +56,7 @@ export async function deleteKey(deps: WriteDeps, key: string, exchange: GatewayR
  * `opId`, so a retry through any gateway within 24 hours returns the original result. Reusing the key with a different
  * body returns 422 (draft-ietf-httpapi-idempotency-key-header).
  */
-export async function postUnder(
+export async function createUnderPrefix(
   { client, clock }: WriteDeps,
   prefix: string,
   exchange: GatewayRequest,
@@ -67,10 +67,10 @@ export async function postUnder(
   // Preconditions refer to the listing at this path, which always exists and has no validators.
   const failed = conditions && failedHeader(conditions, { exists: true }, nowMs);
   if (failed !== undefined) return preconditionFailed(failed);
-  const key = prefix + (options.opId === undefined ? randomUUID() : nameFrom(prefix, options.opId));
-  const value = valueOf(await exchange.body(), exchange.headers['content-type']);
+  const key = prefix + (options.opId === undefined ? randomUUID() : deriveKeyName(prefix, options.opId));
+  const value = decodeBody(await exchange.body(), exchange.headers['content-type']);
   try {
-    const answer = written(201, await client.create(key, value, options));
+    const answer = buildWriteResponse(201, await client.create(key, value, options));
     return { ...answer, headers: { ...answer.headers, location: locationOf(key, exchange) } };
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
@@ -91,7 +91,7 @@ function locationOf(key: string, { headers }: GatewayRequest): string {
   return `${forwardedPrefix(headers)}/kv/${segments.join(separator)}`;
 }
 
-function written(status: 200 | 201, { key, version, existed, receipt }: MutateResult): GatewayResponse {
+function buildWriteResponse(status: 200 | 201, { key, version, existed, receipt }: MutateResult): GatewayResponse {
   const headers: Record<string, string> = {
     'content-type': JSON_TYPE,
     'cache-control': 'no-store',
@@ -105,8 +105,8 @@ function written(status: 200 | 201, { key, version, existed, receipt }: MutateRe
 }
 
 function putOptionsOf({ query, headers }: GatewayRequest): PutOptions {
-  checkNames(query, ['level', 'ttlMs']);
-  return { ...mutateOptionsOf(query, headers), ttlMs: numberOf(query, 'ttlMs') };
+  rejectUnknownParams(query, ['level', 'ttlMs']);
+  return { ...mutateOptionsOf(query, headers), ttlMs: parseIntegerParam(query, 'ttlMs') };
 }
 
 /**
@@ -126,6 +126,6 @@ function idempotencyKeyOf(headers: IncomingHttpHeaders): string | undefined {
   return quoted === undefined ? text : quoted.replace(/\\(.)/g, '$1');
 }
 
-function nameFrom(prefix: string, idempotencyKey: string): string {
+function deriveKeyName(prefix: string, idempotencyKey: string): string {
   return createHash('sha256').update(`${prefix.length}:${prefix}${idempotencyKey}`).digest('hex').slice(0, 32);
 }

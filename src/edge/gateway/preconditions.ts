@@ -1,24 +1,24 @@
 /** Parses and evaluates the precondition headers of a request (RFC 9110, section 13). */
 import type { IncomingHttpHeaders } from 'node:http';
 import { invalidArgument } from '../../core/errors.js';
-import type { GatewayRequest, GatewayResponse } from './exchange.js';
+import type { GatewayRequest, GatewayResponse } from './http-messages.js';
 import { parseHttpDate } from './http-date.js';
 import { problem } from './problem-details.js';
-import { entityTag, lastModifiedMs, writtenMs } from './validators.js';
+import { entityTag, lastModifiedMs, writeTimestampMs } from './validators.js';
 
 /** `*`, or entity tags as they were sent, with their quotes and any `W/`. */
-type Tags = '*' | readonly string[];
+type EntityTags = '*' | readonly string[];
 
 /** The preconditions that apply. If-Range never does, because the gateway serves no ranges. */
 export interface Preconditions {
-  readonly match: Tags | undefined;
+  readonly match: EntityTags | undefined;
   readonly unmodifiedSinceMs: number | undefined;
-  readonly noneMatch: Tags | undefined;
+  readonly noneMatch: EntityTags | undefined;
   readonly modifiedSinceMs: number | undefined;
 }
 
 /** The current state of a request's target. Only the value of a key has a version. */
-export interface Target {
+export interface ResourceState {
   readonly exists: boolean;
   readonly version?: string | undefined;
 }
@@ -45,7 +45,11 @@ export function preconditionsOf(
   return { match, unmodifiedSinceMs, noneMatch, modifiedSinceMs };
 }
 
-function tagsOf(headers: IncomingHttpHeaders, name: 'if-match' | 'if-none-match', isRead: boolean): Tags | undefined {
+function tagsOf(
+  headers: IncomingHttpHeaders,
+  name: 'if-match' | 'if-none-match',
+  isRead: boolean,
+): EntityTags | undefined {
   const text = headers[name];
   if (text === undefined || text === '*') return text;
   const tags = text.match(TAG);
@@ -55,16 +59,20 @@ function tagsOf(headers: IncomingHttpHeaders, name: 'if-match' | 'if-none-match'
 }
 
 /** Returns the first header whose condition is false, in the order of RFC 9110, 13.2.2. */
-export function failedHeader(conditions: Preconditions, target: Target, nowMs: number): FailedHeader | undefined {
+export function failedHeader(
+  conditions: Preconditions,
+  target: ResourceState,
+  nowMs: number,
+): FailedHeader | undefined {
   const { match, unmodifiedSinceMs, noneMatch, modifiedSinceMs } = conditions;
   const version = target.exists ? target.version : undefined;
   const tag = entityTag(version);
-  const matches = (tags: Tags, prefix = ''): boolean =>
+  const matches = (tags: EntityTags, prefix = ''): boolean =>
     tags === '*' ? target.exists : tag !== undefined && tags.includes(prefix + tag);
   if (match !== undefined && !matches(match)) return 'If-Match';
   if (unmodifiedSinceMs !== undefined && version !== undefined) {
     // A value without a known write time may have been written just now.
-    const modifiedMs = writtenMs(version) ?? Math.floor(nowMs / 1_000) * 1_000;
+    const modifiedMs = writeTimestampMs(version) ?? Math.floor(nowMs / 1_000) * 1_000;
     if (modifiedMs > unmodifiedSinceMs) return 'If-Unmodified-Since';
   }
   if (noneMatch !== undefined && (matches(noneMatch) || matches(noneMatch, 'W/'))) return 'If-None-Match';

@@ -1,14 +1,14 @@
 /** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
 import { isDiskFullError } from '../../core/storage/disk-space.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
-import { TooLarge, UnsupportedCoding, type GatewayResponse } from './exchange.js';
+import { BodyTooLargeError, UnsupportedEncodingError, type GatewayResponse } from './http-messages.js';
 
 /**
  * HTTP status for each error code. A 5xx does not imply that a write had no effect: after LEVEL_NOT_MET (503) it was
  * applied, and after OUTCOME_UNKNOWN (504) it may have been. Unless the response body has `definite: true`, retry only
  * with the same Idempotency-Key.
  */
-const STATUSES: Readonly<Record<ErrorCode, number>> = {
+const HTTP_STATUS_BY_CODE: Readonly<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
   UNAUTHENTICATED: 401,
   PERMISSION_DENIED: 403,
@@ -36,9 +36,10 @@ const RETRY_AFTER_SECONDS = 1;
 /** Authentication challenge: Basic for browsers, Bearer for other clients. */
 export const AUTH_CHALLENGE = { 'www-authenticate': 'Basic realm="fulcrum", Bearer' };
 
-export function problemOf(error: unknown): GatewayResponse {
-  if (error instanceof TooLarge) return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
-  if (error instanceof UnsupportedCoding) {
+export function errorToResponse(error: unknown): GatewayResponse {
+  if (error instanceof BodyTooLargeError)
+    return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
+  if (error instanceof UnsupportedEncodingError) {
     const more = { code: 'INVALID_ARGUMENT', definite: true };
     if (error.header === 'Transfer-Encoding') return problem(501, error.message, more);
     return problem(415, error.message, more, { 'accept-encoding': 'gzip, deflate' });
@@ -46,7 +47,7 @@ export function problemOf(error: unknown): GatewayResponse {
   if (!(error instanceof FulcrumError)) {
     return problem(500, 'Internal gateway error. See the gateway log.', { code: 'FAILED', definite: false });
   }
-  const status = isDiskFullError(error) ? INSUFFICIENT_STORAGE : STATUSES[error.code];
+  const status = isDiskFullError(error) ? INSUFFICIENT_STORAGE : HTTP_STATUS_BY_CODE[error.code];
   const { message, ...details } = error.toJSON();
   const isUnknown = error.code === 'UNAUTHENTICATED';
   if (isUnknown) return problem(status, message, details, AUTH_CHALLENGE);

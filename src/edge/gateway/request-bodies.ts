@@ -3,50 +3,50 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { createGunzip, createInflate } from 'node:zlib';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
-import { TooLarge, UnsupportedCoding } from './exchange.js';
+import { BodyTooLargeError, UnsupportedEncodingError } from './http-messages.js';
 
 /**
  * Maximum size of a request body: twice the maximum value size, because a value's JSON can be larger than its stored
  * form.
  */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
-const ALL_BYTES_MAX = 128 * 1024 * 1024;
+const BUFFERED_BYTES_MAX = 128 * 1024 * 1024;
 const DECODERS = new Map([
   ['gzip', createGunzip],
   ['x-gzip', createGunzip],
   ['deflate', createInflate],
 ]);
 
-export class RequestBodies {
-  #allBytes = 0;
+export class RequestBodyReader {
+  #bufferedBytes = 0;
 
   /** `allBytesMax` limits the total size of the bodies being read concurrently. */
-  constructor(private readonly allBytesMax = ALL_BYTES_MAX) {}
+  constructor(private readonly allBytesMax = BUFFERED_BYTES_MAX) {}
 
   /**
-   * Rejects with {@link TooLarge} if this body is too large before or after decompression, or with OVERLOADED if the
+   * Rejects with {@link BodyTooLargeError} if this body is too large before or after decompression, or with OVERLOADED if the
    * total limit is exceeded.
    */
   async read(request: AsyncIterable<Buffer>, headers: IncomingHttpHeaders = {}): Promise<Buffer> {
     const transfer = headers['transfer-encoding']?.toLowerCase() ?? 'chunked';
-    if (transfer !== 'chunked') throw new UnsupportedCoding('Transfer-Encoding', transfer);
+    if (transfer !== 'chunked') throw new UnsupportedEncodingError('Transfer-Encoding', transfer);
     const coding = headers['content-encoding']?.toLowerCase() ?? '';
     if (coding === '' || coding === 'identity') return this.#collect(request, false);
     const createDecoder = DECODERS.get(coding);
-    if (createDecoder === undefined) throw new UnsupportedCoding('Content-Encoding', coding);
+    if (createDecoder === undefined) throw new UnsupportedEncodingError('Content-Encoding', coding);
     const compressed = await this.#collect(request, false);
-    this.#allBytes += compressed.length;
+    this.#bufferedBytes += compressed.length;
     try {
       const decoder = createDecoder().end(compressed);
       const body = await this.#collect(decoder, true);
       if (decoder.bytesWritten < compressed.length) throw new Error('other data follows its end');
       return body;
     } catch (cause) {
-      if (cause instanceof TooLarge || cause instanceof FulcrumError) throw cause;
+      if (cause instanceof BodyTooLargeError || cause instanceof FulcrumError) throw cause;
       const problem = `The body is not valid ${coding} data: ${(cause as Error).message}.`;
       throw invalidArgument(`${problem} Nothing was stored. Check the Content-Encoding header.`, cause);
     } finally {
-      this.#allBytes -= compressed.length;
+      this.#bufferedBytes -= compressed.length;
     }
   }
 
@@ -56,14 +56,14 @@ export class RequestBodies {
     try {
       for await (const part of source) {
         bytes += part.length;
-        this.#allBytes += part.length;
-        if (bytes > BODY_BYTES_MAX) throw new TooLarge(BODY_BYTES_MAX, isDecompressed);
-        if (this.#allBytes > this.allBytesMax) throw overloaded();
+        this.#bufferedBytes += part.length;
+        if (bytes > BODY_BYTES_MAX) throw new BodyTooLargeError(BODY_BYTES_MAX, isDecompressed);
+        if (this.#bufferedBytes > this.allBytesMax) throw overloaded();
         parts.push(part);
       }
       return Buffer.concat(parts);
     } finally {
-      this.#allBytes -= bytes;
+      this.#bufferedBytes -= bytes;
     }
   }
 }

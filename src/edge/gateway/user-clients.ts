@@ -33,7 +33,7 @@ export async function connectAnonymously(connect: (token: string) => Promise<Cli
 
 export class UserClients {
   /** The open clients by token: those in `#pool`, and evicted ones that still serve a stream. */
-  readonly #open = new Map<string, PooledClient>();
+  readonly #clientsByToken = new Map<string, PooledClient>();
   /** The clients that count towards the limit, least recently used first. */
   readonly #pool = new Set<PooledClient>();
 
@@ -41,7 +41,7 @@ export class UserClients {
 
   /** Runs `run` with the token's client, which is not evicted meanwhile. */
   async use<T>(token: string, run: (client: Client, keepOpen: KeepOpen) => Promise<T>): Promise<T> {
-    const kept = this.#of(token);
+    const kept = this.#acquireClient(token);
     kept.calls += 1;
     try {
       return await run(await kept.client, (signal) => this.#keepOpen(kept, signal));
@@ -52,12 +52,12 @@ export class UserClients {
 
   async close(): Promise<void> {
     // Clients that could not connect have nothing to close.
-    const closing = [...this.#open.values()].map(async ({ client }) => (await client).close());
+    const closing = [...this.#clientsByToken.values()].map(async ({ client }) => (await client).close());
     await Promise.allSettled(closing);
   }
 
-  #of(token: string): PooledClient {
-    const known = this.#open.get(token);
+  #acquireClient(token: string): PooledClient {
+    const known = this.#clientsByToken.get(token);
     if (known !== undefined) this.#pool.delete(known);
     if (this.#pool.size >= USERS_MAX) this.#evictIdle();
     const kept = known ?? this.#add(token);
@@ -67,10 +67,10 @@ export class UserClients {
 
   #add(token: string): PooledClient {
     const kept = { token, client: this.connect(token), calls: 0, streams: 0 };
-    this.#open.set(token, kept);
+    this.#clientsByToken.set(token, kept);
     // Do not cache failed connections, such as those with a wrong token.
     kept.client.catch(() => {
-      this.#open.delete(token);
+      this.#clientsByToken.delete(token);
       this.#pool.delete(kept);
     });
     return kept;
@@ -99,7 +99,7 @@ export class UserClients {
 
   #closeIfUnused(kept: PooledClient): void {
     if (kept.streams > 0 || this.#pool.has(kept)) return;
-    this.#open.delete(kept.token);
+    this.#clientsByToken.delete(kept.token);
     void kept.client.then((client) => client.close());
   }
 }

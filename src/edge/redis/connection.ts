@@ -9,7 +9,7 @@ import { unsupportedCommand } from './commands/unsupported.js';
 import { commandNamed } from './commands/command-table.js';
 import type { ServerContext } from './server-context.js';
 import { execute, enqueue } from './dispatch.js';
-import { replyFailure, NO_AUTH } from './error-replies.js';
+import { toErrorReply, NO_AUTH } from './error-replies.js';
 import { CommandReader, ProtocolError, type ReaderLimits } from './resp/command-reader.js';
 import { ErrorReply, type RespReply } from './resp/reply.js';
 import type { ReplyWriter } from './resp/reply-writer.js';
@@ -27,20 +27,20 @@ const UNAUTHENTICATED_LIMITS: ReaderLimits = { words: 10, wordBytes: 16_384, com
 /** Limits on the commands in flight: their number, and their total reply size as estimated from recent replies. */
 const IN_FLIGHT_MAX = 4_096;
 const IN_FLIGHT_BYTES = 16 * MEBIBYTE;
-const FIRST_ANSWER_BYTES = 256 * 1024;
+const INITIAL_REPLY_ESTIMATE_BYTES = 256 * 1024;
 /** Buffered replies are written to the socket when they reach this size. */
-const WRITE_BYTES = 256 * 1024;
+const FLUSH_THRESHOLD_BYTES = 256 * 1024;
 const REPLY_SIZE_DECAY = 0.9;
 /**
  * A multi-key command with more arguments than this does not run concurrently with other commands of its connection.
  */
-const BARRIER_ARGUMENTS = 64;
+const CONCURRENT_ARGS_MAX = 64;
 /**
  * Command names that reveal an HTTP request sent to the Redis port. Such a connection is closed, because a malicious
  * web page could put Redis commands in the request body.
  */
-const HTTP_WORDS = ['POST', 'HOST:'];
-const NO_WORDS = CommandArgs.of([]);
+const HTTP_REQUEST_TOKENS = ['POST', 'HOST:'];
+const EMPTY_ARGS = CommandArgs.of([]);
 
 /** Collects the connections to flush at the end of the event loop iteration. */
 export interface FlushQueue {
@@ -48,11 +48,11 @@ export interface FlushQueue {
 }
 
 /** A command whose reply has not been sent yet. */
-class Pending implements CommandCall {
+class PendingCommand implements CommandCall {
   result: { readonly receipt: Receipt } | undefined;
   /** Undefined until the command completes. */
   reply: RespReply | undefined;
-  next: Pending | undefined;
+  next: PendingCommand | undefined;
   isSilent = false;
 
   constructor(
@@ -75,19 +75,19 @@ export class Connection {
   readonly #socket: Socket;
   readonly #session: RedisSession;
   readonly #context: ServerContext;
-  readonly #outbox: FlushQueue;
+  readonly #flushQueue: FlushQueue;
   readonly #reader = new CommandReader(LIMITS);
   /** Linked list of pending commands, in request order. */
-  #first: Pending | undefined;
-  #last: Pending | undefined;
+  #firstPending: PendingCommand | undefined;
+  #lastPending: PendingCommand | undefined;
   #inFlight = 0;
   /** A command that must run alone and is waiting for this connection's earlier commands to finish. */
   #waitingBarrier: CommandArgs | undefined;
   /** The command that is currently running exclusively. Later commands on this connection wait for it. */
-  #runningBarrier: Pending | undefined;
-  #lastName: Uint8Array | undefined;
+  #runningBarrier: PendingCommand | undefined;
+  #lastCommandName: Uint8Array | undefined;
   #lastCommand: Command | undefined;
-  #answerBytes = FIRST_ANSWER_BYTES;
+  #estimatedReplyBytes = INITIAL_REPLY_ESTIMATE_BYTES;
   /** Whether a flush is already scheduled for this connection. */
   isDue = false;
 
@@ -95,11 +95,11 @@ export class Connection {
     this.#socket = socket;
     this.#session = session;
     this.#context = endpoint;
-    this.#outbox = outbox;
+    this.#flushQueue = outbox;
     session.push = (reply) => this.#push(reply);
     socket.on('data', (chunk: Buffer) => {
       this.#reader.feed(chunk);
-      this.#proceed();
+      this.#runBufferedCommands();
     });
     socket.on('drain', () => outbox.add(this));
     // A client that half-closes the socket still receives its pending replies.
@@ -109,35 +109,39 @@ export class Connection {
   /** Closes the connection after all pending replies have been sent. */
   end(): void {
     this.#session.isEnding = true;
-    this.#outbox.add(this);
+    this.#flushQueue.add(this);
   }
 
   /** Sends completed replies in order, stopping at the first command that is still running. */
   flush(writer: ReplyWriter): void {
     if (this.#socket.destroyed) return;
-    let last: Pending | undefined;
-    for (let one = this.#first; one?.reply !== undefined && !this.#socket.writableNeedDrain; one = this.#first) {
+    let last: PendingCommand | undefined;
+    for (
+      let one = this.#firstPending;
+      one?.reply !== undefined && !this.#socket.writableNeedDrain;
+      one = this.#firstPending
+    ) {
       const before = writer.length;
       if (!one.isSilent) writer.write(one.reply, this.#session.protocol);
-      this.#answerBytes = Math.max(writer.length - before, this.#answerBytes * REPLY_SIZE_DECAY);
+      this.#estimatedReplyBytes = Math.max(writer.length - before, this.#estimatedReplyBytes * REPLY_SIZE_DECAY);
       if (one.result !== undefined) last = one;
       if (one.command?.isWrite === true) this.#session.lastWrite = one.receipt ?? this.#session.lastWrite;
-      this.#first = one.next;
+      this.#firstPending = one.next;
       this.#inFlight -= 1;
       if (this.#runningBarrier === one) this.#runningBarrier = undefined;
-      if (writer.length >= WRITE_BYTES) this.#socket.write(writer.take());
+      if (writer.length >= FLUSH_THRESHOLD_BYTES) this.#socket.write(writer.take());
     }
     if (writer.length > 0) this.#socket.write(writer.take());
     if (last !== undefined) this.#session.receipt = last.receipt;
-    if (this.#session.isEnding && this.#first === undefined) this.#socket.end();
-    else this.#proceed();
+    if (this.#session.isEnding && this.#firstPending === undefined) this.#socket.end();
+    else this.#runBufferedCommands();
   }
 
   /** Starts as many buffered commands as the limits allow. Resumes the socket only when none are left. */
-  #proceed(): void {
+  #runBufferedCommands(): void {
     if (this.#socket.destroyed) return;
     try {
-      while (!this.#isFull) {
+      while (!this.#mustPauseReading) {
         this.#reader.limits = this.#session.isIn ? LIMITS : UNAUTHENTICATED_LIMITS;
         const words = this.#waitingBarrier ?? this.#reader.next();
         this.#waitingBarrier = undefined;
@@ -145,62 +149,62 @@ export class Connection {
           if (this.#socket.isPaused()) this.#socket.resume();
           return;
         }
-        this.#begin(words);
+        this.#startCommand(words);
       }
       this.#socket.pause();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#refuse(error);
+      this.#closeOnProtocolError(error);
     }
   }
 
-  get #isFull(): boolean {
+  get #mustPauseReading(): boolean {
     return (
       this.#runningBarrier !== undefined ||
-      (this.#waitingBarrier !== undefined && this.#first !== undefined) ||
+      (this.#waitingBarrier !== undefined && this.#firstPending !== undefined) ||
       this.#session.isEnding ||
       this.#inFlight >= IN_FLIGHT_MAX ||
-      this.#inFlight * this.#answerBytes > IN_FLIGHT_BYTES ||
+      this.#inFlight * this.#estimatedReplyBytes > IN_FLIGHT_BYTES ||
       this.#socket.writableNeedDrain
     );
   }
 
-  #begin(words: CommandArgs): void {
+  #startCommand(words: CommandArgs): void {
     const command = this.#commandOf(words);
     const runsAsBarrier = command !== undefined && isBarrier(command, words);
-    if (runsAsBarrier && this.#first !== undefined) {
+    if (runsAsBarrier && this.#firstPending !== undefined) {
       this.#waitingBarrier = words;
       return;
     }
-    const pending = new Pending(words, this.#session, this.#context, command);
+    const pending = new PendingCommand(words, this.#session, this.#context, command);
     this.#append(pending);
     if (runsAsBarrier) this.#runningBarrier = pending;
     this.#context.commands += 1;
     try {
       const reply = this.#run(pending);
-      if (reply instanceof Promise) this.#await(pending, reply);
-      else this.#answer(pending, reply);
+      if (reply instanceof Promise) this.#replyWhenSettled(pending, reply);
+      else this.#setReply(pending, reply);
     } catch (error) {
-      this.#answer(pending, replyFailure(error));
+      this.#setReply(pending, toErrorReply(error));
     }
     this.#applyReplyMode(pending);
   }
 
   /** Looks up the command. The last lookup is cached, because clients usually repeat the same command. */
   #commandOf(words: CommandArgs): Command | undefined {
-    if (this.#lastName !== undefined && words.is(0, this.#lastName)) return this.#lastCommand;
-    this.#lastName = Uint8Array.from(words.bytes(0));
+    if (this.#lastCommandName !== undefined && words.is(0, this.#lastCommandName)) return this.#lastCommand;
+    this.#lastCommandName = Uint8Array.from(words.bytes(0));
     this.#lastCommand = commandNamed(words.text(0));
     return this.#lastCommand;
   }
 
-  #run(pending: Pending): RespReply | Promise<RespReply> {
+  #run(pending: PendingCommand): RespReply | Promise<RespReply> {
     const { command, words, session } = pending;
-    const refusal = command === undefined ? this.#unknown(words) : refusalOf(command, words, session);
+    const refusal = command === undefined ? this.#rejectUnknownCommand(words) : refusalOf(command, words, session);
     const { transaction } = session;
     if (transaction !== undefined && command?.duringMulti !== 'atOnce')
       return refusal === undefined
-        ? enqueue(transaction, command!, new Pending(words, session, this.#context, command))
+        ? enqueue(transaction, command!, new PendingCommand(words, session, this.#context, command))
         : transaction.abort(refusal);
     // A transaction must end even if its token was revoked, because AUTH is not allowed inside one.
     if (refusal === NO_AUTH && ['EXEC', 'DISCARD'].includes(command!.name))
@@ -208,31 +212,31 @@ export class Connection {
     return refusal ?? execute(command!, pending);
   }
 
-  #unknown(words: CommandArgs): ErrorReply {
+  #rejectUnknownCommand(words: CommandArgs): ErrorReply {
     const name = words.name(0);
-    if (HTTP_WORDS.includes(name)) {
+    if (HTTP_REQUEST_TOKENS.includes(name)) {
       this.#session.isEnding = true;
       this.#socket.destroy();
     }
     return unsupportedCommand(name);
   }
 
-  #await(pending: Pending, reply: Promise<RespReply>): void {
+  #replyWhenSettled(pending: PendingCommand, reply: Promise<RespReply>): void {
     reply.then(
-      (given) => this.#answer(pending, given),
-      (error: unknown) => this.#answer(pending, replyFailure(error)),
+      (given) => this.#setReply(pending, given),
+      (error: unknown) => this.#setReply(pending, toErrorReply(error)),
     );
   }
 
-  #answer(pending: Pending, reply: RespReply): void {
+  #setReply(pending: PendingCommand, reply: RespReply): void {
     pending.reply = reply;
-    if (pending === this.#first) this.#outbox.add(this);
+    if (pending === this.#firstPending) this.#flushQueue.add(this);
   }
 
-  #append(pending: Pending): void {
-    if (this.#first === undefined) this.#first = pending;
-    else this.#last!.next = pending;
-    this.#last = pending;
+  #append(pending: PendingCommand): void {
+    if (this.#firstPending === undefined) this.#firstPending = pending;
+    else this.#lastPending!.next = pending;
+    this.#lastPending = pending;
     this.#inFlight += 1;
   }
 
@@ -244,13 +248,13 @@ export class Connection {
     if (this.#socket.destroyed) return;
     // Disconnect slow consumers, as Redis does.
     if (this.#inFlight > 2 * IN_FLIGHT_MAX) return void this.#socket.destroy();
-    const pending = new Pending(NO_WORDS, this.#session, this.#context, undefined);
+    const pending = new PendingCommand(EMPTY_ARGS, this.#session, this.#context, undefined);
     this.#append(pending);
-    this.#answer(pending, reply);
+    this.#setReply(pending, reply);
   }
 
   /** Suppresses the reply according to CLIENT REPLY. SKIP suppresses its own reply and the next one. */
-  #applyReplyMode(pending: Pending): void {
+  #applyReplyMode(pending: PendingCommand): void {
     const { session } = pending;
     if (session.replies === 'on') return;
     pending.isSilent = true;
@@ -259,12 +263,12 @@ export class Connection {
   }
 
   /** Reports a protocol error and closes the connection, because the next command's start is unknown. */
-  #refuse({ message }: ProtocolError): void {
-    const pending = new Pending(NO_WORDS, this.#session, this.#context, undefined);
+  #closeOnProtocolError({ message }: ProtocolError): void {
+    const pending = new PendingCommand(EMPTY_ARGS, this.#session, this.#context, undefined);
     this.#append(pending);
     this.#session.isEnding = true;
     this.#socket.pause();
-    this.#answer(pending, new ErrorReply(`ERR Protocol error: ${message}`));
+    this.#setReply(pending, new ErrorReply(`ERR Protocol error: ${message}`));
   }
 }
 
@@ -280,5 +284,5 @@ function refusalOf(command: Command, words: CommandArgs, session: RedisSession):
 }
 
 function isBarrier({ isBarrier: runsAsBarrier, keys }: Command, words: CommandArgs): boolean {
-  return runsAsBarrier === true || (keys !== undefined && keys[1] < 0 && words.count > BARRIER_ARGUMENTS);
+  return runsAsBarrier === true || (keys !== undefined && keys[1] < 0 && words.count > CONCURRENT_ARGS_MAX);
 }

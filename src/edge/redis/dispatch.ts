@@ -1,10 +1,10 @@
 /** Runs a command, or queues it for EXEC. */
 import { keyPositions, type Command, type CommandCall } from './commands/command.js';
-import { replyFailure } from './error-replies.js';
+import { toErrorReply } from './error-replies.js';
 import type { CommandArgs } from './resp/command-args.js';
 import type { RespReply } from './resp/reply.js';
-import { inDatabase, parseDatabase } from './rules/databases.js';
-import { keyIn } from './rules/key-names.js';
+import { withDatabasePrefix, parseDatabase } from './rules/databases.js';
+import { keyFromArgument } from './rules/key-names.js';
 import type { AsyncEdit } from './store/read-modify-write.js';
 import { combinedScope, SEVERAL_KEYS, type KeyScope, type Transaction } from './transaction.js';
 
@@ -13,7 +13,7 @@ export function execute(command: Command, call: CommandCall): RespReply | Promis
   return command.run(call);
 }
 
-/** Queues a command and returns the reply to that. */
+/** Adds a command to an open MULTI transaction. Returns QUEUED, or an error if the queue is too large. */
 export function enqueue(transaction: Transaction, command: Command, call: CommandCall): RespReply {
   const { words } = call;
   if (command.name === 'SELECT') transaction.database = parseDatabase(words.text(1)) ?? transaction.database;
@@ -25,7 +25,7 @@ export function enqueue(transaction: Transaction, command: Command, call: Comman
       try {
         return { reply: await execute(command, call), receipt: call.receipt };
       } catch (error) {
-        return { reply: replyFailure(error), receipt: call.receipt };
+        return { reply: toErrorReply(error), receipt: call.receipt };
       }
     },
     toEdit: () => editOf(command, call),
@@ -41,7 +41,7 @@ function editOf(command: Command, call: CommandCall): AsyncEdit {
 function scopeOf(command: Command, words: CommandArgs, database: number): KeyScope {
   if (command.isKeyspaceWide === true) return SEVERAL_KEYS;
   return (command.script?.keyPositions(words) ?? keyPositions(command, words))
-    .map((at): KeyScope => inDatabase(database, keyIn(words, at)))
+    .map((at): KeyScope => withDatabasePrefix(database, keyFromArgument(words, at)))
     .reduce(combinedScope, undefined);
 }
 

@@ -4,7 +4,7 @@ import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
 import { ErrorReply } from './resp/reply.js';
 
 /** Redis error prefixes by error code. An unlisted code is used as its own prefix. */
-const WORDS: Partial<Readonly<Record<ErrorCode, string>>> = {
+const ERROR_PREFIX_BY_CODE: Partial<Readonly<Record<ErrorCode, string>>> = {
   INVALID_ARGUMENT: 'ERR',
   UNAUTHENTICATED: 'NOAUTH',
   PERMISSION_DENIED: 'NOPERM',
@@ -23,10 +23,10 @@ export const NO_AUTH = new ErrorReply(
   'NOAUTH Authentication required: AUTH NAME SECRET, with the token printed by `fulcrum user add`.',
 );
 
-export function replyFailure(error: unknown): ErrorReply {
+export function toErrorReply(error: unknown): ErrorReply {
   if (error instanceof ErrorReply) return error;
   if (!(error instanceof FulcrumError)) return new ErrorReply(`ERR ${messageOf(error)}`);
   // Redis refuses writes with this prefix when it has no room for them, and still allows reads and deletes.
   if (isDiskFullError(error)) return new ErrorReply(`OOM ${error.message}`);
-  return new ErrorReply(`${WORDS[error.code] ?? error.code} ${error.message}`);
+  return new ErrorReply(`${ERROR_PREFIX_BY_CODE[error.code] ?? error.code} ${error.message}`);
 }

@@ -30,14 +30,14 @@ export interface RedisServer {
 const CONNECTIONS_MAX = 10_000;
 const KEEP_ALIVE_MS = 300_000;
 /** Time limit for a connection's first byte, which distinguishes TLS from plaintext. */
-const FIRST_BYTE_MS = 60_000;
+const FIRST_BYTE_TIMEOUT_MS = 60_000;
 /** Shutdown grace period, long enough for an SDK call to finish. */
-const GRACE_MS = TOTAL_TIMEOUT_MS;
+const SHUTDOWN_GRACE_MS = TOTAL_TIMEOUT_MS;
 
 /** Starts the Redis endpoint. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startRedisServer(options: RedisServerOptions): Promise<RedisServer> {
   const site = new ConnectionManager(options);
-  const { server, close } = serverOf(options, (socket, isEncrypted) => site.take(socket, isEncrypted));
+  const { server, close } = createListener(options, (socket, isEncrypted) => site.take(socket, isEncrypted));
   const port = await listen(server, options.port, options.host);
   site.endpoint.port = port;
   return {
@@ -53,7 +53,7 @@ export async function startRedisServer(options: RedisServerOptions): Promise<Red
 }
 
 /** Creates the listener. `allowHalfOpen` lets clients receive replies after they have finished sending. */
-function serverOf(
+function createListener(
   { tls }: RedisServerOptions,
   take: (socket: Socket, isEncrypted: boolean) => void,
 ): { readonly server: Server; readonly close: () => void } {
@@ -63,7 +63,7 @@ function serverOf(
   const secure = createTlsServer({ ...settings, ...certificateOf(tls) }, (socket) => take(socket, true));
   secure.on('tlsClientError', (_, socket) => socket.destroy());
   const timer = startCertificateReload(secure, tls);
-  const server = createServer(settings, (socket) => routeByFirstByte(socket, plain, secure, FIRST_BYTE_MS));
+  const server = createServer(settings, (socket) => routeByFirstByte(socket, plain, secure, FIRST_BYTE_TIMEOUT_MS));
   return { server, close: () => clearInterval(timer) };
 }
 
@@ -72,10 +72,10 @@ class ConnectionManager implements FlushQueue {
   readonly #options: RedisServerOptions;
   readonly #connections = new Map<Connection, Socket>();
   readonly #writer = new ReplyWriter();
-  #due: Connection[] = [];
+  #connectionsToFlush: Connection[] = [];
   #lastId = 0;
   /** Called when the last connection closes. */
-  #emptied: (() => void) | undefined;
+  #onAllClosed: (() => void) | undefined;
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
@@ -84,7 +84,7 @@ class ConnectionManager implements FlushQueue {
 
   take(socket: Socket, isEncrypted: boolean): void {
     socket.on('error', () => socket.destroy());
-    const refusal = this.#refusal(socket, isEncrypted);
+    const refusal = this.#refusalMessage(socket, isEncrypted);
     if (refusal !== undefined) {
       socket.end(`-${refusal}\r\n`);
       return;
@@ -101,7 +101,7 @@ class ConnectionManager implements FlushQueue {
       session.enter(undefined);
       endpoint.sessions.delete(session.id);
       this.#connections.delete(connection);
-      if (this.#connections.size === 0) this.#emptied?.();
+      if (this.#connections.size === 0) this.#onAllClosed?.();
     });
   }
 
@@ -112,15 +112,15 @@ class ConnectionManager implements FlushQueue {
   add(connection: Connection): void {
     if (connection.isDue) return;
     connection.isDue = true;
-    if (this.#due.push(connection) === 1) this.endpoint.clock.defer(() => this.#flush());
+    if (this.#connectionsToFlush.push(connection) === 1) this.endpoint.clock.defer(() => this.#flush());
   }
 
   /** Drains all connections, and destroys those still open after the grace period. */
   async end(): Promise<void> {
     if (this.#connections.size === 0) return;
-    const emptied = new Promise<void>((resolve) => (this.#emptied = resolve));
+    const emptied = new Promise<void>((resolve) => (this.#onAllClosed = resolve));
     for (const connection of this.#connections.keys()) connection.end();
-    const timer = this.endpoint.clock.setTimer(GRACE_MS, () => {
+    const timer = this.endpoint.clock.setTimer(SHUTDOWN_GRACE_MS, () => {
       for (const socket of this.#connections.values()) socket.destroy();
     });
     await emptied;
@@ -128,15 +128,15 @@ class ConnectionManager implements FlushQueue {
   }
 
   #flush(): void {
-    const due = this.#due;
-    this.#due = [];
+    const due = this.#connectionsToFlush;
+    this.#connectionsToFlush = [];
     for (const connection of due) {
       connection.isDue = false;
       connection.flush(this.#writer);
     }
   }
 
-  #refusal({ remoteAddress = '' }: Socket, isEncrypted: boolean): string | undefined {
+  #refusalMessage({ remoteAddress = '' }: Socket, isEncrypted: boolean): string | undefined {
     if (this.#connections.size >= CONNECTIONS_MAX) {
       this.#options.log.warn(
         { connections: CONNECTIONS_MAX },

@@ -47,7 +47,7 @@ export class ServerContext {
   readonly #users: Pick<UserClients, 'use'>;
   readonly #anonymous: UserEntry | undefined;
   /** State per SDK client, shared by all connections of the same user. */
-  readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed' | 'credentials'>>();
+  readonly #stateByClient = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed' | 'credentials'>>();
 
   constructor({ client, users, clock, random, version, log, strictTransactions = false }: ServerDeps) {
     this.#log = log;
@@ -59,7 +59,7 @@ export class ServerContext {
     this.scriptRunner = new ScriptRunner(clock);
     this.startedMs = clock.monotonicMs();
     this.#users = users;
-    this.#anonymous = client && this.#entry(client, undefined, () => undefined);
+    this.#anonymous = client && this.#createUserEntry(client, undefined, () => undefined);
   }
 
   /** The anonymous user, or undefined if authentication is required. */
@@ -72,7 +72,7 @@ export class ServerContext {
     try {
       const entry = await new Promise<UserEntry>((resolve, reject) => {
         const stay = (client: Client): Promise<void> =>
-          new Promise((leave) => resolve(this.#entry(client, token.split(':', 1)[0], leave)));
+          new Promise((leave) => resolve(this.#createUserEntry(client, token.split(':', 1)[0], leave)));
         this.#users.use(token, stay).catch(reject);
       });
       if (!entry.credentials.isRevoked) return entry;
@@ -102,14 +102,14 @@ export class ServerContext {
     return Math.floor(this.clock.physicalMicros() / 1_000);
   }
 
-  #entry(store: KeyStore, user: string | undefined, leave: () => void): UserEntry {
+  #createUserEntry(store: KeyStore, user: string | undefined, leave: () => void): UserEntry {
     const { clock, random } = this;
-    const shared = this.#shared.get(store) ?? {
+    const shared = this.#stateByClient.get(store) ?? {
       turns: new KeyQueues({ store, clock, random }),
       changeFeed: new KeyChangeFeed(store),
       credentials: new CredentialStatus(store),
     };
-    this.#shared.set(store, shared);
+    this.#stateByClient.set(store, shared);
     return { store, ...shared, user, leave };
   }
 }

@@ -5,11 +5,11 @@ import type { CredentialStatus } from './credential-status.js';
 import { NO_AUTH } from './error-replies.js';
 import type { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import type { Subscriptions } from './pubsub/subscriptions.js';
-import type { Tracking } from './pubsub/tracking.js';
+import type { ClientCacheTracker } from './pubsub/tracking.js';
 import type { CommandArgs } from './resp/command-args.js';
 import { ErrorReply, type Protocol, type RespReply } from './resp/reply.js';
-import { inDatabase } from './rules/databases.js';
-import { keyIn } from './rules/key-names.js';
+import { withDatabasePrefix } from './rules/databases.js';
+import { keyFromArgument } from './rules/key-names.js';
 import type { KeyQueues, KeyStore } from './store/key-queues.js';
 import type { Transaction, WatchedKey } from './transaction.js';
 
@@ -51,11 +51,11 @@ export class RedisSession {
   push: (reply: RespReply) => void = () => undefined;
   subscriptions: Subscriptions | undefined;
   /** Set while CLIENT TRACKING is on. */
-  tracking: Tracking | undefined;
+  tracking: ClientCacheTracker | undefined;
   #unsubscribe: (() => void) | undefined;
   #untrack: (() => void) | undefined;
   /** The connection's user and SDK client. Undefined while the connection still needs to authenticate. */
-  #entry: UserEntry | undefined;
+  #userEntry: UserEntry | undefined;
 
   constructor(
     readonly id: number,
@@ -72,33 +72,33 @@ export class RedisSession {
   }
 
   get isIn(): boolean {
-    return this.#entry !== undefined && !this.#entry.credentials.isRevoked;
+    return this.#userEntry !== undefined && !this.#userEntry.credentials.isRevoked;
   }
 
   get user(): string | undefined {
-    return this.#entry?.user;
+    return this.#userEntry?.user;
   }
 
   get store(): KeyStore {
-    return this.#entered.store;
+    return this.#requiredUserEntry.store;
   }
 
   get turns(): KeyQueues {
-    return this.#entered.turns;
+    return this.#requiredUserEntry.turns;
   }
 
   /** Returns the stored key for the Redis key at `index` of a command's arguments. */
   storedKey(words: CommandArgs, index: number): string {
-    return inDatabase(this.database, keyIn(words, index));
+    return withDatabasePrefix(this.database, keyFromArgument(words, index));
   }
 
   /** Resolves once the change feed is active. */
   get feedReady(): Promise<void> {
-    return this.#entered.changeFeed.begun;
+    return this.#requiredUserEntry.changeFeed.begun;
   }
 
   subscribe(subscriptions: Subscriptions): void {
-    this.#unsubscribe = this.#entered.changeFeed.listen({
+    this.#unsubscribe = this.#requiredUserEntry.changeFeed.listen({
       changed: (changes) => subscriptions.changed(changes),
       missed: () => this.#disconnect('some changes were missed. Subscribe again and reread the keys'),
       failed: ({ message }) => this.#disconnect(message),
@@ -111,9 +111,9 @@ export class RedisSession {
     this.#unsubscribe = this.subscriptions = undefined;
   }
 
-  track(tracking: Tracking): void {
+  track(tracking: ClientCacheTracker): void {
     this.untrack();
-    this.#untrack = this.#entered.changeFeed.listen({
+    this.#untrack = this.#requiredUserEntry.changeFeed.listen({
       changed: (changes) => tracking.changed(changes),
       missed: () => tracking.missed(),
       failed: ({ message }) => this.#disconnect(message),
@@ -130,8 +130,8 @@ export class RedisSession {
   enter(entry: UserEntry | undefined): void {
     this.unsubscribe();
     this.untrack();
-    this.#entry?.leave();
-    this.#entry = entry;
+    this.#userEntry?.leave();
+    this.#userEntry = entry;
   }
 
   /** Restores the initial state, for RESET. */
@@ -158,8 +158,8 @@ export class RedisSession {
     this.isEnding = true;
   }
 
-  get #entered(): UserEntry {
-    if (this.#entry === undefined) throw NO_AUTH;
-    return this.#entry;
+  get #requiredUserEntry(): UserEntry {
+    if (this.#userEntry === undefined) throw NO_AUTH;
+    return this.#userEntry;
   }
 }

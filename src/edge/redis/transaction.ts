@@ -1,21 +1,21 @@
 /** The queue of commands between MULTI and EXEC, and the keys that they access. */
 import type { Receipt } from '../../core/receipt.js';
-import { ErrorReply, Status, type RespReply } from './resp/reply.js';
+import { ErrorReply, StatusReply, type RespReply } from './resp/reply.js';
 import type { AsyncEdit } from './store/read-modify-write.js';
 
 /** Maximum size of the queue, equal to the size limit of a single command. */
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 /** Estimated memory overhead per queued command. */
-const COMMAND_BYTES = 256;
+const COMMAND_OVERHEAD_BYTES = 256;
 /** Maximum number of concurrent commands. Each value is at most 1 MiB, so this bounds their memory. */
 const CONCURRENCY_MAX = 64;
 
-const QUEUED = new Status('QUEUED');
+const QUEUED = new StatusReply('QUEUED');
 const QUEUE_TOO_LARGE = new ErrorReply(
   'ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.',
 );
 
-export interface TransactionAnswer {
+export interface QueuedCommandResult {
   readonly reply: RespReply;
   readonly receipt: Receipt | undefined;
 }
@@ -46,7 +46,7 @@ export interface QueuedCommand {
   readonly scope: KeyScope;
   readonly isWrite: boolean;
   /** Executes the command. Errors are returned as replies, never thrown. */
-  readonly execute: () => Promise<TransactionAnswer>;
+  readonly execute: () => Promise<QueuedCommandResult>;
   /** Returns the command's effect instead of executing it. Requires a scope of one key. */
   readonly toEdit: () => AsyncEdit;
 }
@@ -69,7 +69,7 @@ export class Transaction {
 
   enqueue(command: QueuedCommand): RespReply {
     if (this.isAborted) return QUEUED;
-    this.#bytes += command.bytes + COMMAND_BYTES;
+    this.#bytes += command.bytes + COMMAND_OVERHEAD_BYTES;
     if (this.#bytes > QUEUE_BYTES_MAX) return this.abort(QUEUE_TOO_LARGE);
     this.#queue.push(command);
     this.scope = combinedScope(this.scope, command.scope);

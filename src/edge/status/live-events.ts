@@ -9,7 +9,7 @@ const RETRY_MS = 1_000;
 
 export class LiveEvents {
   /** The latest sample, serialized once for all subscribers. */
-  #last: { readonly sample: LiveSample; readonly text: string } | undefined;
+  #latestSample: { readonly sample: LiveSample; readonly text: string } | undefined;
 
   constructor(private readonly source: LiveSource) {}
 
@@ -36,8 +36,8 @@ export class LiveEvents {
   }
 
   #textOf(sample: LiveSample): string {
-    if (this.#last?.sample !== sample)
-      this.#last = { sample, text: `id: ${sample.sequence}\ndata: ${JSON.stringify(sample)}\n\n` };
-    return this.#last.text;
+    if (this.#latestSample?.sample !== sample)
+      this.#latestSample = { sample, text: `id: ${sample.sequence}\ndata: ${JSON.stringify(sample)}\n\n` };
+    return this.#latestSample.text;
   }
 }

@@ -8,7 +8,7 @@ import { counter, counters, gauge, gauges, sample, seconds } from '../metric-fam
 import { damageMetrics, scrubMetrics } from './damage-metrics.js';
 import { diskMetrics } from './disk-metrics.js';
 
-const STATES = ['alive', 'suspected', 'dead'] as const;
+const PEER_STATES = ['alive', 'suspected', 'dead'] as const;
 
 /** Returns the node's metrics. `bounds` are the bounds of the histogram buckets in `stats`, in seconds. */
 export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENCY_BOUNDS_SECONDS): MetricFamily[] {
@@ -112,7 +112,7 @@ function repairMetrics({ repair, peers }: NodeStats): MetricFamily[] {
 }
 
 function peerGauges(peers: readonly PeerStats[]): MetricFamily[] {
-  const family = gaugesOf(peers, ({ id }) => ({ peer: id }));
+  const family = gaugeFactory(peers, ({ id }) => ({ peer: id }));
   return [
     family('fulcrum_peer_reachable', 'Whether the peer responded recently (1) or not (0).', (p) => Number(p.reachable)),
     family(
@@ -129,7 +129,9 @@ function peerGauges(peers: readonly PeerStats[]): MetricFamily[] {
     gauges(
       'fulcrum_peer_state',
       'Whether the peer is in the labelled state (alive, suspected or dead): 1 or 0.',
-      peers.flatMap(({ id, verdict }) => STATES.map((state) => sample(Number(state === verdict), { peer: id, state }))),
+      peers.flatMap(({ id, verdict }) =>
+        PEER_STATES.map((state) => sample(Number(state === verdict), { peer: id, state })),
+      ),
     ),
     gauges(
       'fulcrum_target_hints',
@@ -174,12 +176,12 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
     counters(
       'fulcrum_counterfactual_reads_total',
       'Sampled reads, by whether they would have been fresh, stale, unverified or unanswered at each consistency level.',
-      LEVELS.flatMap((level) => readResults(counterfactual.levels[level].reads, { level })),
+      LEVELS.flatMap((level) => readOutcomeSamples(counterfactual.levels[level].reads, { level })),
     ),
     counters(
       'fulcrum_counterfactual_replica_reads_total',
       'Sampled reads, by the result that each replica alone would have returned.',
-      Array.from(counterfactual.replicas).flatMap(([replica, reads]) => readResults(reads, { replica })),
+      Array.from(counterfactual.replicas).flatMap(([replica, reads]) => readOutcomeSamples(reads, { replica })),
     ),
     counters(
       'fulcrum_counterfactual_writes_total',
@@ -195,7 +197,7 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
   ];
 }
 
-function readResults(
+function readOutcomeSamples(
   { asked, answered, stale, unverified }: ReadTally,
   labels: Readonly<Record<string, string>>,
 ): Sample[] {
@@ -227,7 +229,7 @@ function counterfactualDurations({ counterfactual }: LiveStats, bounds: readonly
 }
 
 function stalenessGauges({ staleness }: LiveStats): MetricFamily[] {
-  const family = gaugesOf(staleness, ({ level }) => ({ level }));
+  const family = gaugeFactory(staleness, ({ level }) => ({ level }));
   return [
     family(
       'fulcrum_staleness_predicted_ratio',
@@ -248,7 +250,7 @@ function stalenessGauges({ staleness }: LiveStats): MetricFamily[] {
 }
 
 /** Returns a factory for gauges with one sample per entry. Entries without a value are skipped. */
-function gaugesOf<T>(entries: readonly T[], labelsOf: (entry: T) => Labels) {
+function gaugeFactory<T>(entries: readonly T[], labelsOf: (entry: T) => Labels) {
   return (name: string, help: string, read: (entry: T) => number | undefined): MetricFamily => {
     const known = entries.map((entry) => ({ value: read(entry), labels: labelsOf(entry) }));
     return gauges(

@@ -23,7 +23,7 @@ export interface NodeReadiness extends NodeIdentity {
   readonly repair: RepairReadiness;
   /** Absent on nodes before 0.4.0, and if the file system reports no size. */
   readonly disk?: SpaceStats | undefined;
-  /** Both are absent on nodes before 0.4.0. */
+  /** Statistics about damaged records. Releases before 0.4.0 report neither this field nor `scrub`. */
   readonly damage?: NodeStats['damage'];
   readonly scrub?: NodeStats['scrub'];
 }

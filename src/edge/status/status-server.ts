@@ -5,14 +5,19 @@ import type { Log } from '../../ports/log.js';
 import type { LiveSource } from '../../ports/admin.js';
 import type { MetricsPage } from '../../ports/metrics.js';
 import type { Tls } from '../../ports/tls.js';
-import { hostNames, isForeign } from '../host-names.js';
-import { openHttpPort, connectionSecurityOf, type HttpPort, type ConnectionSecurity } from '../http-port.js';
+import { buildHostAllowlist, isDisallowedHost } from '../host-allowlist.js';
+import {
+  startHttpListener,
+  connectionSecurityOf,
+  type HttpListener,
+  type ConnectionSecurity,
+} from '../http-listener.js';
 import { JSON_TYPE, send } from '../http-server.js';
 import { LiveEvents } from './live-events.js';
 
 /** What the server reports about a node. /metrics and /live answer 503 while their source is missing. */
 interface StatusSources {
-  readonly readiness: () => ReadyAnswer;
+  readonly readiness: () => ReadinessBody;
   readonly metrics?: MetricsPage | undefined;
   /** Source of the per-second statistics for /live. */
   readonly live?: LiveSource | undefined;
@@ -34,17 +39,17 @@ interface StatusServerOptions extends StatusSources {
 }
 
 /** The body of /readyz. `reason` explains why the node is not ready; other fields are passed through. */
-export interface ReadyAnswer {
+export interface ReadinessBody {
   readonly ready: boolean;
   readonly reason?: string | undefined;
 }
 
-export interface StatusServer extends HttpPort {
+export interface StatusServer extends HttpListener {
   /** Replaces the sources. A node listens before it opens its store, and calls this once it runs. */
   report(sources: Required<StatusSources>): void;
 }
 
-const STARTING = { error: 'The node is starting; /readyz shows its progress.' };
+const STARTING_ERROR_BODY = { error: 'The node is starting; /readyz shows its progress.' };
 
 const REQUEST_TIMEOUT_MS = 5_000;
 
@@ -52,11 +57,11 @@ const REQUEST_TIMEOUT_MS = 5_000;
 export async function startStatusServer(initial: StatusServerOptions): Promise<StatusServer> {
   let options = initial;
   let events = options.live && new LiveEvents(options.live);
-  const port = await openHttpPort(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
-    answer(options, events, request, response).catch((error: unknown) => {
+  const port = await startHttpListener(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
+    handleRequest(options, events, request, response).catch((error: unknown) => {
       options.log.error({ error, path: request.url }, 'Failed to handle an HTTP request');
       if (response.headersSent) response.destroy();
-      else answerJson(response, 500, { error: 'Internal error; see the log.' });
+      else sendJson(response, 500, { error: 'Internal error; see the log.' });
     });
   });
   return {
@@ -68,7 +73,7 @@ export async function startStatusServer(initial: StatusServerOptions): Promise<S
   };
 }
 
-async function answer(
+async function handleRequest(
   options: StatusServerOptions,
   events: LiveEvents | undefined,
   request: IncomingMessage,
@@ -77,47 +82,47 @@ async function answer(
   const { method = 'GET', url = '/' } = request;
   if (method !== 'GET' && method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
-    return answerJson(response, 405, { error: `${method} is not allowed; use GET.` });
+    return sendJson(response, 405, { error: `${method} is not allowed; use GET.` });
   }
   const path = url.split('?', 1)[0];
-  if (isRefused(options, path, request, response)) return;
+  if (rejectIfUnauthorized(options, path, request, response)) return;
   switch (path) {
     case '/healthz':
-      return answerJson(response, 200, { status: 'ok', ...options.health() });
+      return sendJson(response, 200, { status: 'ok', ...options.health() });
     case '/readyz': {
       const readiness = options.readiness();
-      return answerJson(response, readiness.ready ? 200 : 503, readiness);
+      return sendJson(response, readiness.ready ? 200 : 503, readiness);
     }
     case '/metrics': {
-      if (options.metrics === undefined) return answerJson(response, 503, STARTING);
+      if (options.metrics === undefined) return sendJson(response, 503, STARTING_ERROR_BODY);
       const { contentType, text } = await options.metrics.scrape();
-      return answerWith(response, 200, contentType, text);
+      return sendUncached(response, 200, contentType, text);
     }
     case '/live':
-      if (events === undefined) return answerJson(response, 503, STARTING);
+      if (events === undefined) return sendJson(response, 503, STARTING_ERROR_BODY);
       if (method === 'GET')
         return events.serve(
           response,
           () => checkMetricsAccess(options, connectionSecurityOf(request), request.headers) === undefined,
         );
-      return answerWith(response, 200, 'text/event-stream; charset=utf-8', '');
+      return sendUncached(response, 200, 'text/event-stream; charset=utf-8', '');
     default: {
       const known = ['/healthz', '/readyz', '/metrics', '/live'];
-      return answerJson(response, 404, { error: 'Not found.', known });
+      return sendJson(response, 404, { error: 'Not found.', known });
     }
   }
 }
 
 /** Checks access. If it is denied, sends the error response and returns true. */
-function isRefused(
+function rejectIfUnauthorized(
   options: StatusServerOptions,
   path: string | undefined,
   request: IncomingMessage,
   response: ServerResponse,
 ): boolean {
   const { host = '' } = request.headers;
-  if (isForeign(hostNames(options.host, options.allowedHosts ?? []), host)) {
-    answerJson(response, 421, { error: `The host name ${host} is not allowed. Use the node's IP address.` });
+  if (isDisallowedHost(buildHostAllowlist(options.host, options.allowedHosts ?? []), host)) {
+    sendJson(response, 421, { error: `The host name ${host} is not allowed. Use the node's IP address.` });
     return true;
   }
   if (path !== '/metrics' && path !== '/live') return false;
@@ -125,7 +130,7 @@ function isRefused(
   if (why === undefined) return false;
   const isUnknown = why.code === 'UNAUTHENTICATED';
   if (isUnknown) response.setHeader('www-authenticate', 'Basic realm="fulcrum", Bearer');
-  answerJson(response, isUnknown ? 401 : 403, { error: why.message });
+  sendJson(response, isUnknown ? 401 : 403, { error: why.message });
   return true;
 }
 
@@ -141,10 +146,10 @@ export function checkMetricsAccess(
   return { code: 'PERMISSION_DENIED', message, definite: true, retryable: false };
 }
 
-function answerJson(response: ServerResponse, status: number, body: object): void {
-  answerWith(response, status, JSON_TYPE, JSON.stringify(body));
+function sendJson(response: ServerResponse, status: number, body: object): void {
+  sendUncached(response, status, JSON_TYPE, JSON.stringify(body));
 }
 
-function answerWith(response: ServerResponse, status: number, type: string, body: string): void {
+function sendUncached(response: ServerResponse, status: number, type: string, body: string): void {
   send(response, status, { 'content-type': type, 'cache-control': 'no-store' }, body);
 }

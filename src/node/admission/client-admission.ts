@@ -1,5 +1,5 @@
 /** Per-client rate limiting, and load shedding of large writes that would miss their deadline. */
-import { CLIENTS_LIMITED_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { RATE_LIMITED_CLIENTS_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { pageCost, reservePage } from '../../core/limits/page-cost.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
@@ -30,14 +30,14 @@ export class ClientAdmission {
   readonly #limit: ClientLimit;
   readonly #clientsMax: number;
   readonly #buckets = new Map<string, TokenBucket>();
-  readonly #others: TokenBucket;
-  #sharedMs = -Infinity;
-  #sweptMs = -Infinity;
+  readonly #sharedBucket: TokenBucket;
+  #sharedBucketUsedAtMs = -Infinity;
+  #lastSweepAtMs = -Infinity;
 
-  constructor(limit: ClientLimit, clientsMax = CLIENTS_LIMITED_MAX) {
+  constructor(limit: ClientLimit, clientsMax = RATE_LIMITED_CLIENTS_MAX) {
     this.#limit = limit;
     this.#clientsMax = clientsMax;
-    this.#others = new TokenBucket(limit);
+    this.#sharedBucket = new TokenBucket(limit);
   }
 
   /** Number of clients that have their own token bucket for rate limiting. */
@@ -48,12 +48,13 @@ export class ClientAdmission {
   /** Charges the client for a request. Returns an error reply if the client is over its limit. */
   refusal(client: string, request: Request, nowMs: number): ErrorReply | undefined {
     const cost = this.#costOf(request);
-    const { burst } = this.#others;
+    const { burst } = this.#sharedBucket;
     if (cost > burst) return refusals.aboveClientLimit(cost, burst);
     const bucket = this.#bucketOf(client, nowMs);
     const taken = bucket.tryTake(cost, nowMs);
     if (!taken.granted) return refusals.throttled(this.#limit.ratePerSecond, taken.retryAfterMs);
-    // The further keys may put the bucket into debt, so that a transaction with more keys than the burst can run.
+    // Charge one token for each key after the first. The balance may go negative, so that a transaction with more keys
+    // than the burst size can still run.
     if (request.kind === 'mutate' && request.operation.mutation.kind === 'transaction')
       bucket.charge(Math.max(0, request.operation.mutation.items.length - 1));
     return undefined;
@@ -83,11 +84,11 @@ export class ClientAdmission {
     const known = this.#buckets.get(client);
     if (known !== undefined) return known;
     if (!this.#hasCapacity(nowMs)) {
-      this.#sharedMs = nowMs;
-      return this.#others;
+      this.#sharedBucketUsedAtMs = nowMs;
+      return this.#sharedBucket;
     }
     const bucket = new TokenBucket(this.#limit);
-    const isFresh = nowMs - this.#sharedMs > (bucket.burst / bucket.ratePerSecond) * 1_000;
+    const isFresh = nowMs - this.#sharedBucketUsedAtMs > (bucket.burst / bucket.ratePerSecond) * 1_000;
     if (!isFresh) bucket.tryTake(bucket.burst, nowMs);
     this.#buckets.set(client, bucket);
     return bucket;
@@ -95,8 +96,8 @@ export class ClientAdmission {
 
   #hasCapacity(nowMs: number): boolean {
     if (this.#buckets.size < this.#clientsMax) return true;
-    if (nowMs - this.#sweptMs < SWEEP_AFTER_MS) return false;
-    this.#sweptMs = nowMs;
+    if (nowMs - this.#lastSweepAtMs < SWEEP_AFTER_MS) return false;
+    this.#lastSweepAtMs = nowMs;
     for (const [client, bucket] of this.#buckets) {
       if (bucket.waitMs(bucket.burst, nowMs) === 0) this.#buckets.delete(client);
     }
@@ -104,7 +105,7 @@ export class ClientAdmission {
   }
 }
 
-export class LimitedKv implements Kv {
+export class RateLimitedKv implements Kv {
   /** Number of requests that the rate limiter has rejected. */
   throttled = 0;
   readonly #kv: Kv;
@@ -114,7 +115,7 @@ export class LimitedKv implements Kv {
    * Estimates the throughput of large writes while the node is busy. The threshold for busy is the SDK's limit on bytes
    * in flight, so a single client is enough to start measuring.
    */
-  readonly #pace = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES);
+  readonly #writeThroughput = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES);
 
   /** Omit `limit` to disable rate limiting. */
   constructor(kv: Kv, clock: Clock, limit?: ClientLimit) {
@@ -125,7 +126,7 @@ export class LimitedKv implements Kv {
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const admission = this.#admission;
-    if (admission === undefined) return this.#executeInTime(request, done, caller);
+    if (admission === undefined) return this.#executeOrShed(request, done, caller);
     const client = caller?.client ?? '';
     const nowMs = this.#clock.monotonicMs();
     const refused = admission.refusal(client, request, nowMs);
@@ -133,7 +134,7 @@ export class LimitedKv implements Kv {
       this.throttled += 1;
       return done(refused);
     }
-    if (request.kind !== 'scan' || request.returns !== 'values') return this.#executeInTime(request, done, caller);
+    if (request.kind !== 'scan' || request.returns !== 'values') return this.#executeOrShed(request, done, caller);
     const { limit, settle } = admission.reserve(client, request, nowMs);
     const answered = (reply: Reply): void => {
       settle(reply);
@@ -147,14 +148,14 @@ export class LimitedKv implements Kv {
   }
 
   /** Rejects a large write before starting it if, at the measured throughput, it would miss its deadline. */
-  #executeInTime(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
+  #executeOrShed(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const bytes = request.kind === 'mutate' ? sizeOf(request) : 0;
     if (bytes <= LARGE_VALUE_BYTES) return this.#kv.execute(request, done, caller);
-    const neededMs = this.#pace.msFor(bytes);
-    if (neededMs > request.timeoutMs) return done(refusals.tooLate(neededMs, request.timeoutMs));
-    this.#pace.began(bytes, this.#clock.monotonicMs());
+    const neededMs = this.#writeThroughput.msFor(bytes);
+    if (neededMs > request.timeoutMs) return done(refusals.wouldMissDeadline(neededMs, request.timeoutMs));
+    this.#writeThroughput.began(bytes, this.#clock.monotonicMs());
     const answered = (reply: Reply): void => {
-      this.#pace.ended(bytes, this.#clock.monotonicMs());
+      this.#writeThroughput.ended(bytes, this.#clock.monotonicMs());
       done(reply);
     };
     this.#kv.execute(request, answered, caller);

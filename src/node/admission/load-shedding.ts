@@ -6,17 +6,17 @@ import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_REQUESTS_MAX } from '../../core/defaults
 import { mayTakeMore } from '../../core/limits/fair-share.js';
 
 /** The in-flight load of one connection. */
-interface Account {
+interface ConnectionLoad {
   requests: number;
   bytes: number;
 }
 
-const NOTHING: Readonly<Account> = { requests: 0, bytes: 0 };
+const NO_LOAD: Readonly<ConnectionLoad> = { requests: 0, bytes: 0 };
 
 export class Admission {
   requests = 0;
   bytes = 0;
-  readonly #accounts = new Map<string, Account>();
+  readonly #loadByConnection = new Map<string, ConnectionLoad>();
   readonly #idleWaiters: (() => void)[] = [];
 
   constructor(
@@ -31,31 +31,31 @@ export class Admission {
 
   /** Admits a request and returns undefined, or returns the reason to reject it. Call {@link release} when it ends. */
   take(bytes: number, connection = ''): string | undefined {
-    const problem = this.#problem(bytes, this.#accounts.get(connection) ?? NOTHING);
+    const problem = this.#rejectionReason(bytes, this.#loadByConnection.get(connection) ?? NO_LOAD);
     if (problem !== undefined) return problem;
-    this.#count(connection, 1, bytes);
+    this.#adjustLoad(connection, 1, bytes);
     return undefined;
   }
 
   /** Admits a request beyond the limits. */
   force(bytes: number, connection: string): void {
-    this.#count(connection, 1, bytes);
+    this.#adjustLoad(connection, 1, bytes);
   }
 
   /** Whether a request would be admitted. Reserves nothing, so use it only for requests answered synchronously. */
   hasCapacityFor(bytes: number, connection = ''): boolean {
-    return this.#problem(bytes, this.#accounts.get(connection) ?? NOTHING) === undefined;
+    return this.#rejectionReason(bytes, this.#loadByConnection.get(connection) ?? NO_LOAD) === undefined;
   }
 
   /** Reserves more bytes for an admitted request. Returns the reason if they do not fit. */
   takeMore(bytes: number, connection = ''): string | undefined {
-    const problem = this.#bytesProblem(bytes, this.#accounts.get(connection) ?? NOTHING);
-    if (problem === undefined) this.#count(connection, 0, bytes);
+    const problem = this.#bytesProblem(bytes, this.#loadByConnection.get(connection) ?? NO_LOAD);
+    if (problem === undefined) this.#adjustLoad(connection, 0, bytes);
     return problem;
   }
 
   release(bytes: number, connection = ''): void {
-    this.#count(connection, -1, -bytes);
+    this.#adjustLoad(connection, -1, -bytes);
     if (this.requests === 0) while (this.#idleWaiters.length > 0) this.#idleWaiters.pop()!();
   }
 
@@ -64,24 +64,24 @@ export class Admission {
     return new Promise((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  #count(connection: string, requests: number, bytes: number): void {
-    let account = this.#accounts.get(connection);
-    if (account === undefined) this.#accounts.set(connection, (account = { requests: 0, bytes: 0 }));
+  #adjustLoad(connection: string, requests: number, bytes: number): void {
+    let account = this.#loadByConnection.get(connection);
+    if (account === undefined) this.#loadByConnection.set(connection, (account = { requests: 0, bytes: 0 }));
     account.requests += requests;
     account.bytes += bytes;
     this.requests += requests;
     this.bytes += bytes;
-    if (account.requests === 0) this.#accounts.delete(connection);
+    if (account.requests === 0) this.#loadByConnection.delete(connection);
   }
 
-  #problem(bytes: number, account: Account): string | undefined {
+  #rejectionReason(bytes: number, account: ConnectionLoad): string | undefined {
     if (this.requests >= this.requestsMax) return `this node already has ${this.requests} requests in flight`;
     if (!mayTakeMore(account.requests, this.requests, this.requestsMax))
       return `this connection already has ${account.requests} requests in flight`;
     return this.#bytesProblem(bytes, account);
   }
 
-  #bytesProblem(bytes: number, account: Account): string | undefined {
+  #bytesProblem(bytes: number, account: ConnectionLoad): string | undefined {
     if (this.bytes + bytes > this.bytesMax) return `this node already has ${this.bytes} bytes in flight`;
     if (!mayTakeMore(account.bytes, this.bytes, this.bytesMax))
       return `this connection already has ${account.bytes} bytes in flight`;

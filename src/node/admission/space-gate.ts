@@ -13,9 +13,12 @@ import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
-/** Each byte in flight is written to the log and to the store, and several nodes coordinate writes at once. */
+/**
+ * The fraction of the disk's headroom that requests in flight may take. It is small because each byte is written to
+ * both the WAL and the store, and several nodes coordinate writes at once.
+ */
 const IN_FLIGHT_SHARE = 1 / 8;
-/** What one SDK keeps in flight. */
+/** Up to this many bytes in flight never count as a burst. A single SDK client keeps this much in flight. */
 const IN_FLIGHT_BYTES_MIN = 5 * 1024 * 1024;
 
 export class SpaceGate {
@@ -45,17 +48,20 @@ export class SpaceGate {
   }
 
   #refusalOf({ replicas, level }: PendingRequest, mutation: Mutation): ErrorReply | undefined {
-    if (mutation.kind !== 'transaction') return this.#refusalAt(replicas, level);
+    if (mutation.kind !== 'transaction') return this.#diskFullRefusal(replicas, level);
     for (const { key, write } of mutation.items) {
       if (!isAddition(write) && write?.value == null) continue;
-      const refusal = this.#refusalAt(this.context.ring.replicasOf(key), 'QUORUM');
+      const refusal = this.#diskFullRefusal(this.context.ring.replicasOf(key), 'QUORUM');
       if (refusal !== undefined) return refusal;
     }
     return undefined;
   }
 
-  /** Even level ONE needs a majority with space, because consistent reads would copy the value to one. */
-  #refusalAt(replicas: readonly string[], level: Level): ErrorReply | undefined {
+  /**
+   * Returns an error if full disks leave too few usable replicas. Even a write at ONE needs a majority with space,
+   * because consistent reads would copy its value to a majority.
+   */
+  #diskFullRefusal(replicas: readonly string[], level: Level): ErrorReply | undefined {
     const { space, links, self } = this.context;
     if (!replicas.some((id) => space.isFullAt(id))) return undefined;
     const full = replicas.filter((id) => space.isFullAt(id));
@@ -81,7 +87,10 @@ function replacedVersion({ operation: { mutation }, idempotencyKey }: MutateRequ
   return mutation.expect === null || mutation.expect === 'absent' ? undefined : mutation.expect;
 }
 
-/** A write whose condition fails adds nothing, and its caller needs to learn of the conflict. */
+/**
+ * Whether a compare-and-set would enlarge the stored value. False if its condition would fail: such a write adds no
+ * data, and must run so that its caller learns of the conflict.
+ */
 function wouldGrow(current: Reply, expected: Version, bytes: number): boolean {
   if (current.kind !== 'value' || !sameVersion(current.version, expected)) return false;
   return current.value === null || bytes > current.value.length;

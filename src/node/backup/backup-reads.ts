@@ -8,8 +8,8 @@ import type { Ballot } from '../../core/register/ballot.js';
 import type { State } from '../../core/register/state.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { Kv } from '../../ports/kv.js';
-import type { RecordsDone, RecordsRequest } from '../../ports/admin.js';
-import type { AgreedRecords } from '../scan/agreed-records.js';
+import type { RecordsCallback, RecordsRequest } from '../../ports/admin.js';
+import type { BackupRangeResult } from '../scan/backup-range-read.js';
 import type { ScanService } from '../scan/scan-service.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import * as refusals from '../../core/requests/refusals.js';
@@ -17,7 +17,7 @@ import * as refusals from '../../core/requests/refusals.js';
 /** Maximum concurrent reads, so that a backup does not starve client requests. */
 const CONCURRENCY = 32;
 /** A reply ends once it exceeds this size. The limit leaves space for one more value in a gRPC message. */
-const BYTES_MAX = 2 * 1024 * 1024;
+const REPLY_BYTES_MAX = 2 * 1024 * 1024;
 /** Read timeout, long enough for the failure detector to notice a dead replica. */
 const TIMEOUT_MS = 2_000;
 
@@ -34,16 +34,16 @@ interface FullRead {
 }
 
 /** Reads the records of the keys in order for a backup, stopping when the reply reaches its size limit. */
-export function readBackupRecords(deps: BackupReadDeps, request: RecordsRequest, done: RecordsDone): void {
-  deps.scans.agreedRecords(request, BYTES_MAX, (agreed) => readRemaining(deps, request.keys, agreed, done));
+export function readBackupRecords(deps: BackupReadDeps, request: RecordsRequest, done: RecordsCallback): void {
+  deps.scans.agreedRecords(request, REPLY_BYTES_MAX, (agreed) => readRemaining(deps, request.keys, agreed, done));
 }
 
 /** Completes the result of the range reads with a normal read of each other key. */
 function readRemaining(
   { execute, ring }: BackupReadDeps,
   keys: readonly string[],
-  agreed: AgreedRecords,
-  done: RecordsDone,
+  agreed: BackupRangeResult,
+  done: RecordsCallback,
 ): void {
   const found: (ReplicaRecord | null)[] = [];
   const missing = new Set(agreed.missing);
@@ -56,7 +56,7 @@ function readRemaining(
   const read = (index: number, ended: () => void): void => {
     // Start no more reads after a failure or at the size limit. Reads in flight still finish, so the result has no
     // gaps.
-    if (failure !== undefined || bytes > BYTES_MAX) return ended();
+    if (failure !== undefined || bytes > REPLY_BYTES_MAX) return ended();
     const known = agreed.records[index];
     if (known !== undefined) {
       add(index, backupRecord(known.accepted, known.state!));
@@ -74,7 +74,7 @@ function readRemaining(
     });
   };
   forEachLimited([...agreed.records.keys()], CONCURRENCY, read, () => {
-    if (failure === undefined) done(null, found.slice(0, fitting(found)), [...missing]);
+    if (failure === undefined) done(null, found.slice(0, countRecordsThatFit(found)), [...missing]);
     else done(failure, [], []);
   });
 }
@@ -100,7 +100,11 @@ function readFullRecord(
       return done({ record: backupRecord(accepted, state), answered });
     }
     if (level === 'ALL') return readFullRecord(execute, replicas, key, 'QUORUM', done);
-    done(new FulcrumError((reply.kind === 'value' ? tooFew(reply.receipt, replicas) : (reply as ErrorReply)).error));
+    done(
+      new FulcrumError(
+        (reply.kind === 'value' ? tooFewReplicasError(reply.receipt, replicas) : (reply as ErrorReply)).error,
+      ),
+    );
   });
 }
 
@@ -110,15 +114,15 @@ function backupRecord(accepted: Ballot, stored: State): ReplicaRecord {
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 
-function tooFew({ replicas: answered, missing }: ReceiptShape, replicas: number): ErrorReply {
+function tooFewReplicasError({ replicas: answered, missing }: ReceiptShape, replicas: number): ErrorReply {
   return refusals.unavailable({ level: 'QUORUM', required: majority(replicas), received: answered.length, missing });
 }
 
 /** Returns how many leading records fit in one message. The first always fits. */
-function fitting(records: readonly (ReplicaRecord | null)[]): number {
+function countRecordsThatFit(records: readonly (ReplicaRecord | null)[]): number {
   let bytes = 0;
   const end = records.findIndex((record) => {
-    if (bytes > BYTES_MAX) return true;
+    if (bytes > REPLY_BYTES_MAX) return true;
     bytes += record?.state?.size ?? 0;
     return false;
   });

@@ -3,20 +3,20 @@
  * is then stored with this node's next such write, so that the two share a frame and a disk sync.
  */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
-import { isLookUp } from '../../core/register/operation.js';
+import { isOutcomeLookup } from '../../core/register/operation.js';
 import { sizeOf, type MutateRequest, type Reply } from '../../core/requests/request.js';
-import type { CoordinatorContext, Ticking } from '../requests/coordinator-context.js';
+import type { CoordinatorContext, TickListener } from '../requests/coordinator-context.js';
 
 /** How long an outcome waits for another write. */
 const WAIT_MS = 20;
 /** With this many outcomes unstored, replies wait for their records, which slows the callers down. */
 export const DEFERRED_OUTCOMES_MAX = 256;
 
-export class DeferredOutcomes implements Ticking {
+export class DeferredOutcomes implements TickListener {
   #waiting: (() => void)[] = [];
-  #dueMs = 0;
+  #flushAtMs = 0;
   /** Counts the outcomes that are waiting or being stored. */
-  #unstored = 0;
+  #unstoredCount = 0;
   #isStopped = false;
 
   constructor(private readonly context: CoordinatorContext) {}
@@ -24,11 +24,12 @@ export class DeferredOutcomes implements Ticking {
   /** Whether the reply may be sent before its outcome is stored. */
   allows(request: MutateRequest, reply: Reply): boolean {
     const { shapes, ring, links, self } = this.context;
-    if (!('isRetained' in reply) || this.#isStopped || this.#unstored >= DEFERRED_OUTCOMES_MAX) return false;
+    if (!('isRetained' in reply) || this.#isStopped || this.#unstoredCount >= DEFERRED_OUTCOMES_MAX) return false;
     // An LWW write would erase the retained outcome.
     if (shapes.ordersByTime || reply.receipt?.guarantee !== 'linearizable') return false;
-    // The key retains a look-up's fingerprint, which the write that it prevents does not match.
-    if (isLookUp(request.operation.mutation)) return false;
+    // Never defer the outcome of a look-up. The key retains that outcome under the look-up's own fingerprint, which
+    // does not match the delayed write that the look-up must prevent.
+    if (isOutcomeLookup(request.operation.mutation)) return false;
     // The request stays in memory, but admission control stops counting it.
     if (sizeOf(request) > LARGE_VALUE_BYTES) return false;
     return ring.nodes.every((id) => id === self.node || links.supports(id, 'retainedOutcomes'));
@@ -36,18 +37,18 @@ export class DeferredOutcomes implements Ticking {
 
   /** Schedules `store`, which must lead to one call of {@link ended}. */
   add(store: () => void): void {
-    this.#unstored += 1;
+    this.#unstoredCount += 1;
     if (this.#waiting.push(store) > 1) return;
-    this.#dueMs = this.context.clock.monotonicMs() + WAIT_MS;
+    this.#flushAtMs = this.context.clock.monotonicMs() + WAIT_MS;
     this.context.calls.begins(this);
   }
 
   ended(): void {
-    this.#unstored -= 1;
+    this.#unstoredCount -= 1;
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.#dueMs) this.flush();
+    if (nowMs >= this.#flushAtMs) this.flush();
   }
 
   flush(): void {

@@ -14,8 +14,8 @@ export class IdempotencyRegister {
   /** How long the last write took. */
   lastWriteMs = 0;
   readonly #key: string;
-  #expect: Expectation = 'absent';
-  #seen: IdempotencyRecord | undefined;
+  #expectedVersion: Expectation = 'absent';
+  #lastSeenRecord: IdempotencyRecord | undefined;
 
   constructor(
     private readonly context: CoordinatorContext,
@@ -33,8 +33,8 @@ export class IdempotencyRegister {
     this.execute({ kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs }, (reply) => {
       if (reply.kind !== 'value' || reply.receipt.degraded) return fail(reply);
       const record = reply.value === null ? null : decodeIdempotencyRecord(reply.value);
-      this.#expect = record === null ? 'absent' : reply.version;
-      this.#seen = record ?? undefined;
+      this.#expectedVersion = record === null ? 'absent' : reply.version;
+      this.#lastSeenRecord = record ?? undefined;
       use(record);
     });
   }
@@ -42,14 +42,14 @@ export class IdempotencyRegister {
   write(record: IdempotencyRecord, done: (reply: Reply) => void): void {
     const { mint, clock } = this.context;
     const id = mint.mint(this.#key, clock.physicalMicros());
-    const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expect));
+    const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expectedVersion));
     const timeoutMs = Math.max(0, this.deadlineMs - clock.monotonicMs());
     this.execute(
       { kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs },
       (reply) => {
         if (reply.kind === 'mutated') {
-          this.#expect = reply.version;
-          this.#seen = record;
+          this.#expectedVersion = reply.version;
+          this.#lastSeenRecord = record;
           this.lastWriteMs = clock.monotonicMs() - (this.deadlineMs - timeoutMs);
         }
         done(reply);
@@ -65,10 +65,10 @@ export class IdempotencyRegister {
     change: (record: IdempotencyRecord) => IdempotencyRecord,
     done: (stored: IdempotencyRecord | undefined) => void,
   ): void {
-    const before = this.#seen;
+    const before = this.#lastSeenRecord;
     if (before?.outcome !== null) return done(before);
     this.write(change(before), (reply) => {
-      if (reply.kind === 'mutated') done(this.#seen);
+      if (reply.kind === 'mutated') done(this.#lastSeenRecord);
       else if (!isConflict(reply)) done(undefined);
       else
         this.read(

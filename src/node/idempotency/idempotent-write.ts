@@ -13,7 +13,7 @@ import {
 } from '../../core/idempotency/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/requests/idempotency-outcome.js';
 import { areOfDifferentUsers, isSameOperation } from '../../core/access/operation-user.js';
-import { isLookUp } from '../../core/register/operation.js';
+import { isOutcomeLookup } from '../../core/register/operation.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
 import { NO_VERSION } from '../../core/register/version.js';
@@ -21,7 +21,7 @@ import { IdempotencyRegister, isConflict } from './idempotency-register.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { recordedReply } from '../writes/consensus-reply.js';
-import type { CoordinatorContext, Recording, Ticking } from '../requests/coordinator-context.js';
+import type { CoordinatorContext, OutcomeRecording, TickListener } from '../requests/coordinator-context.js';
 import type { DeferredOutcomes } from './deferred-outcomes.js';
 
 /** How long after an operation's time its attempt is presumed to be in flight. */
@@ -44,7 +44,7 @@ export interface IdempotentWriteDeps {
   readonly onEnd: (idempotencyKey: string, stored: IdempotencyRecord | undefined) => void;
 }
 
-export class IdempotentWrite implements Ticking {
+export class IdempotentWrite implements TickListener {
   readonly #context: CoordinatorContext;
   readonly #deps: IdempotentWriteDeps;
   readonly #pending: PendingRequest<MutateRequest>;
@@ -53,17 +53,17 @@ export class IdempotentWrite implements Ticking {
   /** This attempt's id in the record. */
   #attempt: string | undefined;
   /** Whether no other attempt could have applied the write when this one last registered. */
-  #isAlone = true;
+  #isOnlyAttempt = true;
   /** The key's `windowFloor` in the last TOO_OLD reply, and when that reply arrived. */
-  #floor = 0;
+  #windowFloor = 0;
   #tooOldAtMs = 0;
   /** An operation id that was never applied, unless the record has its outcome (rule 20g). */
-  #renewable = NO_BALLOT;
+  #renewableOperationId = NO_BALLOT;
   #polls = 0;
   /** Whether an execution of this attempt ended without telling if it had applied the write. */
   #mayHaveApplied = false;
   /** The execution whose outcome this attempt is storing. */
-  #recording: Recording | undefined;
+  #recording: OutcomeRecording | undefined;
   /** The reply to send if the deadline passes while this attempt is queued or is storing its result. */
   #replyAtDeadline: Reply | undefined;
   /** Whether the reply was sent before the outcome was stored (rule 20j). */
@@ -96,7 +96,7 @@ export class IdempotentWrite implements Ticking {
   /** Answers a waiting request from the record that another attempt has completed. */
   replay(claim: IdempotencyRecord, outcome: RecordedOutcome): void {
     this.#stopTicking();
-    this.#pending.answer(this.#matches(claim) ? this.#recorded(outcome) : refusals.opMismatch());
+    this.#pending.answer(this.#matches(claim) ? this.#buildReplayReply(outcome) : refusals.opMismatch());
   }
 
   tick(nowMs: number): void {
@@ -108,7 +108,7 @@ export class IdempotentWrite implements Ticking {
 
   /** Whether the request only looks up the outcome of an earlier write. */
   get #isLookup(): boolean {
-    return isLookUp(this.#pending.request.operation.mutation);
+    return isOutcomeLookup(this.#pending.request.operation.mutation);
   }
 
   #matches(claim: IdempotencyRecord): boolean {
@@ -137,7 +137,7 @@ export class IdempotentWrite implements Ticking {
   #readClaim(): void {
     this.#register.read(
       (claim) => {
-        if (claim !== null) this.#join(claim);
+        if (claim !== null) this.#handleExistingRecord(claim);
         else if (this.#isLookup) this.#claimAsNotApplied();
         else this.#claim();
       },
@@ -158,19 +158,20 @@ export class IdempotentWrite implements Ticking {
     } as const;
     const claim = { key, fingerprint, operation: id, shared: true, outcome };
     this.#register.write(claim, (reply) => {
-      if (reply.kind === 'mutated') this.#end(this.#recorded(outcome), claim);
+      if (reply.kind === 'mutated') this.#end(this.#buildReplayReply(outcome), claim);
       else this.#afterRefusal(reply);
     });
   }
 
   /** Takes the next step for an existing record, which is undefined if it is malformed. */
-  #join(claim: IdempotencyRecord | undefined): void {
+  #handleExistingRecord(claim: IdempotencyRecord | undefined): void {
     if (claim === undefined || !this.#matches(claim)) return this.#end(refusals.opMismatch(), claim);
-    if (claim.outcome !== null) return this.#end(this.#recorded(claim.outcome), claim);
+    if (claim.outcome !== null) return this.#end(this.#buildReplayReply(claim.outcome), claim);
     const others = otherAttempts(claim, this.#attempt);
-    this.#isAlone = !claim.shared && others.length === 0;
-    if (this.#isAlone || isSameOperation(claim.operation, this.#renewable)) this.#renew(claim);
-    else if (claim.operation.time <= this.#floor) this.#awaitOthers(claim, others);
+    this.#isOnlyAttempt = !claim.shared && others.length === 0;
+    if (this.#isOnlyAttempt || isSameOperation(claim.operation, this.#renewableOperationId))
+      this.#renewOperationId(claim);
+    else if (claim.operation.time <= this.#windowFloor) this.#awaitOthers(claim, others);
     else if (this.#shouldWaitFor(claim)) this.#poll();
     else if (claim.shared) this.#execute(claim);
     else {
@@ -214,12 +215,12 @@ export class IdempotentWrite implements Ticking {
    * Replaces an operation ID that no attempt has applied. A busy key's window can pass the new ID while the record is
    * being written, so the ID is dated after that write's expected end, and the operation waits until then.
    */
-  #renew(claim: IdempotencyRecord): void {
+  #renewOperationId(claim: IdempotencyRecord): void {
     const { mint, clock, links } = this.#context;
     const leadMs = Math.min(1.5 * this.#register.lastWriteMs, CLOCK_BOUND_MS, this.#timeLeft() / 4);
     const dueMs = clock.monotonicMs() + leadMs;
-    const id = mint.backdated(Math.max(links.now(), this.#floor + 1) + Math.round(leadMs * 1_000));
-    // The name says which user the record belongs to (rule 20e).
+    const id = mint.backdated(Math.max(links.now(), this.#windowFloor + 1) + Math.round(leadMs * 1_000));
+    // Keep the old ID's `node` field, because it identifies the user who owns the idempotency record (rule 20e).
     const operation = { ...id, node: claim.operation.node };
     const renewed = { ...claim, operation, attempts: [this.#attemptId()] };
     this.#register.write(renewed, (reply) => {
@@ -249,38 +250,39 @@ export class IdempotentWrite implements Ticking {
   }
 
   #onTooOld(claim: IdempotencyRecord, { error, renewAbove }: ErrorReply): void {
-    this.#floor = renewAbove ?? error.floor ?? claim.operation.time;
+    this.#windowFloor = renewAbove ?? error.floor ?? claim.operation.time;
     this.#tooOldAtMs = this.#context.clock.monotonicMs();
     if (renewAbove !== undefined) {
-      this.#renewable = claim.operation;
+      this.#renewableOperationId = claim.operation;
       // An attempt that joined later may have stored the outcome, which the key has then dropped.
       this.#mayHaveApplied ||= !error.definite;
     }
-    this.#join(claim);
+    this.#handleExistingRecord(claim);
   }
 
   /** Stores the outcome in the idempotency record, or withdraws if this attempt applied nothing. */
   #record(claim: IdempotencyRecord, reply: Reply): void {
     const outcome = outcomeToRecord(reply);
     const { key, fingerprint, operation } = claim;
-    if (outcome !== undefined) this.#report(reply, ({ shared }) => ({ key, fingerprint, operation, shared, outcome }));
+    if (outcome !== undefined)
+      this.#updateRecordAndReply(reply, ({ shared }) => ({ key, fingerprint, operation, shared, outcome }));
     else if (reply.kind === 'error' && reply.error.definite) this.#withdraw(reply);
     else this.#end(reply);
   }
 
   /** Ends an attempt that could not read or write the record, and has applied nothing. */
   #fail(cause: Reply): void {
-    this.#withdraw(this.#notExecuted(cause));
+    this.#withdraw(this.#notExecutedError(cause));
   }
 
   #withdraw(refusal: ErrorReply): void {
-    const reply = this.#isAlone && !this.#mayHaveApplied ? refusal : refusalAsUnknown(refusal);
+    const reply = this.#isOnlyAttempt && !this.#mayHaveApplied ? refusal : refusalAsUnknown(refusal);
     if (this.#attempt === undefined) this.#end(reply);
-    else this.#report(reply, (claim) => ({ ...claim, attempts: otherAttempts(claim, this.#attempt) }));
+    else this.#updateRecordAndReply(reply, (claim) => ({ ...claim, attempts: otherAttempts(claim, this.#attempt) }));
   }
 
   /** Changes the record, then replies if it has not yet. The reply is the same if the change fails. */
-  #report(reply: Reply, change: (claim: IdempotencyRecord) => IdempotencyRecord): void {
+  #updateRecordAndReply(reply: Reply, change: (claim: IdempotencyRecord) => IdempotencyRecord): void {
     if (this.#timeLeft() < REPORT_TIMEOUT_MS) {
       this.#register.deadlineMs = this.#context.clock.monotonicMs() + REPORT_TIMEOUT_MS;
       this.#answerAtDeadline(reply);
@@ -306,12 +308,12 @@ export class IdempotentWrite implements Ticking {
     this.#pending.answer(reply);
   }
 
-  #recorded(outcome: RecordedOutcome): Reply {
+  #buildReplayReply(outcome: RecordedOutcome): Reply {
     return recordedReply(this.#context, this.#pending, outcome);
   }
 
   /** Builds the error for an attempt that failed on the idempotency record, before it ran the write. */
-  #notExecuted(reply: Reply): ErrorReply {
+  #notExecutedError(reply: Reply): ErrorReply {
     const cause = reply.kind === 'error' ? reply.error : undefined;
     return refusals.idempotencyKeyNotRegistered(this.#idempotencyKey, cause);
   }

@@ -7,15 +7,18 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { IdempotencyRegister } from './idempotency-register.js';
 
 /** The age from which an outcome counts as abandoned, and the pause between two passes over a key. */
-const ABANDONED_MS = 2_000;
+const ABANDONED_AFTER_MS = 2_000;
 const TIMEOUT_MS = 2_000;
 const CONCURRENCY = 8;
 const KEYS_MAX = 1_024;
-/** Only a later write drops what a pass has stored, so a quiet key with few outcomes is left alone. */
+/**
+ * Recovery skips a key with fewer recent operations than this, unless its retained outcomes are large. Only a later
+ * write removes recovered outcomes from a key, so a rarely written key would gain little.
+ */
 const BUSY_WINDOW_ENTRIES = 8;
-const QUIET_BYTES_MAX = 1_024;
+const IDLE_KEY_OUTCOME_BYTES_MAX = 1_024;
 
-interface Pass {
+interface RecoveryPass {
   /** The incarnation of each operation that its record no longer needs, by operation time. */
   readonly recovered: Map<Micros, string>;
   nextAtMs: number;
@@ -23,7 +26,7 @@ interface Pass {
 
 export class OutcomeRecovery {
   /** The latest pass over each key, oldest first. */
-  readonly #passes = new Map<string, Pass>();
+  readonly #passes = new Map<string, RecoveryPass>();
 
   constructor(
     private readonly context: () => CoordinatorContext,
@@ -38,10 +41,10 @@ export class OutcomeRecovery {
   consider(key: string, ballot: Ballot, state: State): void {
     const { clock, links } = this.context();
     const retained = state.retained!;
-    const before = links.now() - ABANDONED_MS * 1_000;
+    const before = links.now() - ABANDONED_AFTER_MS * 1_000;
     if (retained.firstOpTime > before || clock.monotonicMs() < (this.#passes.get(key)?.nextAtMs ?? 0)) return;
-    if (state.window.size < BUSY_WINDOW_ENTRIES && retained.bytes.length <= QUIET_BYTES_MAX) return;
-    const pass: Pass = { recovered: new Map(), nextAtMs: Infinity };
+    if (state.window.size < BUSY_WINDOW_ENTRIES && retained.bytes.length <= IDLE_KEY_OUTCOME_BYTES_MAX) return;
+    const pass: RecoveryPass = { recovered: new Map(), nextAtMs: Infinity };
     this.#passes.delete(key);
     this.#passes.set(key, pass);
     if (this.#passes.size > KEYS_MAX) this.#passes.delete(this.#passes.keys().next().value!);
@@ -53,7 +56,7 @@ export class OutcomeRecovery {
       this.#store(key, ballot, entry, (isDone) => {
         if (isDone) pass.recovered.set(entry.opTime, entry.opIncarnation);
         left -= 1;
-        if (left === 0) pass.nextAtMs = clock.monotonicMs() + ABANDONED_MS;
+        if (left === 0) pass.nextAtMs = clock.monotonicMs() + ABANDONED_AFTER_MS;
         else clock.defer(recoverNext);
       });
     };

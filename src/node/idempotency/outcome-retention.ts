@@ -5,20 +5,23 @@ import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 import type { State } from '../../core/register/state.js';
 import { supportsFeature, WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext, Recording } from '../requests/coordinator-context.js';
+import type { CoordinatorContext, OutcomeRecording } from '../requests/coordinator-context.js';
 import { OutcomeRecovery } from './outcome-recovery.js';
 
-/** Failed attempts stay unrecorded. Beyond this number, the process takes a new recorder id and forgets them. */
+/**
+ * The limit on tracked operations whose outcome is not known to be stored. Failed attempts are never removed, so at the
+ * limit the process takes a new recorder ID and forgets them all.
+ */
 const UNRECORDED_MAX = 50_000;
 
 export class OutcomeRetention {
   readonly #recovery: OutcomeRecovery;
   readonly #isSupported: boolean;
-  #recorder: string;
+  #recorderId: string;
   /** Counts, by operation time, this recorder's executions whose outcome is not known to be in its record. */
   #unrecorded = new Map<Micros, number>();
   /** Whether a key with retained outcomes was seen, which shows that all members have supported them. */
-  #wasStarted = false;
+  #hasSeenRetainedOutcomes = false;
 
   constructor(
     private readonly context: () => CoordinatorContext,
@@ -27,21 +30,24 @@ export class OutcomeRetention {
     wireVersion = WIRE_VERSION_MAX,
   ) {
     this.#recovery = new OutcomeRecovery(context, execute);
-    this.#recorder = incarnation;
+    this.#recorderId = incarnation;
     this.#isSupported = supportsFeature('retainedOutcomes', wireVersion);
   }
 
-  /** An unfinished upgrade must roll back without a conversion, so no key starts before every member is upgraded. */
+  /**
+   * Whether keys may start to retain outcomes. Every member must be upgraded first, so that an unfinished upgrade can
+   * be rolled back without converting data.
+   */
   get mayStart(): boolean {
     const { ring, links, self } = this.context();
     const isUpgraded = (id: string): boolean =>
-      id === self.node || links.supports(id, 'retainedOutcomes') || (this.#wasStarted && !links.isUp(id));
+      id === self.node || links.supports(id, 'retainedOutcomes') || (this.#hasSeenRetainedOutcomes && !links.isUp(id));
     return this.#isSupported && ring.nodes.every(isUpgraded);
   }
 
-  begin(opTime: Micros): Recording {
+  begin(opTime: Micros): OutcomeRecording {
     if (this.#unrecorded.size >= UNRECORDED_MAX) {
-      this.#recorder = this.context().random.hex64();
+      this.#recorderId = this.context().random.hex64();
       this.#unrecorded = new Map();
     }
     const unrecorded = this.#unrecorded;
@@ -51,19 +57,19 @@ export class OutcomeRetention {
       if (count === 1) unrecorded.delete(opTime);
       else unrecorded.set(opTime, count - 1);
     };
-    return { recorder: this.#recorder, end };
+    return { recorder: this.#recorderId, end };
   }
 
   droppable(key: string, retained: RetainedOutcomes): readonly number[] {
     if (retained.isEmpty) return NOTHING_DROPPED;
-    return retained.recordedIndexes(this.#recorder, this.#unrecorded, this.#recovery.recoveredOf(key));
+    return retained.recordedIndexes(this.#recorderId, this.#unrecorded, this.#recovery.recoveredOf(key));
   }
 
   carriedOver(key: string, base: State): RetainedOutcomes | null {
     const { retained } = base;
     // Any operation that the state includes may have had an idempotency key.
     if (retained === null) return this.mayStart ? new RetainedOutcomes(base.opTimeMax) : null;
-    this.#wasStarted = true;
+    this.#hasSeenRetainedOutcomes = true;
     return this.#isSupported ? retained.without(this.droppable(key, retained)) : null;
   }
 

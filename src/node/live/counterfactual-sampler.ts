@@ -3,14 +3,14 @@
  * level would have produced. Sampling never changes a reply, and no reply waits for it.
  */
 import { AcknowledgedWrites, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
-import { delayOf } from '../../core/live/bounded-staleness.js';
+import { splitIntoOneWayDelays } from '../../core/live/bounded-staleness.js';
 import { CounterfactualLog } from '../../core/live/counterfactual-log.js';
 import type { ActualAnswer } from '../../core/live/counterfactual-read.js';
 import type { WriteObservation } from '../../core/live/counterfactual-tally.js';
 import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
 import { LEVELS, requiredReplicas, type Level } from '../../core/level.js';
 import type { Reply, ValueReply } from '../../core/requests/request.js';
-import { Sampler, samplesPerSecond } from '../../core/live/sampler.js';
+import { RequestSampler, samplesPerSecond } from '../../core/live/request-sampler.js';
 import { freshnessOf, type Freshness } from '../../core/live/unverified-reads.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { SampledRead } from './sampled-read.js';
@@ -28,7 +28,7 @@ interface SamplerDeps {
 type AnsweredRead = Pick<PendingRequest, 'key' | 'replicas' | 'level' | 'startedMs'>;
 
 /** Recent writes that this node acknowledged as coordinator. */
-export interface Acknowledged {
+export interface RecentWritesReport {
   /** Acknowledged writes of the requested key. */
   readonly writes: readonly AcknowledgedWrite[];
   /** Replica latencies of the most recent sampled write, of any key. */
@@ -40,12 +40,12 @@ export class CounterfactualSampler {
   readonly #deps: SamplerDeps;
   /** History of acknowledged writes. It uses up to 5 MB, so it is allocated only if sampling is enabled. */
   readonly #acknowledged: AcknowledgedWrites | undefined;
-  readonly #reads: Sampler;
-  readonly #writes: Sampler;
+  readonly #readSampler: RequestSampler;
+  readonly #writeSampler: RequestSampler;
   readonly #readsInFlight = new Set<SampledRead>();
   readonly #writesInFlight = new Set<SampledWrite>();
   readonly #awaitingReply = new WeakMap<PendingRequest, SampledRead>();
-  #timed: TimedWrite | null = null;
+  #lastTimedWrite: TimedWrite | null = null;
 
   constructor(deps: SamplerDeps) {
     const unit = (): number => deps.context.random.unit();
@@ -53,8 +53,8 @@ export class CounterfactualSampler {
     this.#acknowledged = deps.share > 0 ? new AcknowledgedWrites() : undefined;
     this.log = new CounterfactualLog(unit);
     const perSecondMax = (): number => samplesPerSecond(deps.context.ring.nodes.length);
-    this.#reads = new Sampler(deps.share, perSecondMax, unit);
-    this.#writes = new Sampler(deps.share, perSecondMax, unit);
+    this.#readSampler = new RequestSampler(deps.share, perSecondMax, unit);
+    this.#writeSampler = new RequestSampler(deps.share, perSecondMax, unit);
   }
 
   /**
@@ -62,42 +62,43 @@ export class CounterfactualSampler {
    * read at ONE would have missed have arrived or been repaired.
    */
   reading(pending: PendingRequest): void {
-    if (this.#deps.share > 0 && this.#reads.takes()) this.#awaitingReply.set(pending, this.#sample(pending));
+    if (this.#deps.share > 0 && this.#readSampler.takes()) this.#awaitingReply.set(pending, this.#sample(pending));
   }
 
   /** Called after this node replies to a client request, received directly or forwarded by a peer. */
   answered(pending: PendingRequest, reply: Reply): void {
     if (this.#deps.share === 0) return;
     if (pending.request.kind === 'get') {
-      if (this.#readsInFlight.size > 0) this.#awaitingReply.get(pending)?.onClientReply(this.#actual(pending, reply));
+      if (this.#readsInFlight.size > 0)
+        this.#awaitingReply.get(pending)?.onClientReply(this.#toActualAnswer(pending, reply));
     } else if (reply.kind === 'mutated')
       this.#acknowledged?.add(pending.key, reply.version, this.#deps.context.clock.physicalMicros());
   }
 
   readLocally(key: string, replicas: readonly string[], reply: ValueReply): void {
-    if (this.#deps.share === 0 || !this.#reads.takes()) return;
+    if (this.#deps.share === 0 || !this.#readSampler.takes()) return;
     const read: AnsweredRead = { key, replicas, level: 'ONE', startedMs: this.#deps.context.clock.monotonicMs() };
-    this.#sample(read).onClientReply(this.#actual(read, reply));
+    this.#sample(read).onClientReply(this.#toActualAnswer(read, reply));
   }
 
   /** Starts timing a write that is about to be sent to the replicas. Returns undefined if it is not sampled. */
   timed(write: WriteToTime): SampledWrite | undefined {
-    if (this.#deps.share === 0 || !this.#writes.takes()) return undefined;
+    if (this.#deps.share === 0 || !this.#writeSampler.takes()) return undefined;
     const sampled = new SampledWrite(write, this.#deps.context.clock, this.#onWritten);
     this.#writesInFlight.add(sampled);
     return sampled;
   }
 
-  acknowledgedOf(key: string): Acknowledged {
-    return { writes: this.#acknowledged?.of(key) ?? [], timed: this.#timed };
+  acknowledgedOf(key: string): RecentWritesReport {
+    return { writes: this.#acknowledged?.of(key) ?? [], timed: this.#lastTimedWrite };
   }
 
   /** Called once a second to update the samplers and finish samples that have timed out. */
   second(): void {
     const { ring, links } = this.#deps.context;
     this.#acknowledged?.setRoundTrip(Math.max(0, ...ring.nodes.map((node) => links.clocks.baseRoundTripMs(node))));
-    this.#reads.second();
-    this.#writes.second();
+    this.#readSampler.second();
+    this.#writeSampler.second();
     for (const read of this.#readsInFlight) if (read.isLate) this.#onRead(read);
     for (const write of this.#writesInFlight) if (write.isLate) this.#onWritten(write);
   }
@@ -113,7 +114,7 @@ export class CounterfactualSampler {
     return read;
   }
 
-  #actual({ level, startedMs }: AnsweredRead, reply: Reply): ActualAnswer | undefined {
+  #toActualAnswer({ level, startedMs }: AnsweredRead, reply: Reply): ActualAnswer | undefined {
     if (reply.kind !== 'value') return undefined;
     const { clock } = this.#deps.context;
     const { version, value, accepted } = reply;
@@ -140,8 +141,8 @@ export class CounterfactualSampler {
     this.log.addWrite(Object.fromEntries(reached) as WriteObservation, clock.monotonicMs());
     const delays = this.#delays(replicas, sampled.arrivals);
     if (delays === undefined) return;
-    this.#timed = { required, delays };
-    this.log.addTimed(self.node, this.#timed);
+    this.#lastTimedWrite = { required, delays };
+    this.log.addTimed(self.node, this.#lastTimedWrite);
   };
 
   /** Returns each replica's delay, this node first, or undefined if the local replica did not reply. */
@@ -152,7 +153,10 @@ export class CounterfactualSampler {
     return [self.node, ...others].map((node) => {
       const totalMs = arrivals.get(node);
       if (totalMs === undefined) return { node, there: Infinity, back: 0 };
-      return { node, ...delayOf(totalMs, node === self.node ? 0 : (links.clocks.measured(node)?.roundTripMs ?? 0)) };
+      return {
+        node,
+        ...splitIntoOneWayDelays(totalMs, node === self.node ? 0 : (links.clocks.measured(node)?.roundTripMs ?? 0)),
+      };
     });
   }
 }

@@ -1,6 +1,6 @@
 /** Live statistics of a node: counters for metrics, and one sample per second for subscribers. */
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
-import { isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { Level } from '../../core/level.js';
 import type { LiveSample, TransactionCall } from '../../core/live/live-sample.js';
 import type { LiveStats, NodeState, RequestStats } from '../../core/live/node-stats.js';
@@ -23,7 +23,7 @@ import { operationKind, type PendingRequest } from '../requests/pending-request.
 import type { Origin } from '../requests/request-check.js';
 import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
-import { isStep } from '../../core/register/operation.js';
+import { isLockOrRelease } from '../../core/register/operation.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 
 interface LiveStatsDeps {
@@ -59,7 +59,7 @@ export class LiveStatsCollector implements LiveSource {
 
   start(): void {
     this.#startedMs = this.#deps.context.clock.monotonicMs();
-    this.#awaitSecond();
+    this.#scheduleNextSample();
   }
 
   stop(): void {
@@ -90,7 +90,8 @@ export class LiveStatsCollector implements LiveSource {
     const { origin } = pending.source;
     const { reservation, validation } = pending.request;
     // Reserving reads, validations and reads of reserved keys cannot choose their level.
-    if (origin === 'self' || reservation !== undefined || validation !== undefined || isReserved(pending.key)) return;
+    if (origin === 'self' || reservation !== undefined || validation !== undefined || isReservedKey(pending.key))
+      return;
     this.#requests.events[pending.level].coordinatedReads += 1;
     this.#counterfactuals.reading(pending);
   }
@@ -156,17 +157,17 @@ export class LiveStatsCollector implements LiveSource {
     };
   }
 
-  #awaitSecond(): void {
+  #scheduleNextSample(): void {
     const { clock } = this.#deps.context;
     const sinceMs = clock.monotonicMs();
     this.#timer = clock.setTimer(LIVE_PERIOD_MS, () => {
       const seconds = (clock.monotonicMs() - sinceMs) / 1_000;
-      this.#awaitSecond();
-      this.#endSecond(seconds);
+      this.#scheduleNextSample();
+      this.#publishSample(seconds);
     });
   }
 
-  #endSecond(seconds: number): void {
+  #publishSample(seconds: number): void {
     const state = this.#deps.state();
     this.#sequence += 1;
     this.#counterfactuals.second();
@@ -209,7 +210,8 @@ export class LiveStatsCollector implements LiveSource {
 /** Whether the request is a transaction's step or a node's access to the user list. Neither counts as traffic. */
 function isInternalRequest(request: GetRequest | MutateRequest, origin: Origin): boolean {
   if (origin === 'client') return false;
-  if (request.kind === 'get' ? request.validation !== undefined : isStep(request.operation.mutation)) return true;
+  if (request.kind === 'get' ? request.validation !== undefined : isLockOrRelease(request.operation.mutation))
+    return true;
   return request.key === USERS_KEY || slotNumber(request.key) !== undefined;
 }
 

@@ -22,8 +22,8 @@ interface ReadToSample {
   readonly onTimed: (writer: string, timed: TimedWrite) => void;
 }
 
-const HELD = 1;
-const ACKNOWLEDGED = 2;
+const VERSION_REQUEST_TOKEN = 1;
+const WRITES_REQUEST_TOKEN = 2;
 
 export class SampledRead implements ReplySink {
   readonly read: CounterfactualRead;
@@ -31,23 +31,23 @@ export class SampledRead implements ReplySink {
   actual: ActualAnswer | undefined;
   readonly #context: CoordinatorContext;
   readonly #key: string;
-  readonly #others: readonly string[];
+  readonly #otherReplicas: readonly string[];
   readonly #onTimed: ReadToSample['onTimed'];
   readonly #onDone: (done: SampledRead) => void;
   readonly #startedMs: number;
-  #own: HeldVersion | undefined;
+  #localVersion: HeldVersion | undefined;
   #outstanding: number;
 
   constructor(context: CoordinatorContext, sample: ReadToSample, onDone: (done: SampledRead) => void) {
     const { self, clock } = context;
     this.#context = context;
     this.#key = sample.key;
-    this.#others = sample.replicas.filter((id) => id !== self.node);
+    this.#otherReplicas = sample.replicas.filter((id) => id !== self.node);
     this.#onTimed = sample.onTimed;
     this.#onDone = onDone;
     this.#startedMs = clock.monotonicMs();
     // Wait for the local record, the reply to the client, and each other replica's version and acknowledged writes.
-    this.#outstanding = 2 + this.#others.length * 2;
+    this.#outstanding = 2 + this.#otherReplicas.length * 2;
     this.read = new CounterfactualRead({
       self: self.node,
       replicas: sample.replicas,
@@ -60,19 +60,19 @@ export class SampledRead implements ReplySink {
     const { replica, links, self } = this.#context;
     const key = this.#key;
     replica.durable(key, ({ accepted, state }) => {
-      this.#own = this.#held(accepted, state);
+      this.#localVersion = this.#toHeldVersion(accepted, state);
       this.#context.clock.refresh?.();
-      this.read.onHeld(self.node, this.#own, this.#elapsedMs());
-      const asked = this.#others.filter((id) => links.canSend(id));
-      links.request(asked, { kind: 'read', key, known: accepted }, this, HELD);
-      for (const id of asked) links.repair(id, { kind: 'acknowledged', key }, this, ACKNOWLEDGED);
-      this.#received(1 + this.#others.length * 2 - asked.length * 2);
+      this.read.onHeld(self.node, this.#localVersion, this.#elapsedMs());
+      const asked = this.#otherReplicas.filter((id) => links.canSend(id));
+      links.request(asked, { kind: 'read', key, known: accepted }, this, VERSION_REQUEST_TOKEN);
+      for (const id of asked) links.repair(id, { kind: 'acknowledged', key }, this, WRITES_REQUEST_TOKEN);
+      this.#countReplies(1 + this.#otherReplicas.length * 2 - asked.length * 2);
     });
   }
 
   onClientReply(actual: ActualAnswer | undefined): void {
     this.actual = actual;
-    this.#received(1);
+    this.#countReplies(1);
   }
 
   get isLate(): boolean {
@@ -81,11 +81,12 @@ export class SampledRead implements ReplySink {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (this.isLate) return;
-    if (token === ACKNOWLEDGED) this.#onAcknowledged(from, reply);
-    else if (reply.kind === 'same') this.read.onHeld(from, this.#own!, this.#elapsedMs());
-    else if (reply.kind === 'found') this.read.onHeld(from, this.#held(reply.accepted, reply.state), this.#elapsedMs());
+    if (token === WRITES_REQUEST_TOKEN) this.#onAcknowledged(from, reply);
+    else if (reply.kind === 'same') this.read.onHeld(from, this.#localVersion!, this.#elapsedMs());
+    else if (reply.kind === 'found')
+      this.read.onHeld(from, this.#toHeldVersion(reply.accepted, reply.state), this.#elapsedMs());
     else this.read.onSilence(from);
-    this.#received(1);
+    this.#countReplies(1);
   }
 
   #onAcknowledged(from: string, reply: PeerAnswer): void {
@@ -98,7 +99,7 @@ export class SampledRead implements ReplySink {
     );
   }
 
-  #held(accepted: BallotOrderFields, state: State | null): HeldVersion {
+  #toHeldVersion(accepted: BallotOrderFields, state: State | null): HeldVersion {
     const isAbsent = state === null || !state.hasValue || state.isExpired(this.#context.clock.physicalMicros());
     return {
       accepted,
@@ -113,7 +114,7 @@ export class SampledRead implements ReplySink {
     return this.#context.clock.monotonicMs() - this.#startedMs;
   }
 
-  #received(answers: number): void {
+  #countReplies(answers: number): void {
     this.#outstanding -= answers;
     if (this.#outstanding === 0) this.#onDone(this);
   }

@@ -4,10 +4,10 @@
  */
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { CopiedPage, MetadataChange, Store, StoreBatch } from '../../ports/store.js';
-import { storedCopyEntry } from './copy-positions.js';
+import { storedCopyEntry } from './bulk-copy-loss-check.js';
 import type { Journal, JournalExtent, JournalUpdate } from './journal.js';
 import type { KeyFilter } from './key-filter.js';
-import type { PendingChanges, Slices } from './pending-changes.js';
+import type { PendingChanges, FlushBatches } from './pending-changes.js';
 import type { StoreRetries } from './store-retries.js';
 import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
 
@@ -23,8 +23,8 @@ export interface StoredCheckpoint extends Checkpoint {
   readonly summary?: JournalExtent | undefined;
 }
 
-interface Job {
-  readonly slices: Slices;
+interface FlushJob {
+  readonly slices: FlushBatches;
   readonly done: Done;
 }
 
@@ -50,7 +50,7 @@ interface CheckpointsOptions {
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
   /** Queued flushes. They take turns, each writing one small batch of changes to the backing store. */
-  readonly #jobs: Job[] = [];
+  readonly #jobs: FlushJob[] = [];
   #isFlushing = false;
   #isRunning = false;
   /** The first write error that was not retried. Later flushes fail with it, because the backing store lacks changes. */
@@ -114,7 +114,7 @@ export class Checkpoints {
     this.flush(this.#commitSlices(checkpoint, summary), done);
   }
 
-  *#commitSlices(checkpoint: Checkpoint, summary: JournalUpdate): Slices {
+  *#commitSlices(checkpoint: Checkpoint, summary: JournalUpdate): FlushBatches {
     const [filter, copiedPages] = [this.#options.filter.takeUpdate(), this.#copiedPages];
     const chunks = [...filter.chunks, ...summary.chunks];
     while (chunks.length > CHUNKS_PER_WRITE) yield { records: [], metadata: chunks.splice(0, CHUNKS_PER_WRITE) };
@@ -133,18 +133,21 @@ export class Checkpoints {
     this.flush(this.#copiedSlices(pages, position), done);
   }
 
-  /** Replay cannot add these keys to the saved key filter, so the same write discards it until the next checkpoint. */
-  *#copiedSlices(pages: readonly CopiedPage[], position: number): Slices {
+  /**
+   * Yields the batch that stores bulk-copied pages. Their keys are not in the WAL, so replay could not add them to the
+   * saved key filter. The batch therefore invalidates that filter until the next checkpoint.
+   */
+  *#copiedSlices(pages: readonly CopiedPage[], position: number): FlushBatches {
     this.#copiedPages += pages.length;
     const entries = [
       checkpointEntry({ id: this.#latest.id, position: this.#latest.position }),
       storedCopyEntry(position),
     ];
-    yield withPages({ records: [], metadata: entries }, pages);
+    yield withCopiedPages({ records: [], metadata: entries }, pages);
   }
 
   /** Writes these changes to the backing store, then calls `done`, possibly synchronously. */
-  flush(slices: Slices, done: Done): void {
+  flush(slices: FlushBatches, done: Done): void {
     this.#jobs.push({ slices, done });
     if (!this.#isFlushing) this.#flushNext();
   }
@@ -163,7 +166,7 @@ export class Checkpoints {
       return this.#flushNext();
     }
     const { store, pending, filter, log, retries, onFailure } = this.#options;
-    const batch = { ...slice, metadata: [...slice.metadata, flushedEntry(log.durable)] };
+    const batch = { ...slice, metadata: [...slice.metadata, flushedPositionEntry(log.durable)] };
     // No other slice is written between the attempts, and the WAL keeps the changes until the checkpoint is complete.
     const write = (done: Done): void => store.write(batch, done);
     retries.run(write, (error) => {
@@ -177,7 +180,7 @@ export class Checkpoints {
 }
 
 /** Returns the batch with the contents of the pages as ordinary changes. */
-export function withPages(batch: StoreBatch, pages: readonly CopiedPage[]): StoreBatch {
+export function withCopiedPages(batch: StoreBatch, pages: readonly CopiedPage[]): StoreBatch {
   return {
     ...batch,
     records: batch.records.concat(...pages.map(({ records }) => records)),
@@ -186,22 +189,22 @@ export function withPages(batch: StoreBatch, pages: readonly CopiedPage[]): Stor
   };
 }
 
-export const CHECKPOINT = 'checkpoint';
+export const CHECKPOINT_ENTRY_NAME = 'checkpoint';
 /** Names the entry with the highest WAL position whose changes may be in the backing store. */
-export const FLUSHED = 'flushed';
+export const FLUSHED_ENTRY_NAME = 'flushed';
 
-export function flushedEntry(position: number): MetadataChange {
-  return { space: 'log', name: FLUSHED, bytes: new TextEncoder().encode(String(position)) };
+export function flushedPositionEntry(position: number): MetadataChange {
+  return { space: 'log', name: FLUSHED_ENTRY_NAME, bytes: new TextEncoder().encode(String(position)) };
 }
 
-export function flushedFrom(entry: Uint8Array): number {
+export function decodeFlushedPosition(entry: Uint8Array): number {
   return Number(new TextDecoder().decode(entry));
 }
 
 export function checkpointEntry(checkpoint: StoredCheckpoint): MetadataChange {
-  return { space: 'log', name: CHECKPOINT, bytes: new TextEncoder().encode(JSON.stringify(checkpoint)) };
+  return { space: 'log', name: CHECKPOINT_ENTRY_NAME, bytes: new TextEncoder().encode(JSON.stringify(checkpoint)) };
 }
 
-export function checkpointFrom(entry: Uint8Array): StoredCheckpoint {
+export function decodeCheckpoint(entry: Uint8Array): StoredCheckpoint {
   return JSON.parse(new TextDecoder().decode(entry)) as StoredCheckpoint;
 }

@@ -4,7 +4,7 @@ import type { Log } from '../../ports/log.js';
 import type { Store } from '../../ports/store.js';
 import type { WalDisk } from '../../ports/wal-disk.js';
 import type { LoggedBatch } from './batch-codec.js';
-import { checkpointEntry, flushedEntry, type StoredCheckpoint } from './checkpoints.js';
+import { checkpointEntry, flushedPositionEntry, type StoredCheckpoint } from './checkpoints.js';
 import { Journal } from './journal.js';
 import { KeyFilter } from './key-filter.js';
 
@@ -22,7 +22,7 @@ interface DerivedStateOptions {
   readonly log: Log;
 }
 
-type Loaded = (loaded: DerivedState | Error) => void;
+type LoadCallback = (loaded: DerivedState | Error) => void;
 
 /**
  * @param batches - The WAL entries after the checkpoint.
@@ -33,13 +33,13 @@ export function loadDerivedState(
   checkpoint: StoredCheckpoint,
   batches: readonly LoggedBatch[],
   isStoreAhead: boolean,
-  done: Loaded,
+  done: LoadCallback,
 ): void {
   if (!isStoreAhead) return load(options, checkpoint, batches, done);
-  // Nothing accounts for the records of the lost entries. Discard the saved state on disk too, before new entries take
-  // the lost positions.
+  // The store has records from the lost WAL entries, which the saved filter and summary do not include. Discard both on
+  // disk too, before new entries reuse the lost WAL positions.
   const { id, position } = checkpoint;
-  const metadata = [checkpointEntry({ id, position }), flushedEntry(position + batches.length)];
+  const metadata = [checkpointEntry({ id, position }), flushedPositionEntry(position + batches.length)];
   options.store.write({ records: [], metadata }, (failure) => {
     if (failure === null) load(options, { id, position }, batches, done);
     else done(failure);
@@ -50,7 +50,7 @@ function load(
   { store, disk, clock, log }: DerivedStateOptions,
   checkpoint: StoredCheckpoint,
   batches: readonly LoggedBatch[],
-  done: Loaded,
+  done: LoadCallback,
 ): void {
   const open = (name: 'filter' | 'summary', use: (journal: Journal, saved?: Uint8Array[]) => void): void => {
     const journal = new Journal(`${name}/`, disk.checksum);

@@ -40,10 +40,10 @@ export class Journal {
   #unsaved: Uint8Array[] = [];
   #nextChunk = 0;
   /** The names of the stored chunks inside and outside `#extent`. */
-  #live: string[] = [];
-  readonly #obsolete = new Set<string>();
+  #liveChunkNames: string[] = [];
+  readonly #obsoleteChunkNames = new Set<string>();
   /** The bytes of deltas that may still be added before a snapshot is due. */
-  #allowance = 0;
+  #deltaBudgetBytes = 0;
 
   /** `prefix` must sort after "checkpoint", because every release takes the first `log` entry as the checkpoint. */
   constructor(
@@ -52,7 +52,7 @@ export class Journal {
   ) {}
 
   get needsSnapshot(): boolean {
-    return this.#extent === undefined || this.#allowance < 0;
+    return this.#extent === undefined || this.#deltaBudgetBytes < 0;
   }
 
   get hasUnsaved(): boolean {
@@ -67,7 +67,7 @@ export class Journal {
         if (error !== null) return done(error, undefined);
         for (const { name, bytes } of metadata) found.set(name, bytes);
         if (metadata.length === CHUNKS_PER_READ) return read(metadata.at(-1)!.name);
-        for (const name of found.keys()) this.#obsolete.add(name);
+        for (const name of found.keys()) this.#obsoleteChunkNames.add(name);
         done(null, extent && this.#restore(found, extent));
       });
     read('');
@@ -78,18 +78,18 @@ export class Journal {
     this.invalidate();
     this.#extent = { first: this.#nextChunk, end: this.#nextChunk, checksum: 0 };
     this.#unsaved = [snapshot];
-    this.#allowance = DELTA_BYTES_MIN + snapshot.length;
+    this.#deltaBudgetBytes = DELTA_BYTES_MIN + snapshot.length;
   }
 
   append(delta: Uint8Array): void {
     if (this.#extent === undefined) return;
     this.#unsaved.push(delta);
-    this.#allowance -= delta.length + DELTA_OVERHEAD_BYTES;
+    this.#deltaBudgetBytes -= delta.length + DELTA_OVERHEAD_BYTES;
   }
 
   /** Discards the contents, and ignores deltas until the next snapshot. */
   invalidate(): void {
-    for (const name of this.#live.splice(0)) this.#obsolete.add(name);
+    for (const name of this.#liveChunkNames.splice(0)) this.#obsoleteChunkNames.add(name);
     this.#extent = undefined;
     this.#unsaved = [];
   }
@@ -102,13 +102,17 @@ export class Journal {
       const { first, end, checksum } = this.#extent!;
       const [name, bytes] = [this.#nameOf(end), unsaved.subarray(at, at + CHUNK_BYTES)];
       chunks.push({ space: 'log', name, bytes });
-      this.#live.push(name);
-      this.#obsolete.delete(name);
+      this.#liveChunkNames.push(name);
+      this.#obsoleteChunkNames.delete(name);
       this.#nextChunk = end + 1;
-      this.#extent = { first, end: end + 1, checksum: this.#chain(checksum, bytes) };
+      this.#extent = { first, end: end + 1, checksum: this.#extendChecksum(checksum, bytes) };
     }
-    const deletions = Array.from(this.#obsolete, (name): MetadataChange => ({ space: 'log', name, bytes: null }));
-    this.#obsolete.clear();
+    const deletions = Array.from(this.#obsoleteChunkNames, (name): MetadataChange => ({
+      space: 'log',
+      name,
+      bytes: null,
+    }));
+    this.#obsoleteChunkNames.clear();
     return { chunks, extent: this.#extent, deletions };
   }
 
@@ -116,20 +120,20 @@ export class Journal {
     const [first, end] = [this.#nameOf(extent.first), this.#nameOf(extent.end)];
     const names = [...found.keys()].filter((name) => name >= first && name < end);
     const chunks = names.map((name) => found.get(name)!);
-    const checksum = chunks.reduce((sum, chunk) => this.#chain(sum, chunk), 0);
+    const checksum = chunks.reduce((sum, chunk) => this.#extendChecksum(sum, chunk), 0);
     if (chunks.length === 0 || checksum !== extent.checksum) return undefined;
     const parts: Uint8Array[] = [];
     for (const reader = new PayloadReader(concat(chunks, 0)); reader.hasMore;) parts.push(reader.blob()!);
-    for (const name of names) this.#obsolete.delete(name);
-    this.#live = names;
+    for (const name of names) this.#obsoleteChunkNames.delete(name);
+    this.#liveChunkNames = names;
     this.#extent = extent;
     this.#nextChunk = extent.end;
-    this.#allowance = DELTA_BYTES_MIN + parts[0]!.length;
-    for (const delta of parts.slice(1)) this.#allowance -= delta.length + DELTA_OVERHEAD_BYTES;
+    this.#deltaBudgetBytes = DELTA_BYTES_MIN + parts[0]!.length;
+    for (const delta of parts.slice(1)) this.#deltaBudgetBytes -= delta.length + DELTA_OVERHEAD_BYTES;
     return parts;
   }
 
-  #chain(previous: number, chunk: Uint8Array): number {
+  #extendChecksum(previous: number, chunk: Uint8Array): number {
     return hashText(String(this.checksum(chunk)), previous);
   }
 

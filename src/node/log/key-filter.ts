@@ -14,7 +14,7 @@ import type { Journal, JournalUpdate } from './journal.js';
 const FIRST_SEED = 0x66696c74;
 const SECOND_SEED = 0x65722d32;
 const WORD_BYTES = 4;
-const SCAN_PAGE = 512;
+const SCAN_PAGE_KEYS = 512;
 /** Reads are correct without a filter, so a rebuild pauses for this multiple of the time that each page took. */
 const SCAN_PAUSE_FACTOR = 3;
 const SCAN_PAUSE_MS_MAX = 100;
@@ -37,10 +37,10 @@ export class KeyFilter {
   readonly #deps: KeyFilterDeps;
   /** Undefined until the filter has been loaded or built. */
   #filter: BloomFilter | undefined;
-  #rebuilding: BloomFilter | undefined;
+  #filterBeingBuilt: BloomFilter | undefined;
   #unsavedHashes: number[] = [];
-  #removed = 0;
-  #savedRemoved = 0;
+  #removedKeyCount = 0;
+  #savedRemovedKeyCount = 0;
   #timer: Timer | undefined;
   #onRebuilt: (() => void) | undefined;
 
@@ -50,7 +50,7 @@ export class KeyFilter {
     if (snapshot === undefined) return;
     this.#filter = BloomFilter.decode(snapshot);
     for (const delta of deltas) {
-      this.#removed = this.#savedRemoved = readUint32(delta, 0);
+      this.#removedKeyCount = this.#savedRemovedKeyCount = readUint32(delta, 0);
       for (let at = WORD_BYTES; at < delta.length; at += 2 * WORD_BYTES)
         this.#filter.add(readUint32(delta, at), readUint32(delta, at + WORD_BYTES));
     }
@@ -68,7 +68,7 @@ export class KeyFilter {
   }
 
   stop(): void {
-    this.#rebuilding = undefined;
+    this.#filterBeingBuilt = undefined;
     this.#timer?.cancel();
   }
 
@@ -81,50 +81,51 @@ export class KeyFilter {
   flushed({ records }: StoreBatch): void {
     for (const { key, record } of records) {
       if (record !== null) this.#add(hashText(key, FIRST_SEED), hashText(key, SECOND_SEED));
-      else if (this.mayContain(key)) this.#removed += 1;
+      else if (this.mayContain(key)) this.#removedKeyCount += 1;
     }
-    if (this.#removed >= Math.max(REMOVED_KEYS_MIN, (this.#filter?.size ?? 0) / 2)) this.#rebuild();
+    if (this.#removedKeyCount >= Math.max(REMOVED_KEYS_MIN, (this.#filter?.size ?? 0) / 2)) this.#rebuild();
   }
 
   /** Returns the filter's part of a checkpoint. Call after the checkpoint's records have been flushed. */
   takeUpdate(): JournalUpdate {
     const { journal } = this.#deps;
     const hashes = this.#unsavedHashes.splice(0);
-    if (hashes.length > 0 || this.#removed !== this.#savedRemoved) journal.append(this.#delta(hashes));
+    if (hashes.length > 0 || this.#removedKeyCount !== this.#savedRemovedKeyCount)
+      journal.append(this.#encodeDelta(hashes));
     if (this.#filter !== undefined && journal.needsSnapshot) {
       journal.replace(this.#filter.encode());
-      journal.append(this.#delta([]));
+      journal.append(this.#encodeDelta([]));
     }
-    this.#savedRemoved = this.#removed;
+    this.#savedRemovedKeyCount = this.#removedKeyCount;
     return journal.takeUpdate();
   }
 
-  #delta(hashes: readonly number[]): Uint8Array {
+  #encodeDelta(hashes: readonly number[]): Uint8Array {
     const delta = new Uint8Array((1 + hashes.length) * WORD_BYTES);
-    writeUint32(delta, 0, this.#removed);
+    writeUint32(delta, 0, this.#removedKeyCount);
     hashes.forEach((hash, index) => writeUint32(delta, (1 + index) * WORD_BYTES, hash));
     return delta;
   }
 
   #add(first: number, second: number): void {
-    this.#rebuilding?.add(first, second);
+    this.#filterBeingBuilt?.add(first, second);
     if (this.#filter?.add(first, second) === true) this.#unsavedHashes.push(first, second);
   }
 
   #rebuild(): void {
-    if (this.#rebuilding !== undefined) return;
-    this.#rebuilding = new BloomFilter();
-    this.#scan(this.#rebuilding, '', this.#removed);
+    if (this.#filterBeingBuilt !== undefined) return;
+    this.#filterBeingBuilt = new BloomFilter();
+    this.#scan(this.#filterBeingBuilt, '', this.#removedKeyCount);
   }
 
   #scan(filter: BloomFilter, from: string, removedBefore: number): void {
     const { store, clock, journal } = this.#deps;
     const beganMs = clock.monotonicMs();
-    store.headers({ from, to: '', reverse: false }, { limit: SCAN_PAGE }, (error, { entries, through }) => {
-      if (filter !== this.#rebuilding) return;
+    store.headers({ from, to: '', reverse: false }, { limit: SCAN_PAGE_KEYS }, (error, { entries, through }) => {
+      if (filter !== this.#filterBeingBuilt) return;
       // The previous filter, if any, stays valid. The reads that need the unreadable records report the error.
       if (error !== null) {
-        this.#removed = 0;
+        this.#removedKeyCount = 0;
         return this.stop();
       }
       for (const { key } of entries) addToFilter(filter, key);
@@ -134,10 +135,10 @@ export class KeyFilter {
         return;
       }
       this.#filter = filter;
-      this.#rebuilding = undefined;
+      this.#filterBeingBuilt = undefined;
       this.#unsavedHashes = [];
-      this.#removed -= removedBefore;
-      this.#savedRemoved = 0;
+      this.#removedKeyCount -= removedBefore;
+      this.#savedRemovedKeyCount = 0;
       journal.replace(filter.encode());
       this.#onRebuilt?.();
     });

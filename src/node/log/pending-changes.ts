@@ -4,7 +4,7 @@
  */
 import type { Micros } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
+import { compareInScanOrder, type KeyRange } from '../../core/scan/key-range.js';
 import { SortedKeys } from '../../core/scan/sorted-keys.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import {
@@ -16,7 +16,7 @@ import {
   type StoreChange,
 } from '../../ports/store.js';
 import { RecordTable } from '../records/record-table.js';
-import type { Unflushed } from './range-overlay.js';
+import type { UnflushedChanges } from './range-overlay.js';
 
 /**
  * Maximum changes flushed to the backing store in one write, which costs one disk sync. Collecting this many takes a
@@ -31,9 +31,9 @@ const SLICE_BYTES = 4 * 1024 * 1024;
 const SORT_STEP_KEYS = 4_096;
 
 /** Keys with large values that a checkpoint sorts at once. Longer runs scan faster, but block the event loop longer. */
-const RUN_KEYS = 32_768;
+const SORTED_RUN_KEYS_MAX = 32_768;
 
-export type Slices = Generator<StoreBatch, void>;
+export type FlushBatches = Generator<StoreBatch, void>;
 
 /** The records that changed between the starts of two checkpoints. A generation is freed as a unit. */
 interface Generation {
@@ -50,9 +50,9 @@ interface Generation {
 export class PendingChanges {
   /** Whether any record that was added is a damaged one, as replaying a write on a damaged record produces. */
   hasHadDamage = false;
-  /** The oldest set of unflushed records. It is the same object as `#newest` unless a checkpoint is running. */
-  #oldest: Generation;
-  #newest: Generation;
+  /** The oldest set of unflushed records. It is the same object as `#newestGeneration` unless a checkpoint is running. */
+  #oldestGeneration: Generation;
+  #newestGeneration: Generation;
   /** The removals that the latest checkpoint flushed. Recovery replays them until that checkpoint is complete. */
   #flushedRemovals: ReadonlySet<string> = new Set();
   readonly #metadata = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
@@ -60,7 +60,7 @@ export class PendingChanges {
    * Keys whose creation or deletion may not be flushed yet. They must be flushed before `Store.scan` can page through
    * the backing store.
    */
-  readonly #unlisted = new Set<string>();
+  readonly #createdOrDeletedKeys = new Set<string>();
   readonly #expiring = new Map<string, Micros>();
   /** Lower bound on the expiry times in `#expiring`. */
   #earliestExpiry = Infinity;
@@ -70,7 +70,7 @@ export class PendingChanges {
     private readonly codec: RecordCodec,
     private readonly seed: number,
   ) {
-    this.#oldest = this.#newest = this.#generation();
+    this.#oldestGeneration = this.#newestGeneration = this.#createGeneration();
   }
 
   add({ frames = [], records, metadata }: StoreBatch): void {
@@ -81,12 +81,16 @@ export class PendingChanges {
 
   /** Returns the key's pending record, null if the record was removed, or undefined if no change is pending. */
   record(key: string): ReplicaRecord | null | undefined {
-    return newestFrom(this.#oldest, key);
+    return findNewestRecord(this.#oldestGeneration, key);
   }
 
   /** Whether a flush or a replay of the WAL could still remove the key's record from the backing store. */
   mayRemove(key: string): boolean {
-    return this.#newest.removed.has(key) || this.#oldest.removed.has(key) || this.#flushedRemovals.has(key);
+    return (
+      this.#newestGeneration.removed.has(key) ||
+      this.#oldestGeneration.removed.has(key) ||
+      this.#flushedRemovals.has(key)
+    );
   }
 
   /**
@@ -94,13 +98,15 @@ export class PendingChanges {
    * backing store, because that read can miss a concurrent flush.
    */
   pinnedLookup(): (key: string) => ReplicaRecord | null | undefined {
-    const oldest = this.#oldest;
-    return (key) => newestFrom(oldest, key);
+    const oldest = this.#oldestGeneration;
+    return (key) => findNewestRecord(oldest, key);
   }
 
   /** Sorts some of the added keys. Returns true once so few are left that {@link within} does not block for long. */
   sortSome(): boolean {
-    const behind = [this.#oldest, this.#newest].find(({ added }) => added.unsorted > SORT_STEP_KEYS);
+    const behind = [this.#oldestGeneration, this.#newestGeneration].find(
+      ({ added }) => added.unsorted > SORT_STEP_KEYS,
+    );
     behind?.added.sort(SORT_STEP_KEYS);
     return behind === undefined;
   }
@@ -109,36 +115,38 @@ export class PendingChanges {
    * Returns the unflushed changes for a read of the first `count` keys of a range, or undefined if there are none. Call
    * it before reading the backing store, like {@link pinnedLookup}.
    */
-  within(range: KeyRange, count: number): Unflushed | undefined {
-    const [oldest, newest] = [this.#oldest, this.#newest];
+  within(range: KeyRange, count: number): UnflushedChanges | undefined {
+    const [oldest, newest] = [this.#oldestGeneration, this.#newestGeneration];
     if (oldest.isEmpty && newest.isEmpty) return undefined;
     let keys = newest.added.within(range, count);
     if (oldest !== newest)
-      keys = [...new Set([...oldest.added.within(range, count), ...keys])].sort((a, b) => compareIn(range, a, b));
-    return { keys, recordOf: (key) => newestFrom(oldest, key) };
+      keys = [...new Set([...oldest.added.within(range, count), ...keys])].sort((a, b) =>
+        compareInScanOrder(range, a, b),
+      );
+    return { keys, recordOf: (key) => findNewestRecord(oldest, key) };
   }
 
   /**
    * Yields all unflushed changes in small batches, for a checkpoint. Write each batch to the store before taking the
    * next.
    */
-  *all(): Slices {
-    const { records, removed, large } = this.#newest;
-    this.#newest = this.#newest.next = this.#generation();
+  *all(): FlushBatches {
+    const { records, removed, large } = this.#newestGeneration;
+    this.#newestGeneration = this.#newestGeneration.next = this.#createGeneration();
     yield* this.#recordsOf(sortedFirst(large, records.keys()), Infinity);
     yield* this.#recordsOf(removed, Infinity);
-    this.#oldest = this.#newest;
+    this.#oldestGeneration = this.#newestGeneration;
     this.#flushedRemovals = removed;
     for (const space of METADATA_SPACES) yield* this.metadataOf(space);
   }
 
   /** Yields the unflushed changes that may create or delete a key. Overwrites of existing values are left out. */
-  unlisted(): Slices {
-    return this.#recordsOf(this.#unlisted.keys(), this.#unlisted.size);
+  unlisted(): FlushBatches {
+    return this.#recordsOf(this.#createdOrDeletedKeys.keys(), this.#createdOrDeletedKeys.size);
   }
 
   /** Yields the pending records that expire at or before `until`. */
-  expiringBy(until: Micros): Slices {
+  expiringBy(until: Micros): FlushBatches {
     const due: string[] = [];
     if (this.#earliestExpiry <= until) {
       this.#earliestExpiry = Infinity;
@@ -150,7 +158,7 @@ export class PendingChanges {
     return this.#recordsOf(due, due.length);
   }
 
-  *metadataOf(space: MetadataSpace): Slices {
+  *metadataOf(space: MetadataSpace): FlushBatches {
     const pending = this.#metadata.get(space)!;
     const changeOf = (name: string): MetadataChange => ({ space, name, bytes: pending.get(name)! });
     for (const metadata of inSlices(
@@ -171,7 +179,7 @@ export class PendingChanges {
     }
   }
 
-  #generation(): Generation {
+  #createGeneration(): Generation {
     return {
       records: new RecordTable(Infinity, this.codec, this.seed),
       removed: new Set(),
@@ -183,8 +191,8 @@ export class PendingChanges {
   }
 
   #addRecord({ key, record, overwrites }: StoreChange): void {
-    const { records, removed, added, large } = this.#newest;
-    this.#newest.isEmpty = false;
+    const { records, removed, added, large } = this.#newestGeneration;
+    this.#newestGeneration.isEmpty = false;
     if (overwrites !== true && record !== null) added.add(key);
     if (hasLargeValue(record)) large.add(key);
     if (record?.state?.isDamaged === true) this.hasHadDamage = true;
@@ -192,7 +200,7 @@ export class PendingChanges {
       records.delete(key);
       removed.add(key);
     } else records.set(key, record);
-    if (overwrites !== true) this.#unlisted.add(key);
+    if (overwrites !== true) this.#createdOrDeletedKeys.add(key);
     const expiresAt = record?.state?.sweepAt ?? 0;
     if (expiresAt > 0) {
       this.#expiring.set(key, expiresAt);
@@ -200,9 +208,9 @@ export class PendingChanges {
     } else if (this.#expiring.size > 0) this.#expiring.delete(key);
   }
 
-  *#recordsOf(keys: Iterable<string>, count: number): Slices {
+  *#recordsOf(keys: Iterable<string>, count: number): FlushBatches {
     const changeOf = (key: string): StoreChange | undefined => {
-      this.#unlisted.delete(key);
+      this.#createdOrDeletedKeys.delete(key);
       this.#expiring.delete(key);
       const record = this.record(key);
       return record === undefined ? undefined : { key, record };
@@ -214,12 +222,12 @@ export class PendingChanges {
 
 /** Yields `first` in sorted runs, and then the other keys. */
 function* sortedFirst(first: ReadonlySet<string>, keys: Iterable<string>): Generator<string> {
-  for (const left = [...first]; left.length > 0;) yield* left.splice(0, RUN_KEYS).sort();
+  for (const left = [...first]; left.length > 0;) yield* left.splice(0, SORTED_RUN_KEYS_MAX).sort();
   for (const key of keys) if (!first.has(key)) yield key;
 }
 
-function newestFrom({ records, removed, next }: Generation, key: string): ReplicaRecord | null | undefined {
-  const newer = next && newestFrom(next, key);
+function findNewestRecord({ records, removed, next }: Generation, key: string): ReplicaRecord | null | undefined {
+  const newer = next && findNewestRecord(next, key);
   if (newer !== undefined) return newer;
   return records.get(key)?.record ?? (removed.has(key) ? null : undefined);
 }

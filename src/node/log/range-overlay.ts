@@ -1,10 +1,10 @@
 /** Combines a page of records from the backing store with the changes that have not been flushed to it yet. */
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
+import { compareInScanOrder, type KeyRange } from '../../core/scan/key-range.js';
 import type { HeaderEntry, HeaderQuery, RangePage } from '../../ports/store.js';
 
 /** A view of the unflushed changes, taken before the backing store is read. */
-export interface Unflushed {
+export interface UnflushedChanges {
   /** The first keys of the range that the backing store may lack, in scan order: at least `limit` + 1, or all. */
   readonly keys: readonly string[];
   /** Returns a key's unflushed record, null if the record was removed, or undefined if it has not changed. */
@@ -14,7 +14,7 @@ export interface Unflushed {
 /** Returns the records of the first `limit` keys. The page ends no later than `stored`, which may be incomplete. */
 export function overlay(
   stored: RangePage<HeaderEntry>,
-  { keys, recordOf }: Unflushed,
+  { keys, recordOf }: UnflushedChanges,
   range: KeyRange,
   { limit, selects }: HeaderQuery,
 ): RangePage<HeaderEntry> {
@@ -25,10 +25,10 @@ export function overlay(
     const entry = stored.entries[nextStored];
     const added = keys[nextKey];
     const isPastStored =
-      added === undefined || (stored.through !== null && compareIn(range, added, stored.through) > 0);
+      added === undefined || (stored.through !== null && compareInScanOrder(range, added, stored.through) > 0);
     if (entry === undefined && isPastStored) return { entries, through: stored.through };
     if (examined === limit) return { entries, through: last };
-    const order = entry === undefined ? 1 : added === undefined ? -1 : compareIn(range, entry.key, added);
+    const order = entry === undefined ? 1 : added === undefined ? -1 : compareInScanOrder(range, entry.key, added);
     if (order <= 0) nextStored += 1;
     if (order >= 0) nextKey += 1;
     last = order <= 0 ? entry!.key : added!;

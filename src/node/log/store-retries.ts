@@ -14,7 +14,7 @@ export class StoreRetries {
   /** The next attempts, which share one timer. */
   readonly #waiting: (() => void)[] = [];
   /** The operations that have failed and not yet ended. */
-  #stalled = 0;
+  #stalledOperationCount = 0;
   #failure: TransientFailure | undefined;
   #delayMs = DELAY_MS_MIN;
   #stalledAtMs = 0;
@@ -35,11 +35,11 @@ export class StoreRetries {
     let hasFailed = false;
     const ended: Callback<Result> = (error, ...result) => {
       if (error instanceof TransientFailure && this.clock.monotonicMs() < this.#deadlineMs) {
-        if (!hasFailed) this.#stalled += 1;
+        if (!hasFailed) this.#stalledOperationCount += 1;
         hasFailed = true;
-        return this.#later(error, () => attempt(ended));
+        return this.#scheduleRetry(error, () => attempt(ended));
       }
-      if (hasFailed && --this.#stalled === 0) this.#endStall(error === null);
+      if (hasFailed && --this.#stalledOperationCount === 0) this.#endStall(error === null);
       done(error, ...result);
     };
     attempt(ended);
@@ -50,7 +50,7 @@ export class StoreRetries {
     this.#deadlineMs = Math.min(this.#deadlineMs, this.clock.monotonicMs() + STOP_TIMEOUT_MS);
   }
 
-  #later(failure: TransientFailure, retry: () => void): void {
+  #scheduleRetry(failure: TransientFailure, retry: () => void): void {
     if (this.#failure === undefined) {
       this.#stalledAtMs = this.clock.monotonicMs();
       this.log.error({ error: failure.message }, 'The store is stalled; retrying');

@@ -11,8 +11,14 @@ import type { Random } from '../../ports/random.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type { FrameReplay, Store } from '../../ports/store.js';
 import { readBatch, type LoggedBatch } from './batch-codec.js';
-import { checkpointFrom, checkpointEntry, FLUSHED, flushedFrom, type StoredCheckpoint } from './checkpoints.js';
-import { checkCopies } from './copy-positions.js';
+import {
+  decodeCheckpoint,
+  checkpointEntry,
+  FLUSHED_ENTRY_NAME,
+  decodeFlushedPosition,
+  type StoredCheckpoint,
+} from './checkpoints.js';
+import { verifyCopiedPages } from './bulk-copy-loss-check.js';
 import { loadDerivedState } from './derived-state.js';
 import { WalStore, type WalStoreDeps } from './wal-store.js';
 import { PendingChanges } from './pending-changes.js';
@@ -20,9 +26,9 @@ import { StoreRetries } from './store-retries.js';
 import { WriteAheadLog, type Checkpoint, type WalEnd } from './write-ahead-log.js';
 
 /** `unreplayed` has the keys whose logged writes were applied to a damaged record, so that only their ballots are kept. */
-type Confirm = (end: WalEnd, done: (refusal: Error | null) => void, unreplayed?: readonly string[]) => void;
+type ConfirmRecovery = (end: WalEnd, done: (refusal: Error | null) => void, unreplayed?: readonly string[]) => void;
 
-const proceed: Confirm = (_end, done) => done(null);
+const confirmAlways: ConfirmRecovery = (_end, done) => done(null);
 
 export interface WalStoreOptions extends Pick<WalStoreDeps, 'probePeriodMs' | 'took'> {
   /** The backing store. It must apply writes one at a time, in order. */
@@ -37,24 +43,24 @@ export interface WalStoreOptions extends Pick<WalStoreDeps, 'probePeriodMs' | 't
   /** Size of a WAL segment. Default: 32 MiB. */
   readonly segmentBytes?: number | undefined;
   /** Called once the backing store is known to agree with the WAL, before anything is written. It can refuse the start. */
-  readonly confirm?: Confirm | undefined;
+  readonly confirm?: ConfirmRecovery | undefined;
   /** Stops the node for a violated invariant or a failed backing store. Without it, only the calls fail. */
   readonly onFatal?: OnFatal | undefined;
 }
 
 /** Opens the store. If the WAL or backing store is corrupt or unreadable, passes an error and changes nothing. */
 export function openWalStore(options: WalStoreOptions, done: (opened: WalStore | Error) => void): void {
-  const { store, confirm = proceed } = options;
+  const { store, confirm = confirmAlways } = options;
   store.metadata('log', '', '', 1, (error, [entry]) => {
     if (error !== null) return done(error);
-    if (entry !== undefined) return recover(options, checkpointFrom(entry.bytes), confirm, done);
+    if (entry !== undefined) return recover(options, decodeCheckpoint(entry.bytes), confirm, done);
     if (options.disk.segments.length > 0)
       return done(new Error('corruption: a write-ahead log exists, but the store has no checkpoint for it'));
     confirm('intact', (refusal) => {
       if (refusal !== null) return done(refusal);
       writeFirstCheckpoint(options, (first) => {
         if (first instanceof Error) done(first);
-        else recover(options, first, proceed, done);
+        else recover(options, first, confirmAlways, done);
       });
     });
   });
@@ -63,7 +69,7 @@ export function openWalStore(options: WalStoreOptions, done: (opened: WalStore |
 function recover(
   options: WalStoreOptions,
   checkpoint: StoredCheckpoint,
-  confirm: Confirm,
+  confirm: ConfirmRecovery,
   done: (opened: WalStore | Error) => void,
 ): void {
   const { store, disk, codec } = options;
@@ -79,9 +85,9 @@ function recover(
   }
   replay(batches, checkpoint, options, (pending, unreplayed) => {
     if (pending instanceof Error) return done(pending);
-    store.metadata('log', FLUSHED, '', 1, (error, [entry]) => {
+    store.metadata('log', FLUSHED_ENTRY_NAME, '', 1, (error, [entry]) => {
       if (error !== null) return done(error);
-      const isStoreAhead = entry !== undefined && flushedFrom(entry.bytes) > log.durable;
+      const isStoreAhead = entry !== undefined && decodeFlushedPosition(entry.bytes) > log.durable;
       const confirmed = (refusal: Error | null): void => {
         if (refusal !== null) return done(refusal);
         loadDerivedState(options, checkpoint, batches, isStoreAhead, (derived) => {
@@ -93,7 +99,7 @@ function recover(
           );
         });
       };
-      checkCopies(store, batches, (loss) => {
+      verifyCopiedPages(store, batches, (loss) => {
         if (loss === null) confirm(isStoreAhead ? 'truncated' : hasSegments ? log.end : 'torn', confirmed, unreplayed);
         else done(loss);
       });

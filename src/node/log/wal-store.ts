@@ -3,7 +3,7 @@
  * checkpoint flushes them to the backing store (LevelDB). Operations that fail transiently are repeated, so callers see
  * only a slow disk. Range reads and `forgetExpiries` fail instead, because their callers can do without them.
  */
-import { closedFailure } from '../../core/errors.js';
+import { storeClosedError } from '../../core/errors.js';
 import type { OnFatal } from '../../core/invariants.js';
 import { PayloadWriter } from '../../core/log/payload.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -28,10 +28,10 @@ import type {
   SummaryStore,
 } from '../../ports/store.js';
 import { writeBatch } from './batch-codec.js';
-import { Checkpoints, withPages } from './checkpoints.js';
-import { expectedCopyEntry } from './copy-positions.js';
+import { Checkpoints, withCopiedPages } from './checkpoints.js';
+import { expectedCopyEntry } from './bulk-copy-loss-check.js';
 import type { DerivedState } from './derived-state.js';
-import type { PendingChanges, Slices } from './pending-changes.js';
+import type { PendingChanges, FlushBatches } from './pending-changes.js';
 import { overlay } from './range-overlay.js';
 import type { StoreRetries } from './store-retries.js';
 import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
@@ -52,17 +52,17 @@ export interface WalStoreDeps extends DerivedState {
   readonly took?: ((batch: StoreBatch) => void) | undefined;
 }
 
-type Written = (error: Error | null) => void;
+type WriteCallback = (error: Error | null) => void;
 
 interface Write {
   readonly batch: StoreBatch;
-  readonly done: Written;
+  readonly done: WriteCallback;
 }
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
 /** The expiry index never has this entry, so deleting it changes nothing. */
-const PROBE: readonly Expiry[] = [{ key: '', expiresAt: 0 }];
+const HEALTH_PROBE_EXPIRIES: readonly Expiry[] = [{ key: '', expiresAt: 0 }];
 
 export class WalStore implements LoggedStore {
   readonly summary: SummaryStore = {
@@ -80,7 +80,7 @@ export class WalStore implements LoggedStore {
   readonly #waiting: Write[] = [];
   #isWriting = false;
   /** The position of the last copied pages that the backing store has, until a WAL entry records it. */
-  #storedCopy: number | undefined;
+  #storedCopyPosition: number | undefined;
   #probeTimer: Timer | undefined;
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
@@ -94,7 +94,7 @@ export class WalStore implements LoggedStore {
       onEnd: (error) => this.#checkpointEnded(error),
       onFailure: (error) => this.#fail(error),
     });
-    this.#probeLater();
+    this.#scheduleHealthProbe();
     deps.filter.start(() => this.#checkpoints.changed());
     this.#checkpoints.changed();
   }
@@ -128,8 +128,8 @@ export class WalStore implements LoggedStore {
     this.#deps.retries.limit();
   }
 
-  write(batch: StoreBatch, done: Written): void {
-    if (this.#closing !== undefined) return this.#deps.clock.defer(() => done(closedFailure()));
+  write(batch: StoreBatch, done: WriteCallback): void {
+    if (this.#closing !== undefined) return this.#deps.clock.defer(() => done(storeClosedError()));
     this.#waiting.push({ batch, done });
     this.#writeNext();
   }
@@ -181,7 +181,7 @@ export class WalStore implements LoggedStore {
     this.#afterFlush(pending.expiringBy(until), done, [], (got) => store.expiring(after, until, limit, got));
   }
 
-  forgetExpiries(expiries: readonly Expiry[], done: Written): void {
+  forgetExpiries(expiries: readonly Expiry[], done: WriteCallback): void {
     // A repeated deletion could remove an entry that a later write has added again.
     this.#deps.store.forgetExpiries(expiries, (error) => {
       if (error !== null && !(error instanceof TransientFailure)) this.#fail(error);
@@ -230,7 +230,7 @@ export class WalStore implements LoggedStore {
   #writeNext(): void {
     if (this.#isWriting || (this.#failure === undefined && !this.#deps.log.hasCapacity)) return;
     if (this.#waiting.length === 0) return;
-    const next = this.#orderedAfterRemovals(this.#waiting.shift()!);
+    const next = this.#orderCopiesAfterRemovals(this.#waiting.shift()!);
     this.#isWriting = true;
     this.#append(this.#entryOf(next.batch), (error) => {
       this.#isWriting = false;
@@ -247,21 +247,27 @@ export class WalStore implements LoggedStore {
     });
   }
 
-  /** Logs the copied pages like any other change if the removal of one of their keys could otherwise follow them. */
-  #orderedAfterRemovals(write: Write): Write {
+  /**
+   * Bulk-copied pages normally bypass the WAL. If an earlier removal of one of their keys could still be flushed or
+   * replayed, and so delete the copy, this turns the pages into ordinary logged changes.
+   */
+  #orderCopiesAfterRemovals(write: Write): Write {
     const { copied } = write.batch;
     if (!copied?.some(({ records }) => records.some(({ key }) => this.#deps.pending.mayRemove(key)))) return write;
-    const done: Written = (error) => {
+    const done: WriteCallback = (error) => {
       write.done(error);
       if (error === null) for (const page of copied) page.done(null);
     };
-    return { batch: withPages(write.batch, copied), done };
+    return { batch: withCopiedPages(write.batch, copied), done };
   }
 
-  /** A crash may lose copied pages. Their entry therefore has no summary delta, which makes recovery rebuild the summary. */
+  /**
+   * Builds the WAL entry for a batch. If the batch has bulk-copied pages, which a crash may lose, the entry omits the
+   * summary delta so that recovery rebuilds the summary.
+   */
   #entryOf(batch: StoreBatch): StoreBatch {
-    const stored = this.#storedCopy;
-    this.#storedCopy = undefined;
+    const stored = this.#storedCopyPosition;
+    this.#storedCopyPosition = undefined;
     const entry = batch.copied === undefined ? batch : { ...batch, summary: undefined };
     return stored === undefined ? entry : { ...entry, metadata: [...entry.metadata, expectedCopyEntry(stored)] };
   }
@@ -269,7 +275,7 @@ export class WalStore implements LoggedStore {
   #storeCopied(pages: readonly CopiedPage[]): void {
     const { position } = this;
     this.#checkpoints.flushCopied(pages, position, (error) => {
-      if (error === null) this.#storedCopy = position;
+      if (error === null) this.#storedCopyPosition = position;
       for (const page of pages) {
         if (error === null) this.#deps.took?.(page);
         page.done(error);
@@ -286,7 +292,7 @@ export class WalStore implements LoggedStore {
     else summary.replace(change.snapshot);
   }
 
-  #append(batch: StoreBatch, done: Written): void {
+  #append(batch: StoreBatch, done: WriteCallback): void {
     const { log, codec, clock, retries } = this.#deps;
     try {
       if (this.#failure !== undefined) throw this.#failure;
@@ -296,7 +302,7 @@ export class WalStore implements LoggedStore {
       return clock.defer(() => done(error instanceof Error ? error : new Error(String(error))));
     }
     const entry = this.#payload.end();
-    const append = (ended: Written): void => log.append(entry, ended);
+    const append = (ended: WriteCallback): void => log.append(entry, ended);
     retries.run(append, (error) => {
       if (error === null) return done(null);
       // Fail all later writes too, because they would follow a partially written entry.
@@ -306,18 +312,21 @@ export class WalStore implements LoggedStore {
     });
   }
 
-  /** Stops the node now, because the next write may be far away. */
+  /**
+   * Records a permanent store failure and stops the node at once, because the next write, which would also report the
+   * failure, may not come for a long time.
+   */
   #fail(error: Error): void {
     this.#failure ??= error;
     if (this.#closing === undefined) this.#deps.onFatal?.(error);
   }
 
-  #probeLater(): void {
+  #scheduleHealthProbe(): void {
     const { probePeriodMs, clock, retries } = this.#deps;
     if (probePeriodMs === undefined || this.#closing !== undefined) return;
-    const probe = (done: Written): void => this.#deps.store.forgetExpiries(PROBE, done);
+    const probe = (done: WriteCallback): void => this.#deps.store.forgetExpiries(HEALTH_PROBE_EXPIRIES, done);
     this.#probeTimer = clock.setTimer(probePeriodMs, () =>
-      retries.run(probe, (error) => (error === null ? this.#probeLater() : this.#fail(error))),
+      retries.run(probe, (error) => (error === null ? this.#scheduleHealthProbe() : this.#fail(error))),
     );
   }
 
@@ -328,7 +337,12 @@ export class WalStore implements LoggedStore {
   }
 
   /** Flushes the changes in `slices` to the backing store, then runs the query `ask`, which needs to see them. */
-  #afterFlush<T>(slices: Slices, done: Done<T>, nothing: NoInfer<T>, ask: (done: Done<NoInfer<T>>) => void): void {
+  #afterFlush<T>(
+    slices: FlushBatches,
+    done: Done<T>,
+    nothing: NoInfer<T>,
+    ask: (done: Done<NoInfer<T>>) => void,
+  ): void {
     this.#checkpoints.flush(slices, (error) => {
       if (error === null) this.#deps.retries.run(ask, done);
       else done(error, nothing);

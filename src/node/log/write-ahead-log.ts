@@ -1,6 +1,6 @@
 /** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
 import { SEGMENT_BYTES_MIN } from '../../core/storage/disk-space.js';
-import { violated, type OnFatal } from '../../core/invariants.js';
+import { failInvariant, type OnFatal } from '../../core/invariants.js';
 import { entriesIn, isTorn, isTruncated, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
 import { TransientFailure } from '../../core/storage/transient-failure.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
@@ -10,8 +10,8 @@ export const SEGMENT_BYTES = 32 * 1024 * 1024;
 /** How far a segment's file extends beyond its last entry. */
 const PREALLOCATED_BYTES_MAX = 2 * 1024 * 1024;
 /** Number of full segments that triggers a checkpoint. The same number may be filled while the checkpoint runs. */
-const FULL_SEGMENTS = 2;
-const SEGMENTS_MAX = FULL_SEGMENTS * 2;
+const SEGMENTS_PER_CHECKPOINT = 2;
+const SEGMENTS_MAX = SEGMENTS_PER_CHECKPOINT * 2;
 
 interface FullSegment {
   readonly segment: Segment;
@@ -48,15 +48,15 @@ export class WriteAheadLog {
   readonly #disk: WalDisk;
   readonly #segmentBytes: number;
   readonly #onFatal: OnFatal;
-  readonly #full: FullSegment[];
-  #free: FullSegment[] = [];
+  readonly #fullSegments: FullSegment[];
+  #freeSegments: FullSegment[] = [];
   #current: Segment;
-  #at: number;
-  #durable: number;
+  #writeOffset: number;
+  #durablePosition: number;
   /** The last position given to an entry. It is durable before the next one is given (`wal-appends-in-sequence`). */
-  #appended: number;
+  #appendedPosition: number;
   /** The last checkpoint. The next one lies between it and the durable position (`checkpoint-is-within-wal`). */
-  #released = 0;
+  #checkpointPosition = 0;
 
   private constructor(options: WalOptions, id: string, held: FullSegment[], at: number, end: WalEnd) {
     const { disk, segmentBytes = SEGMENT_BYTES, onFatal = () => undefined } = options;
@@ -65,12 +65,12 @@ export class WriteAheadLog {
     this.#disk = disk;
     this.#segmentBytes = segmentBytes;
     this.#onFatal = onFatal;
-    this.#full = held;
+    this.#fullSegments = held;
     const newest = held.pop();
     this.#current = newest?.segment ?? disk.add();
-    this.#durable = newest?.last ?? 0;
-    this.#appended = this.#durable;
-    this.#at = at;
+    this.#durablePosition = newest?.last ?? 0;
+    this.#appendedPosition = this.#durablePosition;
+    this.#writeOffset = at;
   }
 
   /**
@@ -123,26 +123,30 @@ export class WriteAheadLog {
 
   /** The position up to which every entry is synced. */
   get durable(): number {
-    return this.#durable;
+    return this.#durablePosition;
   }
 
   /** Whether the WAL has entries after the last checkpoint. */
   get isAhead(): boolean {
-    return this.#durable > this.#released;
+    return this.#durablePosition > this.#checkpointPosition;
   }
 
   /** The size of the segments that hold entries after the last checkpoint. */
   get unflushedBytes(): number {
-    return this.isAhead ? this.#full.reduce((sum, { bytes }) => sum + bytes, this.#at) : 0;
+    return this.isAhead ? this.#fullSegments.reduce((sum, { bytes }) => sum + bytes, this.#writeOffset) : 0;
   }
 
   get isLong(): boolean {
-    return this.#full.length >= FULL_SEGMENTS;
+    return this.#fullSegments.length >= SEGMENTS_PER_CHECKPOINT;
   }
 
   /** False if all segments are full, so the next append must wait for {@link release}. */
   get hasCapacity(): boolean {
-    return this.#at < this.#segmentBytes || this.#free.length > 0 || this.#full.length + 1 < SEGMENTS_MAX;
+    return (
+      this.#writeOffset < this.#segmentBytes ||
+      this.#freeSegments.length > 0 ||
+      this.#fullSegments.length + 1 < SEGMENTS_MAX
+    );
   }
 
   /**
@@ -150,36 +154,40 @@ export class WriteAheadLog {
    * may be in flight. After a {@link TransientFailure}, the WAL has no part of the entry and accepts the next append.
    */
   append(entry: Uint8Array, done: (error: Error | null) => void): void {
-    const position = this.#durable + 1;
-    if (position !== this.#appended + 1)
-      violated(this.#onFatal, 'wal-appends-in-sequence', { position, appended: this.#appended });
+    const position = this.#durablePosition + 1;
+    if (position !== this.#appendedPosition + 1)
+      failInvariant(this.#onFatal, 'wal-appends-in-sequence', { position, appended: this.#appendedPosition });
     try {
-      if (this.#at >= this.#segmentBytes) this.#switchSegment();
+      if (this.#writeOffset >= this.#segmentBytes) this.#switchSegment();
     } catch (error) {
       return done(error as Error);
     }
-    this.#appended = position;
+    this.#appendedPosition = position;
     sealEntry(entry, this.id, position, this.#disk.checksum);
-    this.#current.write(this.#at, entry, (error) => {
-      if (error instanceof TransientFailure) this.#appended = position - 1;
+    this.#current.write(this.#writeOffset, entry, (error) => {
+      if (error instanceof TransientFailure) this.#appendedPosition = position - 1;
       if (error !== null) return done(error);
-      this.#at += entry.length;
-      this.#durable = position;
+      this.#writeOffset += entry.length;
+      this.#durablePosition = position;
       done(null);
     });
   }
 
   #switchSegment(): void {
-    const next = this.#free.pop()?.segment ?? this.#disk.add();
-    this.#full.push({ segment: this.#current, last: this.#durable, bytes: this.#at });
+    const next = this.#freeSegments.pop()?.segment ?? this.#disk.add();
+    this.#fullSegments.push({ segment: this.#current, last: this.#durablePosition, bytes: this.#writeOffset });
     this.#current = next;
-    this.#at = 0;
+    this.#writeOffset = 0;
   }
 
   /** Stops the node unless a checkpoint may be taken at this position. */
   assertCheckpoint(position: number): void {
-    if (position < this.#released || position > this.#durable)
-      violated(this.#onFatal, 'checkpoint-is-within-wal', { position, last: this.#released, durable: this.#durable });
+    if (position < this.#checkpointPosition || position > this.#durablePosition)
+      failInvariant(this.#onFatal, 'checkpoint-is-within-wal', {
+        position,
+        last: this.#checkpointPosition,
+        durable: this.#durablePosition,
+      });
   }
 
   /** Frees the segments that end at or before `position`. Their changes must be synced in the backing store. */
@@ -188,13 +196,14 @@ export class WriteAheadLog {
     this.#release(position);
     // A burst, or an earlier process with larger segments, may have left a long file. Recovery needs the entry at the
     // checkpoint.
-    for (const { segment, last } of this.#free)
+    for (const { segment, last } of this.#freeSegments)
       if (last < position) segment.eraseIfAbove?.(1.25 * this.#segmentBytes + PREALLOCATED_BYTES_MAX);
   }
 
   #release(position: number): void {
-    this.#released = position;
-    while (this.#full.length > 0 && this.#full[0]!.last <= position) this.#free.push(this.#full.shift()!);
+    this.#checkpointPosition = position;
+    while (this.#fullSegments.length > 0 && this.#fullSegments[0]!.last <= position)
+      this.#freeSegments.push(this.#fullSegments.shift()!);
   }
 
   close(): void {

@@ -24,7 +24,7 @@ import type { TransferThrottle } from '../repair/transfer-throttle.js';
 import type { KeyRepair } from '../repair/key-repair.js';
 import { TreeComparison, type RepairAction } from '../repair/tree-comparison.js';
 import type { MerkleIndex } from '../repair/merkle-index.js';
-import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { groupsToStream, RangeStream } from './range-stream.js';
 
 type MergeRule = typeof mergeForCatchUp;
@@ -71,19 +71,19 @@ const REPEAT_COPY_THRESHOLD = 1_000;
  * Maximum number of keys remembered as already confirmed with a majority. Keys beyond the limit may be fetched again
  * from each peer.
  */
-const SETTLED_KEPT_MAX = 500_000;
+const SETTLED_KEYS_MAX = 500_000;
 
 /** The fraction of a task's progress that its range stream accounts for. */
 const STREAM_WEIGHT = 0.9;
 
 /** A task that lacked disk space fetches the same records again, so it pauses for this multiple of its duration. */
-const FULL_PAUSE_FACTOR = 4;
-const FULL_PAUSE_MIN_MS = 2_000;
+const DISK_FULL_PAUSE_FACTOR = 4;
+const DISK_FULL_PAUSE_MIN_MS = 2_000;
 
 export class Learner {
   /** Number of records fetched from peers since startup. */
   learnt = 0;
-  #bytes = 0;
+  #fetchedBytes = 0;
   readonly #deps: LearnerDeps;
   #comparison: TreeComparison | undefined;
   /** The range streams of this membership epoch. A task that is retried resumes its stream. */
@@ -98,12 +98,12 @@ export class Learner {
    * For each group of replicas, the membership epoch in which this node copied the group's keys. It prevents copying
    * them again from another peer.
    */
-  readonly #copied = new Map<string, number>();
+  readonly #copyEpochByGroup = new Map<string, number>();
   /**
    * Keys whose majority-agreed record was fetched in this membership epoch (docs/protocol.md rule 18d). They are not
    * fetched again from other peers: any difference is a newer write, and a frequently written key would always differ.
    */
-  #settled = { epoch: 0, keys: new Set<string>() };
+  #settledKeys = { epoch: 0, keys: new Set<string>() };
 
   /** Whether the last task left out a record for lack of disk space. */
   #lacksSpace = false;
@@ -115,7 +115,7 @@ export class Learner {
 
   /** Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue. */
   get #concurrency(): number {
-    const fitting = (LINK_QUEUE_BYTES_MAX * this.learnt) / (2 * Math.max(this.#bytes, 1));
+    const fitting = (LINK_QUEUE_BYTES_MAX * this.learnt) / (2 * Math.max(this.#fetchedBytes, 1));
     return Math.min(ANTI_ENTROPY_KEYS, Math.max(ANTI_ENTROPY_CONCURRENCY, Math.floor(fitting)));
   }
 
@@ -135,8 +135,8 @@ export class Learner {
   /** Forgets the range streams and the keys confirmed with a majority, if the membership epoch has changed since. */
   forgetEarlier(): void {
     const epoch = this.#deps.epoch();
-    if (epoch === this.#settled.epoch) return;
-    this.#settled = { epoch, keys: new Set() };
+    if (epoch === this.#settledKeys.epoch) return;
+    this.#settledKeys = { epoch, keys: new Set() };
     this.#streams = [];
   }
 
@@ -148,7 +148,7 @@ export class Learner {
     this.#lacksSpace = false;
     this.#run(task, (isComplete) => {
       const nowMs = clock.monotonicMs();
-      this.#pausedUntilMs = nowMs + Math.max(FULL_PAUSE_MIN_MS, FULL_PAUSE_FACTOR * (nowMs - beganMs));
+      this.#pausedUntilMs = nowMs + Math.max(DISK_FULL_PAUSE_MIN_MS, DISK_FULL_PAUSE_FACTOR * (nowMs - beganMs));
       done(isComplete);
     });
   }
@@ -175,7 +175,7 @@ export class Learner {
     // Skip ranges copied in this membership epoch or the previous one: a rebalance copies keys in one epoch and
     // confirms them with a majority in the next.
     const isSelected = (arc: Arc): boolean =>
-      task.isSelected(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
+      task.isSelected(arc) && (this.#copyEpochByGroup.get(arc.group) ?? -Infinity) < epoch - 1;
     const groups = this.#deps.trees.forest.groupsOf(isSelected);
     const copy: SyncTask = { peer: task.peer, isSelected, until: 'copied' };
     const pass = (takenBefore: number): void => {
@@ -184,7 +184,7 @@ export class Learner {
         const taken = this.learnt - began;
         this.#isRepeatPass = groups.length > 0;
         if (isComplete && taken >= REPEAT_COPY_THRESHOLD && taken < takenBefore / 2) return pass(taken);
-        if (isComplete) for (const group of groups) this.#copied.set(group, epoch);
+        if (isComplete) for (const group of groups) this.#copyEpochByGroup.set(group, epoch);
         done(isComplete);
       });
     };
@@ -194,7 +194,8 @@ export class Learner {
   #streamMissing(task: SyncTask, groups: readonly string[], done: (isComplete: boolean) => void): void {
     const { peer } = task;
     const { context, ring } = this.#deps;
-    // The comparison that follows decides whether a full node lacks anything.
+    // Skip streaming if the peer does not support it or the local disk is full. The Merkle tree comparison that follows
+    // finds any missing records.
     if (!context.links.supports(peer, 'rangeStreams') || context.space.isFull) return done(true);
     this.forgetEarlier();
     const streams = this.#streams;
@@ -220,8 +221,9 @@ export class Learner {
   }
 
   /**
-   * The floor and the promises apply wherever this node may be a voter: once the epoch has changed, and outside the
-   * task's ranges. A peer in another epoch can send such keys, because it assigns other keys to the same replica sets.
+   * Whether this node is certainly only a learner for the key. If the epoch has changed or the key is outside the
+   * task's ranges, this node may be a voter, and must respect its ballot floor and promises. A peer in another epoch
+   * can send keys outside the ranges, because it assigns different keys to the same replica sets.
    */
   #isLearnerOf({ isSelected }: SyncTask, key: string): boolean {
     return this.#deps.epoch() === this.#taskEpoch && isSelected(this.#deps.ring.arcOf(key));
@@ -239,7 +241,7 @@ export class Learner {
       this.#store(task, record.key, record, this.#copyRule(task, record.key), merged);
     replica.bulk.write(page, mayCreate, (others) => {
       this.learnt += page.length - others.length;
-      this.#bytes += stateBytesOf(page) - stateBytesOf(others);
+      this.#fetchedBytes += stateBytesOf(page) - stateBytesOf(others);
       forEachLimited(others, Infinity, merge, done);
     });
   }
@@ -254,7 +256,7 @@ export class Learner {
   ): void {
     const { replica, space } = this.#deps.context;
     this.learnt += 1;
-    this.#bytes += record.state?.size ?? 0;
+    this.#fetchedBytes += record.state?.size ?? 0;
     let fits = true;
     const merge = (before: ReplicaRecord, floor: Ballot): ReplicaRecord => {
       const after = rule(before, record, floor);
@@ -269,14 +271,14 @@ export class Learner {
   }
 
   #learnOnce(task: SyncTask, done: (isComplete: boolean) => void): void {
-    const own = task.until === 'latest' ? [] : this.#ownAhead(task);
+    const own = task.until === 'latest' ? [] : this.#listLocalAheadKeys(task);
     this.#syncKeys(task, own, (isComplete) => {
-      if (isComplete) this.#learnAhead(task, '', done);
+      if (isComplete) this.#syncPeerAheadKeys(task, '', done);
       else done(false);
     });
   }
 
-  #ownAhead(task: SyncTask): string[] {
+  #listLocalAheadKeys(task: SyncTask): string[] {
     const { trees } = this.#deps;
     const keys: string[] = [];
     for (let after = '', more = true; more; after = keys.at(-1) ?? '') {
@@ -287,18 +289,18 @@ export class Learner {
     return this.#selectedKeys(task, keys);
   }
 
-  #learnAhead(task: SyncTask, after: string, done: (isComplete: boolean) => void): void {
+  #syncPeerAheadKeys(task: SyncTask, after: string, done: (isComplete: boolean) => void): void {
     const { context } = this.#deps;
     // Capture this membership epoch's set of majority-confirmed keys. Keys are added to it only after the peer replies
     // that it is in the same epoch.
     this.forgetEarlier();
-    const settled = task.until === 'settled' ? this.#settled.keys : undefined;
+    const settled = task.until === 'settled' ? this.#settledKeys.keys : undefined;
     requestFromPeer(context, task.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
       if (reply === undefined) return done(false);
       context.replica.raiseFloor(reply.floor);
       this.#syncKeys(task, this.#selectedKeys(task, reply.keys), (isComplete) => {
         if (!isComplete) done(false);
-        else if (reply.more) this.#learnAhead(task, reply.keys.at(-1)!, done);
+        else if (reply.more) this.#syncPeerAheadKeys(task, reply.keys.at(-1)!, done);
         else this.#compare(task, done, settled);
       });
     });
@@ -319,7 +321,7 @@ export class Learner {
       (repaired) => {
         if (settled?.has(key) === true) return repaired(true);
         this.#syncKey(task, key, (isTaken) => {
-          if (isTaken && settled !== undefined && settled.size < SETTLED_KEPT_MAX) settled.add(key);
+          if (isTaken && settled !== undefined && settled.size < SETTLED_KEYS_MAX) settled.add(key);
           repaired(isTaken);
         });
       };
@@ -355,7 +357,7 @@ export class Learner {
       if (state === null || state.isDamaged) return done(true);
       keyRepair.handOff(peer, key, { ballot: accepted, state }, (isThere) => {
         if (!isThere) return done(false);
-        const late = { ...repairAccept(context.clock, key, accepted, state), base: NO_BALLOT };
+        const late = { ...buildRepairAccept(context.clock, key, accepted, state), base: NO_BALLOT };
         requestFromReplica(context, peer, late, (reply) => done(reply !== undefined));
       });
     });

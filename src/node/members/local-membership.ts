@@ -2,14 +2,14 @@
  * This node's durable copy of the membership configuration: which nodes vote and which store each key. A configuration
  * with a higher epoch replaces the current one (docs/protocol.md rule 18a).
  */
-import { violated, type OnFatal } from '../../core/invariants.js';
+import { failInvariant, type OnFatal } from '../../core/invariants.js';
 import {
   hasStaleLearnerEntry,
-  lostIn,
+  lostNodesIn,
   type VoterId,
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
-import { isVoterOrLeaving, keeps, type Arc, type Ring } from '../../core/placement/ring.js';
+import { isVoterOrLeaving, isArcStoredOn, type Arc, type Ring } from '../../core/placement/ring.js';
 import type { PeerWalPositions } from '../peers/peer-wal-positions.js';
 import { membershipConfigEntry } from '../replica/persistent-metadata.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -31,7 +31,10 @@ export class LocalMembership {
   #newest: MembershipConfig;
   /** The epoch last queued for the disk. It never decreases (`epoch-never-decreases`). */
   #writtenEpoch: number;
-  /** Once the node may write, no later epoch than this takes effect (`epoch-is-durable-before-use`). */
+  /**
+   * The latest membership epoch that is on disk. Once the node may write to its WAL, an epoch must be on disk before it
+   * takes effect (`epoch-is-durable-before-use`).
+   */
   #durableEpoch: number;
 
   constructor(deps: LocalMembershipDeps, config: MembershipConfig) {
@@ -54,7 +57,7 @@ export class LocalMembership {
 
   /** Whether an operator has declared this node's data lost. */
   get isLost(): boolean {
-    return lostIn(this.#config).includes(this.#deps.context.self.node);
+    return lostNodesIn(this.#config).includes(this.#deps.context.self.node);
   }
 
   /** Whether this node is a replica of any range. A joining node is not, so no quorum has depended on it yet. */
@@ -71,7 +74,7 @@ export class LocalMembership {
   mustCatchUpOn(arc: Arc): boolean {
     const { node } = this.#deps.context.self;
     const isCopied = this.#config.learner === null && this.#deps.ring.isCopying;
-    return isCopied ? isVoterOrLeaving(arc, node) : keeps(arc, node);
+    return isCopied ? isVoterOrLeaving(arc, node) : isArcStoredOn(arc, node);
   }
 
   /** Whether the configuration wrongly lists this voter as a learner, because of a request sent before a restart. */
@@ -92,12 +95,12 @@ export class LocalMembership {
     const { context, heard } = this.#deps;
     const use = (): void => {
       const isNew = config.epoch > this.#config.epoch;
-      if (isNew) this.#use(config, isWritten);
+      if (isNew) this.#applyConfig(config, isWritten);
       done(isNew);
     };
     if (config.epoch > this.#newest.epoch) {
       this.#newest = config;
-      heard.expect(this.#logsIn(config));
+      heard.expect(this.#peerWalIdsIn(config));
     }
     if (!isWritten || config.epoch <= this.#config.epoch) return use();
     this.write();
@@ -111,20 +114,22 @@ export class LocalMembership {
   write(): void {
     const { context, onFatal } = this.#deps;
     const { epoch } = this.#newest;
-    if (epoch < this.#writtenEpoch) violated(onFatal, 'epoch-never-decreases', { epoch, written: this.#writtenEpoch });
+    if (epoch < this.#writtenEpoch)
+      failInvariant(onFatal, 'epoch-never-decreases', { epoch, written: this.#writtenEpoch });
     this.#writtenEpoch = epoch;
     context.replica.writeMetadata(membershipConfigEntry(this.#newest));
     context.replica.whenWritten(() => void (this.#durableEpoch = epoch));
   }
 
-  #use(config: MembershipConfig, isWritten: boolean): void {
+  #applyConfig(config: MembershipConfig, isWritten: boolean): void {
     const { context, ring, heard, onLayout, onFatal } = this.#deps;
     const { epoch, layout } = config;
-    if (epoch < this.#config.epoch) violated(onFatal, 'epoch-never-decreases', { epoch, inEffect: this.#config.epoch });
+    if (epoch < this.#config.epoch)
+      failInvariant(onFatal, 'epoch-never-decreases', { epoch, inEffect: this.#config.epoch });
     if (isWritten && epoch > this.#durableEpoch)
-      violated(onFatal, 'epoch-is-durable-before-use', { epoch, durable: this.#durableEpoch });
-    const lost = lostIn(config);
-    const lostBefore = lostIn(this.#config);
+      failInvariant(onFatal, 'epoch-is-durable-before-use', { epoch, durable: this.#durableEpoch });
+    const lost = lostNodesIn(config);
+    const lostBefore = lostNodesIn(this.#config);
     const given = lost.filter((node) => !lostBefore.includes(node));
     const isMoved = JSON.stringify(layout) !== JSON.stringify(this.#config.layout);
     const isOther = isMoved || lost.join() !== lostBefore.join();
@@ -138,7 +143,7 @@ export class LocalMembership {
     if (isOther) ring.setMembership({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
     if (isMoved && layout !== null) context.links.setPeers(layout.addresses);
     context.links.newEpoch();
-    for (const [peer, log] of this.#logsIn(config)) heard.replaced(peer, log, firstNew);
+    for (const [peer, log] of this.#peerWalIdsIn(config)) heard.replaced(peer, log, firstNew);
     for (const peer of this.#peersIn(config)) if (!this.mayVote(peer)) context.links.votes(peer, false);
     if (isOther) onLayout();
   }
@@ -155,7 +160,7 @@ export class LocalMembership {
   }
 
   /** Returns the WAL ID of each peer whose original WAL has been or is being replaced. */
-  #logsIn(config: MembershipConfig): Map<string, string> {
+  #peerWalIdsIn(config: MembershipConfig): Map<string, string> {
     const logs = new Map<string, string>();
     for (const peer of this.#peersIn(config)) {
       const log = config.learner?.node === peer ? config.learner.log : config.logs[peer];

@@ -1,7 +1,7 @@
 /** Finds the record of a key that a majority of its voters agrees on (docs/protocol.md rule 18c). */
 import { isDamaged } from '../../core/register/damaged-record.js';
 import { majority } from '../../core/level.js';
-import { isNone, sameBallot } from '../../core/register/ballot.js';
+import { isNoBallot, sameBallot } from '../../core/register/ballot.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/placement/ring.js';
@@ -25,7 +25,7 @@ const ROUNDS_MAX = 3;
  * higher ballot. If they disagree, runs a consensus round that rewrites the current value. Passes undefined if they
  * cannot agree yet.
  */
-export function majorityRecord(
+export function readSettledRecord(
   deps: MajorityRecordDeps,
   key: string,
   done: (record: TransferredRecord | undefined) => void,
@@ -38,7 +38,7 @@ export function majorityRecord(
     const agreeing: Inspection[] = [];
     // A key with no record never counts as agreed. For such a key, the consensus round below writes a tombstone that
     // the replicas can agree on. It also replaces a damaged record.
-    const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted) && !isDamaged({ state });
+    const isSettledLocally = !isNoBallot(accepted) && sameBallot(promised, accepted) && !isDamaged({ state });
     let isDone = false;
     const judge = (haveAllAnswered: boolean): void => {
       const isSettled = isSettledLocally && agreeing.length + 1 >= majority(replicas.length);
@@ -52,7 +52,7 @@ export function majorityRecord(
         // Use the consensus round's result without comparing the replicas again, because newer writes may already have
         // made them differ.
         if (record !== undefined && epoch() === began) done(record);
-        else majorityRecord(deps, key, done, rounds - 1);
+        else readSettledRecord(deps, key, done, rounds - 1);
       });
     };
     const inspect = (peer: string, next: () => void): void =>

@@ -8,8 +8,8 @@ import { assertConfigChange } from '../../core/members/config-invariants.js';
 import { usesZones, type Layout, type ConfigChange } from '../../core/members/rebalance-plan.js';
 import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
 import {
-  withoutLost,
-  withMembers,
+  withLossAccepted,
+  withMemberChange,
   withTransactions,
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
@@ -30,7 +30,7 @@ interface MemberChangesDeps {
 }
 
 /** Upper bound of the random amount by which accepting data loss raises the membership epoch. */
-const JUMP_MAX = 2 ** 20;
+const EPOCH_JUMP_MAX = 2 ** 20;
 
 export class MemberChanges {
   readonly #deps: MemberChangesDeps;
@@ -68,7 +68,7 @@ export class MemberChanges {
     const answers = (node: string): boolean => reachableBefore.includes(node) || isReachable(node);
     const step = (config: MembershipConfig): MembershipConfig | undefined => {
       if (change.kind === 'enable-transactions') return withTransactions(config);
-      const next = withMembers(config, this.layout, change, answers);
+      const next = withMemberChange(config, this.layout, change, answers);
       if (typeof next !== 'string') return next;
       refused = { code: 'INVALID_ARGUMENT', reason: next };
       return undefined;
@@ -108,8 +108,8 @@ export class MemberChanges {
     const { members, context, onFatal } = this.#deps;
     const reason = this.#acceptLossProblem(lost);
     if (reason !== undefined) return done({ code: 'INVALID_ARGUMENT', reason });
-    const jump = 1 + (Number.parseInt(context.random.hex64().slice(0, 8), 16) % JUMP_MAX);
-    const config = withoutLost(members.config, lost, members.voterId, jump);
+    const jump = 1 + (Number.parseInt(context.random.hex64().slice(0, 8), 16) % EPOCH_JUMP_MAX);
+    const config = withLossAccepted(members.config, lost, members.voterId, jump);
     assertConfigChange(onFatal, 'accept-loss', members.config, config);
     members.adopt(config, () => done(undefined));
   }

@@ -50,8 +50,8 @@ export interface MemberLifecycleDeps extends LocalMembershipDeps {
   readonly onDataLoss: (lossEvidence: string) => void;
 }
 
-type Asked<K> = Extract<RepairRequest, { readonly kind: K }>;
-type Answer = (reply: RepairReply) => void;
+type RepairRequestOf<K> = Extract<RepairRequest, { readonly kind: K }>;
+type ReplyCallback = (reply: RepairReply) => void;
 
 /** Interval for retrying peers and advancing the state machine. */
 const POLL_MS = 100;
@@ -59,12 +59,12 @@ const POLL_MS = 100;
 export class MemberLifecycle {
   readonly #deps: MemberLifecycleDeps;
   /** Whether this node may trust its own disk if a peer does not respond (docs/protocol.md rule 2e). */
-  readonly #isTrusted: boolean;
+  readonly #isDiskTrusted: boolean;
   readonly #reports: PeerWalReports;
   /** Peers that this node has finished synchronizing with in the current phase. */
-  readonly #learnt = new Set<string>();
+  readonly #syncedPeers = new Set<string>();
   readonly #membership: LocalMembership;
-  #log: string;
+  #walId: string;
   #isNewCluster: boolean;
   #phase: MemberPhase = 'asking';
   #lossEvidence = '';
@@ -78,10 +78,10 @@ export class MemberLifecycle {
   constructor(deps: MemberLifecycleDeps) {
     this.#deps = deps;
     const { memory, isWalIntact, context } = deps;
-    this.#isTrusted = isWalIntact && memory.members !== undefined;
+    this.#isDiskTrusted = isWalIntact && memory.members !== undefined;
     this.#membership = new LocalMembership(deps, memory.membershipConfig);
     this.#reports = new PeerWalReports(deps);
-    this.#log = memory.log ?? context.random.hex64();
+    this.#walId = memory.log ?? context.random.hex64();
     this.#isNewCluster = memory.isNewCluster;
   }
 
@@ -92,7 +92,7 @@ export class MemberLifecycle {
     // Persist a new WAL ID before any peer sees it, so that it survives a crash.
     if (memory.log === undefined) {
       context.replica.writeMetadata(newClusterEntry(this.#isNewCluster));
-      context.replica.writeMetadata(walIdEntry(this.#log));
+      context.replica.writeMetadata(walIdEntry(this.#walId));
     }
     context.replica.whenWritten(() => {
       if (this.#stopped) return;
@@ -111,7 +111,7 @@ export class MemberLifecycle {
   }
 
   get memberStatus(): MemberStatus {
-    const compared = this.#learnt.size + (this.#isBusy ? this.#deps.learner.progress : 0);
+    const compared = this.#syncedPeers.size + (this.#isBusy ? this.#deps.learner.progress : 0);
     const peers = this.#deps.ring.nodes.length - 1;
     const { remainingMs } = this.#deps.learner;
     return memberStatusOf(this.#phase, {
@@ -147,7 +147,7 @@ export class MemberLifecycle {
 
   /** This node's WAL ID, and its WAL position at startup. */
   get log(): WalPosition {
-    return { log: this.#log, position: this.#deps.position };
+    return { log: this.#walId, position: this.#deps.position };
   }
 
   /** Called when a peer connects. Exchanges voting status and membership configuration with it again. */
@@ -170,7 +170,11 @@ export class MemberLifecycle {
   }
 
   /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
-  onPeerStatus(from: string, { config, votes, isNewCluster }: Asked<'membership'>, done: Answer): void {
+  onPeerStatus(
+    from: string,
+    { config, votes, isNewCluster }: RepairRequestOf<'membership'>,
+    done: ReplyCallback,
+  ): void {
     if (!isNewCluster) this.#markUpgraded();
     this.adopt(config, () => {
       const { links } = this.#deps.context;
@@ -188,7 +192,7 @@ export class MemberLifecycle {
   }
 
   /** Handles a peer's request to become a learner or, once it has caught up, a voter. */
-  exchange({ voterId, hasSynced }: Asked<'exchange'>, done: Answer): void {
+  exchange({ voterId, hasSynced }: RepairRequestOf<'exchange'>, done: ReplyCallback): void {
     if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.memberStatus.reason}` });
     const step = (config: MembershipConfig): MembershipConfig | undefined =>
       hasSynced ? withVoter(config, voterId) : withLearner(config, voterId);
@@ -203,7 +207,7 @@ export class MemberLifecycle {
   }
 
   get voterId(): VoterId {
-    return { node: this.#deps.context.self.node, log: this.#log };
+    return { node: this.#deps.context.self.node, log: this.#walId };
   }
 
   get #isRegisteredVoter(): boolean {
@@ -259,15 +263,15 @@ export class MemberLifecycle {
       case 'in doubt':
         // If an operator has accepted this node's data loss, it votes with the data it has left (docs/protocol.md rule
         // 18i). Otherwise it asks to rejoin as a learner.
-        return this.#isRegisteredVoter ? this.#vote() : this.#requestVoterReplacement(false);
+        return this.#isRegisteredVoter ? this.#becomeVoter() : this.#requestVoterReplacement(false);
       case 'learning':
         if (isLearning(this.config, this.voterId)) return this.#learn(true);
         // The configuration lists this node as recovered. Unless this process did the recovery itself, the disk may be
         // an old copy taken before recovery finished, so verify the WAL with the peers again.
-        if (this.#isRegisteredVoter) return this.#hasSynced ? this.#vote() : this.#enter('asking');
+        if (this.#isRegisteredVoter) return this.#hasSynced ? this.#becomeVoter() : this.#enterPhase('asking');
         // A delayed request, sent before this node restarted, registered it as a learner under an old WAL ID. Go back
         // and register again.
-        return this.#enter('in doubt', this.#lossEvidence);
+        return this.#enterPhase('in doubt', this.#lossEvidence);
       case 'voting':
         return this.#requestVoterReplacement(true);
     }
@@ -279,19 +283,19 @@ export class MemberLifecycle {
     const { silent, voters, isWaiting, reporters } = this.#reports;
     const lossEvidence = (this.#isRegisteredVoter ? undefined : memory.lossEvidence) ?? this.#reports.lossEvidence;
     if (isLearning(this.config, this.voterId))
-      return this.#enter('learning', memory.lossEvidence ?? 'the node restarted before recovery had finished');
+      return this.#enterPhase('learning', memory.lossEvidence ?? 'the node restarted before recovery had finished');
     if (lossEvidence !== undefined) return this.#replaceWalId(lossEvidence);
-    if ((this.config.logs[context.self.node] ?? this.#log) !== this.#log)
+    if ((this.config.logs[context.self.node] ?? this.#walId) !== this.#walId)
       return this.#replaceWalId('the cluster has a different write-ahead log registered for the node');
-    if (!this.#membership.hasKeys && reporters.length > 0) return this.#enter('catching up');
+    if (!this.#membership.hasKeys && reporters.length > 0) return this.#enterPhase('catching up');
     if (isWaiting) return;
     if (silent.length > 0) {
       if (ring.hasMajorities(this.voterId.node, voters))
         return this.#replaceWalId(`${silent.join(', ')} did not respond to verify the node's write-ahead log`);
-      if (!this.#isTrusted) return;
+      if (!this.#isDiskTrusted) return;
       context.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
     }
-    this.#enter('catching up');
+    this.#enterPhase('catching up');
   }
 
   /**
@@ -301,25 +305,25 @@ export class MemberLifecycle {
   #learn(isReplacement: boolean): void {
     const { context, learner, ring } = this.#deps;
     const { silent, voters, isWaiting, reporters } = this.#reports;
-    const isMissed = silent.some((peer) => !this.#learnt.has(peer));
-    if (!isReplacement && isMissed && this.#membership.hasKeys && (isWaiting || !this.#isTrusted)) return;
+    const isMissed = silent.some((peer) => !this.#syncedPeers.has(peer));
+    if (!isReplacement && isMissed && this.#membership.hasKeys && (isWaiting || !this.#isDiskTrusted)) return;
     const votingPeers = (isReplacement ? voters : reporters).filter((peer) => context.links.isUp(peer));
-    if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#learnt]))
+    if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#syncedPeers]))
       return this.#requestVoterReplacement(true);
-    const next = this.#roundRobin.next(votingPeers.filter((peer) => !this.#learnt.has(peer)));
-    if (next === undefined) return isReplacement ? undefined : this.#vote();
+    const next = this.#roundRobin.next(votingPeers.filter((peer) => !this.#syncedPeers.has(peer)));
+    if (next === undefined) return isReplacement ? undefined : this.#becomeVoter();
     this.#isBusy = true;
     const phase = this.#phase;
     const isSelected = (arc: Arc): boolean => isVoterOrLeaving(arc, next) && this.#membership.mustCatchUpOn(arc);
     learner.learn({ peer: next, isSelected, until: isReplacement ? 'settled' : 'latest' }, (isComplete) => {
       this.#isBusy = false;
       if (this.#stopped || this.#phase !== phase || !isComplete) return;
-      this.#learnt.add(next);
+      this.#syncedPeers.add(next);
       this.#advance();
     });
   }
 
-  #vote(): void {
+  #becomeVoter(): void {
     const { context, ring, onVote, onMembershipChange } = this.#deps;
     this.#isBusy = true;
     context.replica.writeMetadata(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
@@ -329,7 +333,7 @@ export class MemberLifecycle {
     context.replica.whenWritten(() => {
       this.#isBusy = false;
       if (this.#stopped) return;
-      this.#enter('voting');
+      this.#enterPhase('voting');
       onVote();
       onMembershipChange();
       this.#poll();
@@ -339,17 +343,17 @@ export class MemberLifecycle {
   /** Switches to a new WAL ID, which invalidates promises made under the old one (docs/protocol.md rule 2c). */
   #replaceWalId(lossEvidence: string): void {
     const { context } = this.#deps;
-    this.#log = context.random.hex64();
+    this.#walId = context.random.hex64();
     this.#isBusy = true;
     context.log.warn(
       { doubt: lossEvidence },
       'This node may have lost data; it will recover from its peers before it votes',
     );
-    context.replica.writeMetadata(walIdEntry(this.#log));
+    context.replica.writeMetadata(walIdEntry(this.#walId));
     context.replica.writeMetadata(dataLossEntry(lossEvidence));
     context.replica.whenWritten(() => {
       this.#isBusy = false;
-      this.#enter('in doubt', lossEvidence);
+      this.#enterPhase('in doubt', lossEvidence);
       this.#poll();
     });
   }
@@ -365,18 +369,18 @@ export class MemberLifecycle {
       if (reply === undefined || this.#stopped) return;
       this.adopt(reply.config, () => {
         if (this.#phase === 'in doubt' && isLearning(this.config, this.voterId))
-          this.#enter('learning', this.#lossEvidence);
-        else if (this.#phase === 'learning' && this.#isRegisteredVoter && !this.#isBusy) this.#vote();
+          this.#enterPhase('learning', this.#lossEvidence);
+        else if (this.#phase === 'learning' && this.#isRegisteredVoter && !this.#isBusy) this.#becomeVoter();
       });
     });
   }
 
-  #enter(phase: MemberPhase, lossEvidence = ''): void {
+  #enterPhase(phase: MemberPhase, lossEvidence = ''): void {
     // A new node stores its zones before its first record, because records without zones mean a hash ring (rule 23a).
     if (phase === 'catching up' && this.#deps.ring.zones !== undefined) this.#membership.write();
     this.#phase = phase;
     this.#lossEvidence = lossEvidence;
-    this.#learnt.clear();
+    this.#syncedPeers.clear();
     this.#reports.statusChanged();
     this.#deps.context.log.info({ phase, epoch: this.config.epoch }, `This node is ${phase}`);
   }

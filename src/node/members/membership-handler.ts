@@ -11,7 +11,7 @@ import type { MerkleIndex } from '../repair/merkle-index.js';
 import type { TransferThrottle } from '../repair/transfer-throttle.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { Rebalancer } from './rebalancer.js';
-import { majorityRecord, type MajorityRecordDeps } from './majority-record.js';
+import { readSettledRecord, type MajorityRecordDeps } from './majority-record.js';
 
 interface MembershipHandlerDeps extends MajorityRecordDeps {
   readonly trees: MerkleIndex;
@@ -32,7 +32,7 @@ const POSTPONE_MS_MAX = 2 * SLOW_START_MS;
 
 export class MembershipHandler {
   /** Monotonic time at which this node's warm-up period after startup ends. */
-  #coldUntilMs = Infinity;
+  #warmUpEndsAtMs = Infinity;
   #postponed: { readonly epoch: number; readonly untilMs: number } | undefined;
 
   constructor(private readonly deps: MembershipHandlerDeps) {}
@@ -41,7 +41,7 @@ export class MembershipHandler {
    * Begins this node's warm-up period, during which it may postpone bulk copies. Called when the node becomes a voter.
    */
   onVoting(): void {
-    this.#coldUntilMs = this.deps.context.clock.monotonicMs() + SLOW_START_MS;
+    this.#warmUpEndsAtMs = this.deps.context.clock.monotonicMs() + SLOW_START_MS;
   }
 
   answer(from: string, request: RepairRequest, done: Done): void {
@@ -59,7 +59,8 @@ export class MembershipHandler {
     const { ring, context, throttle, epoch } = this.deps;
     if (!ring.isCopying || !context.links.isVoter(from)) return false;
     const groups = 'groups' in request ? request.groups : 'leaves' in request ? [request.group] : [];
-    if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !throttle.isBusy) return false;
+    if (!groups.some((group) => this.#isLearnerOfGroup(from, group)) || !this.#isAnyNodeWarmingUp || !throttle.isBusy)
+      return false;
     const nowMs = context.clock.monotonicMs();
     if (this.#postponed?.epoch !== epoch()) this.#postponed = { epoch: epoch(), untilMs: nowMs + POSTPONE_MS_MAX };
     return nowMs < this.#postponed.untilMs;
@@ -69,14 +70,14 @@ export class MembershipHandler {
    * Whether this node, or any node that remains after the rebalance, is warming up after a restart. Leaving nodes are
    * ignored, so that a crash-looping node cannot delay its own decommission.
    */
-  get #isAnyCold(): boolean {
+  get #isAnyNodeWarmingUp(): boolean {
     const { members, context } = this.deps;
     const { links, clock } = context;
-    if (clock.monotonicMs() < this.#coldUntilMs) return true;
+    if (clock.monotonicMs() < this.#warmUpEndsAtMs) return true;
     return members.config.layout?.move?.to.nodes.some((node) => links.isUp(node) && links.isCold(node)) === true;
   }
 
-  #learns(node: string, group: string): boolean {
+  #isLearnerOfGroup(node: string, group: string): boolean {
     return this.deps.ring.arcs.some((arc) => arc.group === group && arc.learners.includes(node));
   }
 
@@ -89,7 +90,7 @@ export class MembershipHandler {
     if (request.kind === 'stream') return true;
     if (request.kind !== 'leaves' && request.kind !== 'recent' && request.kind !== 'record') return false;
     if (members.config.learner?.node === from) return true;
-    return this.#learns(from, request.kind === 'record' ? ring.arcOf(request.key).group : request.group);
+    return this.#isLearnerOfGroup(from, request.kind === 'record' ? ring.arcOf(request.key).group : request.group);
   }
 
   #answer(from: string, request: RepairRequest, done: Done): void {
@@ -110,8 +111,8 @@ export class MembershipHandler {
         return done({ kind: 'ahead', ...trees.ahead(request.after), floor: context.replica.floor });
       case 'record':
         if (!request.settled)
-          return context.replica.durable(request.key, (record) => replyWithRecord(done)(offered(record)));
-        if (members.votes) return majorityRecord(this.deps, request.key, replyWithRecord(done));
+          return context.replica.durable(request.key, (record) => replyWithRecord(done)(withoutDamagedState(record)));
+        if (members.votes) return readSettledRecord(this.deps, request.key, replyWithRecord(done));
         return done({ kind: 'declined', reason: members.memberStatus.reason });
       case 'inspect':
         if (!members.votes) return done({ kind: 'declined', reason: members.memberStatus.reason });
@@ -126,10 +127,11 @@ export class MembershipHandler {
 }
 
 /**
- * A replica has no copy to offer of a damaged record. The requester changes nothing then, so two damaged replicas never
- * wait for each other, and a key that is lost does not keep a node from starting (rule 28e).
+ * Returns the record to send to a peer, or an empty record if the local one is damaged. The peer then keeps its own
+ * copy, so two damaged replicas never wait for each other, and a lost key does not keep a node from starting (rule
+ * 28e).
  */
-function offered(record: TransferredRecord): TransferredRecord {
+function withoutDamagedState(record: TransferredRecord): TransferredRecord {
   return isDamaged(record) ? { accepted: NO_BALLOT, state: null, maxOpTime: record.maxOpTime } : record;
 }
 

@@ -11,13 +11,13 @@ import type { GetRequest } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
-type Changed = (config: MembershipConfig | undefined, error?: ErrorDetails) => void;
+type ConfigChangeCallback = (config: MembershipConfig | undefined, error?: ErrorDetails) => void;
 
 /**
  * The request that reads the membership configuration. It has the same fields, in the same order, as a decoded client
  * request, because a second object shape would deoptimize the request path in V8.
  */
-const READ: GetRequest = {
+const READ_CONFIG_REQUEST: GetRequest = {
   kind: 'get',
   key: MEMBERSHIP_KEY,
   level: 'QUORUM',
@@ -55,9 +55,9 @@ export class MembershipRegister {
   change(
     known: MembershipConfig,
     step: (config: MembershipConfig) => MembershipConfig | undefined,
-    done: Changed,
+    done: ConfigChangeCallback,
   ): void {
-    this.#execute(READ, (reply) => {
+    this.#execute(READ_CONFIG_REQUEST, (reply) => {
       if (reply.kind !== 'value' || reply.receipt.degraded) return done(undefined);
       const written =
         reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as MembershipConfig);
@@ -76,12 +76,12 @@ export class MembershipRegister {
    * Writes the membership configuration. If the write's timestamp is rejected as TOO_OLD (an earlier writer's clock was
    * ahead), retries once with a timestamp later than `above`.
    */
-  #write(config: MembershipConfig, expect: Expectation, done: Changed, above?: Micros): void {
+  #write(config: MembershipConfig, expect: Expectation, done: ConfigChangeCallback, above?: Micros): void {
     const { mint, clock } = this.#context;
     const value = new TextEncoder().encode(JSON.stringify(config));
     const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(mint.mint(MEMBERSHIP_KEY, clock.physicalMicros(), above), 'consensus', mutation);
-    const { key, level, timeoutMs } = READ;
+    const { key, level, timeoutMs } = READ_CONFIG_REQUEST;
     this.#execute(
       { kind: 'mutate', key, level, operation, idempotencyKey: null, above: undefined, timeoutMs },
       (reply) => {

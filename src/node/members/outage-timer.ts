@@ -8,7 +8,7 @@ const REPORT_PERIOD_MS = 5_000;
 export class OutageTimer {
   #epoch = 0;
   #downSinceMs = new Map<string, number>();
-  #reportedMs = -Infinity;
+  #lastReportAtMs = -Infinity;
 
   /**
    * Returns the nodes that have been down for `REMOVAL_WAIT_MS`. Returns none while any other node is not voting,
@@ -23,8 +23,8 @@ export class OutageTimer {
     const down = absent.filter((node) => !links.isUp(node) || links.isVoter(node));
     this.#downSinceMs = new Map(down.map((node) => [node, this.#downSinceMs.get(node) ?? nowMs]));
     const isOverdue = (node: string): boolean => nowMs - (this.#downSinceMs.get(node) ?? nowMs) >= REMOVAL_WAIT_MS;
-    if (!absent.every(isOverdue) || nowMs - this.#reportedMs < REPORT_PERIOD_MS) return [];
-    this.#reportedMs = nowMs;
+    if (!absent.every(isOverdue) || nowMs - this.#lastReportAtMs < REPORT_PERIOD_MS) return [];
+    this.#lastReportAtMs = nowMs;
     return absent;
   }
 }

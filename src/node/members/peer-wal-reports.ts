@@ -18,7 +18,7 @@ export class PeerWalReports {
   /** Each peer's latest report in this epoch: evidence that this node lost data, or '' if the peer has none. */
   readonly #reports = new Map<string, string>();
   /** Peers that know this node's current status. */
-  readonly #informed = new Set<string>();
+  readonly #informedPeers = new Set<string>();
   /**
    * When this node began waiting for peers to verify its WAL. A disconnect restarts the wait, so the disconnected peer
    * gets the full timeout.
@@ -31,16 +31,16 @@ export class PeerWalReports {
 
   /** Discards the peers' reports on this node's WAL, so that every peer is queried again. */
   begin(): void {
-    this.#informed.clear();
+    this.#informedPeers.clear();
     this.#reports.clear();
-    this.#wait();
+    this.#restartReportTimeout();
   }
 
   /** Discards a disconnected peer's report on this node's WAL. */
   lost(peer: string): void {
-    this.#informed.delete(peer);
+    this.#informedPeers.delete(peer);
     this.#reports.delete(peer);
-    this.#wait();
+    this.#restartReportTimeout();
   }
 
   recordReport(
@@ -52,28 +52,28 @@ export class PeerWalReports {
     this.#reports.set(peer, lossEvidence);
     // A peer that starts voting announces that only to nodes on the hash ring. If this node has not joined the ring
     // yet, it must keep polling peers that do not vote.
-    if (isInformed && (votes || ring.isMember(context.self.node))) this.#informed.add(peer);
+    if (isInformed && (votes || ring.isMember(context.self.node))) this.#informedPeers.add(peer);
   }
 
   /** Marks all peers as needing an update, because this node's status changed. */
   statusChanged(): void {
-    this.#informed.clear();
+    this.#informedPeers.clear();
   }
 
   /** Marks a peer as needing this node's voting status again. Returns false if the peer was already marked. */
   markUninformed(peer: string): boolean {
-    return this.#informed.delete(peer);
+    return this.#informedPeers.delete(peer);
   }
 
   /** Whether the peer has the same membership configuration and knows this node's status. */
   knows(peer: string): boolean {
-    return this.#informed.has(peer);
+    return this.#informedPeers.has(peer);
   }
 
   /** Connected peers that do not know this node's current status yet. */
   get uninformed(): string[] {
     const { links } = this.#deps.context;
-    return this.#peers.filter((peer) => !this.#informed.has(peer) && links.isUp(peer));
+    return this.#peers.filter((peer) => !this.#informedPeers.has(peer) && links.isUp(peer));
   }
 
   get reporters(): string[] {
@@ -109,7 +109,7 @@ export class PeerWalReports {
     return this.#deps.context.clock.monotonicMs();
   }
 
-  #wait(): void {
+  #restartReportTimeout(): void {
     this.#silentSinceMs = this.#nowMs;
   }
 }

@@ -24,7 +24,7 @@ type Page = Extract<RepairReply, { readonly kind: 'records' }>;
 type StorePage = (records: readonly StreamedRecord[], done: () => void) => void;
 
 /** Pages start small and at most double, because the speed of the link and the size of the records are unknown. */
-const FIRST_PAGE = { limit: 2, bytesMax: 16 * 1024 };
+const FIRST_PAGE_LIMITS = { limit: 2, bytesMax: 16 * 1024 };
 /** The pages that are being fetched or stored at one time. */
 const PAGES_IN_FLIGHT_MAX = 3;
 /** The tree nodes whose leaves are sampled to estimate how much of a range differs. */
@@ -71,8 +71,8 @@ function differingShare(ours: Uint32Array, theirs: Uint32Array): number {
 
 export class RangeStream {
   /** The last key received; null at the end. All replicas use the same key order, so any of them can continue. */
-  #after: string | null = '';
-  #size = FIRST_PAGE;
+  #lastReceivedKey: string | null = '';
+  #pageLimits = FIRST_PAGE_LIMITS;
   #scannedValues = 0;
   #storedValues = 0;
   readonly #beganMs: number;
@@ -86,7 +86,7 @@ export class RangeStream {
 
   /** Fraction completed, 0 to 1. */
   get progress(): number {
-    if (this.#after === null) return 1;
+    if (this.#lastReceivedKey === null) return 1;
     return this.#storedValues === 0 ? 0 : Math.min(1, this.#scannedValues / this.#storedValues);
   }
 
@@ -99,10 +99,10 @@ export class RangeStream {
 
   /** Starts or resumes the copy. Earlier pages are stored while the next one is fetched. */
   run(peer: string, store: StorePage, done: (isComplete: boolean) => void): void {
-    this.#size = FIRST_PAGE;
+    this.#pageLimits = FIRST_PAGE_LIMITS;
     let [storing, isFetching, hasEnded] = [0, false, false];
     const advance = (): void => {
-      if (hasEnded && storing === 0) return done(this.#after === null);
+      if (hasEnded && storing === 0) return done(this.#lastReceivedKey === null);
       if (hasEnded || isFetching || storing === PAGES_IN_FLIGHT_MAX) return;
       isFetching = true;
       this.#fetch(peer, (page) => {
@@ -123,14 +123,14 @@ export class RangeStream {
 
   #fetch(peer: string, done: (page: Page | undefined) => void): void {
     const { context, throttle } = this.deps;
-    if (this.#after === null || context.space.isFull) return done(undefined);
-    const request = { kind: 'stream', groups: this.groups, after: this.#after, ...this.#size } as const;
+    if (this.#lastReceivedKey === null || context.space.isFull) return done(undefined);
+    const request = { kind: 'stream', groups: this.groups, after: this.#lastReceivedKey, ...this.#pageLimits } as const;
     throttle.run(() => {
       const sentMs = context.clock.monotonicMs();
       requestFromPeer(context, peer, request, 'records', (page) => {
         if (page?.records.every(isWellFormedRecord) !== true) return done(undefined);
         const bytes = page.records.reduce((sum, record) => sum + transferBytes(record.key, record), 0);
-        this.#after = page.through;
+        this.#lastReceivedKey = page.through;
         this.#scannedValues += page.scannedValues;
         this.#storedValues = page.storedValues;
         this.#resize(page.scanned, bytes, context.clock.monotonicMs() - sentMs);
@@ -141,8 +141,8 @@ export class RangeStream {
 
   #resize(scanned: number, bytes: number, tookMs: number): void {
     const max = Math.min(STREAM_PAGE_BYTES_MAX, this.deps.throttle.bytesPerSecond);
-    const bytesMax = nextBatchSize(bytes, tookMs, { min: FIRST_PAGE.bytesMax, max });
+    const bytesMax = nextBatchSize(bytes, tookMs, { min: FIRST_PAGE_LIMITS.bytesMax, max });
     const limit = Math.ceil(scanned * Math.min(2, bytesMax / Math.max(bytes, 1)));
-    this.#size = { bytesMax, limit: Math.min(limit, STREAM_PAGE_KEYS_MAX) };
+    this.#pageLimits = { bytesMax, limit: Math.min(limit, STREAM_PAGE_KEYS_MAX) };
   }
 }

@@ -5,7 +5,7 @@
  */
 import { majority } from '../../core/level.js';
 import {
-  lostIn,
+  lostNodesIn,
   withNextStep,
   withVotesRestored,
   withVotesRevoked,
@@ -45,13 +45,13 @@ export class Rebalancer {
   /** Membership epoch of the current rebalance step. */
   #epoch = 0;
   /** Peers that this node has finished synchronizing with in the current step. */
-  readonly #learnt = new Set<string>();
-  readonly #turns = new PeerRoundRobin();
+  readonly #syncedPeers = new Set<string>();
+  readonly #peerRoundRobin = new PeerRoundRobin();
   readonly #outage = new OutageTimer();
-  #askedMs = -Infinity;
+  #membershipPolledAtMs = -Infinity;
   /** The peer that this node is synchronizing with. */
   #source: string | undefined;
-  #isAsking = false;
+  #isPollingProgress = false;
   #isChanging = false;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -84,27 +84,27 @@ export class Rebalancer {
   /** Reports this node's progress in the rebalance step with the given epoch. */
   answer(epoch: number): RepairReply {
     if (epoch === this.#deps.members.config.epoch && epoch === this.#epoch)
-      return { kind: 'moved', permille: this.#permille };
+      return { kind: 'moved', permille: this.#progressPermille };
     return { kind: 'declined', reason: `this node is not running the rebalance step of membership epoch ${epoch}` };
   }
 
   /** This node's progress in the current rebalance step, 0 to 1. */
   get moved(): number {
-    return this.#permille / 1_000;
+    return this.#progressPermille / 1_000;
   }
 
   /** Polls peers for the configuration. Peers do not notify a removed node, so it would otherwise never shut down. */
   #pollMembership(): void {
     const { members, ring, context } = this.#deps;
     const nowMs = context.clock.monotonicMs();
-    if (nowMs - this.#askedMs < MEMBERSHIP_POLL_MS) return;
-    this.#askedMs = nowMs;
+    if (nowMs - this.#membershipPolledAtMs < MEMBERSHIP_POLL_MS) return;
+    this.#membershipPolledAtMs = nowMs;
     for (const peer of ring.othersThan(context.self.node)) members.askAgain(peer);
   }
 
   #begin(epoch: number): void {
     this.#epoch = epoch;
-    this.#learnt.clear();
+    this.#syncedPeers.clear();
   }
 
   /** Key ranges that this node still has to synchronize in the current step. */
@@ -113,8 +113,8 @@ export class Rebalancer {
     if (members.config.layout?.move == null) return [];
     const { node } = context.self;
     return ring.arcs.filter((arc) => {
-      const heard = arc.replicas.filter((replica) => replica === node || this.#learnt.has(replica)).length;
-      return this.#hasWorkFor(arc) && heard < this.#needed(arc);
+      const heard = arc.replicas.filter((replica) => replica === node || this.#syncedPeers.has(replica)).length;
+      return this.#hasWorkFor(arc) && heard < this.#requiredSyncCount(arc);
     });
   }
 
@@ -128,7 +128,7 @@ export class Rebalancer {
     const { node } = context.self;
     if (learners.includes(node) || isLeaving(arc, node)) return true;
     const isSettling = members.config.layout?.move?.isSettling === true;
-    const isReplaced = learners.some((learner) => !lostIn(members.config).includes(learner));
+    const isReplaced = learners.some((learner) => !lostNodesIn(members.config).includes(learner));
     return isSettling && !isReplaced && replicas.includes(node) && replicas.some((replica) => !ring.isMember(replica));
   }
 
@@ -136,24 +136,25 @@ export class Rebalancer {
    * Returns how many replicas of the key range this node must synchronize with: one to copy or hand off the range, a
    * majority in the final step before it votes.
    */
-  #needed(arc: Arc): number {
+  #requiredSyncCount(arc: Arc): number {
     const { members, context } = this.#deps;
     if (members.config.layout?.move?.isSettling !== true || isLeaving(arc, context.self.node)) return 1;
     return majority(arc.replicas.length);
   }
 
-  get #permille(): number {
+  get #progressPermille(): number {
     const { ring, learner } = this.#deps;
     const all = ring.arcs.filter((arc) => this.#hasWorkFor(arc)).length;
     const left = this.#remainingRanges;
     if (left.length === 0) return 1_000;
     const { node } = this.#deps.context.self;
     const progressWith = (replica: string): number => {
-      if (replica === node || this.#learnt.has(replica)) return 1;
+      if (replica === node || this.#syncedPeers.has(replica)) return 1;
       return replica === this.#source ? learner.progress : 0;
     };
     let done = all - left.length;
-    for (const arc of left) for (const replica of arc.replicas) done += progressWith(replica) / this.#needed(arc);
+    for (const arc of left)
+      for (const replica of arc.replicas) done += progressWith(replica) / this.#requiredSyncCount(arc);
     return Math.min(999, Math.floor((1_000 * done) / all));
   }
 
@@ -164,8 +165,8 @@ export class Rebalancer {
     if (this.#source !== undefined) return;
     const replicas = new Set(left.flatMap((arc) => arc.replicas));
     const isAsked = (replica: string): boolean =>
-      replica !== node && !this.#learnt.has(replica) && context.links.reachable(replica);
-    const peer = this.#turns.next([...replicas].filter(isAsked));
+      replica !== node && !this.#syncedPeers.has(replica) && context.links.reachable(replica);
+    const peer = this.#peerRoundRobin.next([...replicas].filter(isAsked));
     if (peer === undefined) return;
     this.#source = peer;
     const epoch = this.#epoch;
@@ -181,7 +182,7 @@ export class Rebalancer {
       }
       this.#source = undefined;
       if (epoch !== members.config.epoch) return;
-      this.#learnt.add(peer);
+      this.#syncedPeers.add(peer);
       this.poll();
     };
     next();
@@ -215,12 +216,12 @@ export class Rebalancer {
     const isSupported = (peer: string): boolean => down.includes(peer) || context.links.supports(peer, 'revokedVotes');
     if (down.length > 0 && ring.othersThan(context.self.node).every(isSupported))
       this.#change(epoch, (config) => withVotesRevoked(config, down));
-    const nodes = this.#involved;
+    const nodes = this.#participants;
     if (!nodes.every((node) => this.#isReachable(node))) return this.#change(epoch, withVotesRestored);
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    this.#askAll(nodes, (areDone) => {
-      this.#isAsking = false;
+    if (this.#isPollingProgress) return;
+    this.#isPollingProgress = true;
+    this.#pollParticipants(nodes, (areDone) => {
+      this.#isPollingProgress = false;
       if (areDone) this.#change(epoch, withNextStep);
     });
   }
@@ -246,10 +247,10 @@ export class Rebalancer {
    * The nodes that must finish the current rebalance step. Excludes nodes whose data was declared lost, and leaving
    * nodes that are unreachable.
    */
-  get #involved(): string[] {
+  get #participants(): string[] {
     const { ring, members } = this.#deps;
     const { move } = members.config.layout!;
-    const lost = lostIn(members.config);
+    const lost = lostNodesIn(members.config);
     if (move === null) return [];
     const staying = move.to.nodes.filter((node) => !lost.includes(node));
     return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && this.#isReachable(node))];
@@ -259,9 +260,9 @@ export class Rebalancer {
    * Asks each node whether it has finished the current rebalance step. Earlier replies are not reused, because a node
    * may have crashed since.
    */
-  #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
+  #pollParticipants(nodes: readonly string[], done: (areDone: boolean) => void): void {
     const { context } = this.#deps;
-    if (nodes.includes(context.self.node) && this.#permille < 1_000) return done(false);
+    if (nodes.includes(context.self.node) && this.#progressPermille < 1_000) return done(false);
     let areDone = true;
     const ask = (node: string, next: () => void): void =>
       requestFromPeer(context, node, { kind: 'moved', epoch: this.#epoch }, 'moved', (reply) => {

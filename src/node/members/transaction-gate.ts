@@ -7,7 +7,7 @@ import {
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
-import { reachesMajority, type CoordinatorContext, type Ticking } from '../requests/coordinator-context.js';
+import { reachesMajority, type CoordinatorContext, type TickListener } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { MembershipRegister } from './membership-register.js';
@@ -18,7 +18,7 @@ interface TransactionGateDeps {
   readonly register: MembershipRegister;
 }
 
-export class TransactionGate implements Ticking {
+export class TransactionGate implements TickListener {
   /** The waiting requests, each with the function that starts it. */
   readonly #waiting = new Map<PendingRequest, () => void>();
   #isBusy = false;
@@ -56,7 +56,10 @@ export class TransactionGate implements Ticking {
     else if (!this.#isBusy) this.#refresh();
   }
 
-  /** Even an upgraded cluster reads the configuration, because an operator may just have changed it on another node. */
+  /**
+   * Reads the latest membership configuration, and enables transactions if the cluster is new. An upgraded cluster
+   * needs the read too, because an operator may just have enabled transactions through another node.
+   */
   #refresh(): void {
     const { members, register } = this.deps;
     const earlier = [...this.#waiting.keys()];

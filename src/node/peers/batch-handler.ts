@@ -1,7 +1,7 @@
 /** Applies a peer's batch of reads or writes, waits until the result is durable and sends one acknowledgement. */
 import type { AcceptMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import type { PackedOwnerWrites } from '../../ports/codecs.js';
-import type { AgreedFrame, SingleReplyFrame } from '../../ports/peers.js';
+import type { BatchAckFrame, SingleReplyFrame } from '../../ports/peers.js';
 
 export interface BatchReplica {
   /** Number of client reads and writes that this replica has served for other coordinators. */
@@ -32,7 +32,7 @@ export function handleBatch(
   frame: SingleReplyFrame,
   from: string,
   current: boolean,
-  respond: (frame: AgreedFrame) => void,
+  respond: (frame: BatchAckFrame) => void,
 ): void {
   const { id: to, messages } = frame;
   const answer = (exceptions: readonly number[]): void => respond({ kind: 'agreed', to, bulk: false, exceptions });
@@ -42,13 +42,13 @@ export function handleBatch(
     replica.ownerPath.applyOwnerWrites(frame, from, (exceptions) => {
       replica.whenWritten(() => answer(exceptions));
     });
-  else if (frame.kind === 'compare') oneByOne(replica, frame.messages, replica.compare.bind(replica), answer);
+  else if (frame.kind === 'compare') handleEachMessage(replica, frame.messages, replica.compare.bind(replica), answer);
   else if (frame.kind === 'create')
-    oneByOne(replica, frame.messages, (message, done) => replica.create(message, from, done), answer);
-  else oneByOne(replica, frame.messages, (message, done) => replica.write(message, from, done), answer);
+    handleEachMessage(replica, frame.messages, (message, done) => replica.create(message, from, done), answer);
+  else handleEachMessage(replica, frame.messages, (message, done) => replica.write(message, from, done), answer);
 }
 
-function oneByOne<M>(
+function handleEachMessage<M>(
   replica: BatchReplica,
   messages: readonly M[],
   judge: (message: M, done: (agrees: boolean, isDurable: boolean) => void) => void,

@@ -2,25 +2,25 @@
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import type { AnswerFrame, PendingReplies, PendingFrameAcks } from './pending-replies.js';
 
-type Awaited = PendingReplies | PendingFrameAcks;
+type PendingFrame = PendingReplies | PendingFrameAcks;
 
 /**
  * Wraps a Map value so that the reference can be cleared on deletion. Otherwise the hash tables that V8 discards when
  * it resizes the Map would keep the value in memory.
  */
-interface Slot {
-  awaited: Awaited | undefined;
+interface PendingFrameRef {
+  awaited: PendingFrame | undefined;
 }
 
 export class InFlightFrames {
-  readonly #sent = new Map<number, Slot>();
-  #last = 0;
+  readonly #sent = new Map<number, PendingFrameRef>();
+  #lastFrameId = 0;
   /** ID of the last frame sent before the current membership epoch. */
-  #lastBefore = 0;
+  #lastIdOfPreviousEpoch = 0;
 
   /** Registers a sent frame. `lost` lists the targets that are already unreachable. */
-  add(id: number, awaited: Awaited, lost: readonly string[]): void {
-    this.#last = id;
+  add(id: number, awaited: PendingFrame, lost: readonly string[]): void {
+    this.#lastFrameId = id;
     this.#sent.set(id, { awaited });
     for (const target of lost) awaited.lost(target);
     if (awaited.isDone) this.#drop(id);
@@ -39,7 +39,7 @@ export class InFlightFrames {
 
   /** Returns a test of whether the peer still owes a reply to any frame sent before this call. */
   outstanding(peer: string): () => boolean {
-    const last = this.#last;
+    const last = this.#lastFrameId;
     return () => {
       for (const [id, awaited] of this.#all()) if (id <= last && awaited.awaits(peer)) return true;
       return false;
@@ -56,7 +56,7 @@ export class InFlightFrames {
 
   /** Fails the outstanding vote requests of the previous membership epoch (docs/protocol.md rule 18a). */
   newEpoch(): void {
-    this.#lastBefore = this.#last;
+    this.#lastIdOfPreviousEpoch = this.#lastFrameId;
     for (const [id, awaited] of this.#all()) {
       if (!awaited.isVote) continue;
       this.#drop(id);
@@ -66,7 +66,7 @@ export class InFlightFrames {
 
   /** Whether the frame was sent in the current membership epoch. */
   isOfEpoch(id: number): boolean {
-    return id > this.#lastBefore;
+    return id > this.#lastIdOfPreviousEpoch;
   }
 
   /**
@@ -80,7 +80,7 @@ export class InFlightFrames {
     }
   }
 
-  *#all(): Generator<[id: number, awaited: Awaited]> {
+  *#all(): Generator<[id: number, awaited: PendingFrame]> {
     for (const [id, { awaited }] of this.#sent) yield [id, awaited!];
   }
 

@@ -9,7 +9,7 @@ export type LinkMessage = PeerMessage | Request | BackgroundMessage;
 export type FrameKind = PeerMessage['kind'] | 'forward' | 'repair';
 
 /** An outgoing frame (a batch of messages) that has not been sent yet. */
-export interface Draft {
+export interface DraftFrame {
   readonly kind: FrameKind;
   readonly bulk: boolean;
   readonly messages: LinkMessage[];
@@ -18,17 +18,17 @@ export interface Draft {
 }
 
 export class Outbox {
-  #open = new Map<string, Draft>();
-  #closed: Draft[] = [];
+  #openDrafts = new Map<string, DraftFrame>();
+  #fullDrafts: DraftFrame[] = [];
   /** The open draft that took the last message. The next message usually fits it too, which saves building a name. */
-  #last: Draft | undefined;
+  #last: DraftFrame | undefined;
 
   /** Queues a message. Returns true if the outbox was empty, in which case the caller must schedule a flush. */
   add(kind: FrameKind, targets: readonly string[], message: LinkMessage, sink: ReplySink, token: number): boolean {
-    const wasEmpty = this.#open.size === 0 && this.#closed.length === 0;
+    const wasEmpty = this.#openDrafts.size === 0 && this.#fullDrafts.length === 0;
     const bytes = bytesOf(message);
     const bulk = bytes > LARGE_VALUE_BYTES;
-    const draft = isFor(this.#last, kind, bulk, targets) ? this.#last! : this.#draft(kind, bulk, targets);
+    const draft = matchesDraft(this.#last, kind, bulk, targets) ? this.#last! : this.#draft(kind, bulk, targets);
     this.#last = draft;
     draft.messages.push(message);
     draft.calls.add(sink, token);
@@ -37,38 +37,43 @@ export class Outbox {
     return wasEmpty;
   }
 
-  take(): readonly Draft[] {
-    if (this.#open.size + this.#closed.length === 0) return [];
-    const drafts = [...this.#closed, ...this.#open.values()];
-    this.#closed = [];
-    this.#open = new Map();
+  take(): readonly DraftFrame[] {
+    if (this.#openDrafts.size + this.#fullDrafts.length === 0) return [];
+    const drafts = [...this.#fullDrafts, ...this.#openDrafts.values()];
+    this.#fullDrafts = [];
+    this.#openDrafts = new Map();
     this.#last = undefined;
     return drafts;
   }
 
-  #draft(kind: FrameKind, bulk: boolean, targets: readonly string[]): Draft {
-    const name = nameOf(kind, bulk, targets);
-    let draft = this.#open.get(name);
+  #draft(kind: FrameKind, bulk: boolean, targets: readonly string[]): DraftFrame {
+    const name = draftKeyOf(kind, bulk, targets);
+    let draft = this.#openDrafts.get(name);
     if (draft === undefined) {
       draft = { kind, bulk, messages: [], calls: new PendingReplies(targets, 0), bytes: 0 };
-      this.#open.set(name, draft);
+      this.#openDrafts.set(name, draft);
     }
     return draft;
   }
 
-  #close(draft: Draft, targets: readonly string[]): void {
-    this.#open.delete(nameOf(draft.kind, draft.bulk, targets));
-    this.#closed.push(draft);
+  #close(draft: DraftFrame, targets: readonly string[]): void {
+    this.#openDrafts.delete(draftKeyOf(draft.kind, draft.bulk, targets));
+    this.#fullDrafts.push(draft);
     this.#last = undefined;
   }
 }
 
-function isFor(draft: Draft | undefined, kind: FrameKind, bulk: boolean, targets: readonly string[]): boolean {
+function matchesDraft(
+  draft: DraftFrame | undefined,
+  kind: FrameKind,
+  bulk: boolean,
+  targets: readonly string[],
+): boolean {
   if (draft?.kind !== kind || draft.bulk !== bulk || draft.calls.targets.length !== targets.length) return false;
   return targets.every((target) => draft.calls.targets.includes(target));
 }
 
-function nameOf(kind: FrameKind, bulk: boolean, targets: readonly string[]): string {
+function draftKeyOf(kind: FrameKind, bulk: boolean, targets: readonly string[]): string {
   return `${bulk ? '!' : ''}${kind} ${targets.length === 1 ? targets[0]! : targets.toSorted().join(' ')}`;
 }
 

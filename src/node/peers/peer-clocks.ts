@@ -8,7 +8,7 @@ import type { Log } from '../../ports/log.js';
 /** Heartbeats per peer from which the lowest round-trip time is taken: one second under load. */
 const ROUND_TRIPS_KEPT = 10;
 
-interface Measured {
+interface ClockMeasurement {
   readonly roundTripMs: number;
   readonly clockOffsetMs: number;
 }
@@ -16,11 +16,11 @@ interface Measured {
 export class PeerClocks {
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #common = new MedianClock(CLOCK_BOUND_MS * 1_000);
+  readonly #medianClock = new MedianClock(CLOCK_BOUND_MS * 1_000);
   readonly #roundTripsMs = new Map<string, readonly number[]>();
-  readonly #measured = new Map<string, Measured>();
+  readonly #measured = new Map<string, ClockMeasurement>();
   /** Peers whose last clock offset exceeded the warning threshold. */
-  readonly #off = new Set<string>();
+  readonly #skewedPeers = new Set<string>();
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -33,14 +33,15 @@ export class PeerClocks {
     const roundTripMs = monotonicMs - sentMs;
     const clockOffsetMs = (peerClock - physical) / 1_000 + roundTripMs / 2;
     // A heartbeat that was queued behind a slow transfer says little about the peer's clock.
-    if (roundTripMs < TOTAL_TIMEOUT_MS) this.#common.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
+    if (roundTripMs < TOTAL_TIMEOUT_MS)
+      this.#medianClock.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
     this.#roundTripsMs.set(peer, [...(this.#roundTripsMs.get(peer) ?? []), roundTripMs].slice(-ROUND_TRIPS_KEPT));
     // The offset is only accurate to within half the round-trip time.
     const isOff = Math.abs(clockOffsetMs) - roundTripMs / 2 > CLOCK_WARN_MS;
-    if (!isOff) this.#off.delete(peer);
-    else if (!this.#off.has(peer)) {
-      this.#off.add(peer);
+    if (!isOff) this.#skewedPeers.delete(peer);
+    else if (!this.#skewedPeers.has(peer)) {
+      this.#skewedPeers.add(peer);
       this.#log.warn(
         { peer, offsetMs: Math.round(clockOffsetMs) },
         'the local and peer clocks differ; writes are rejected if the offset exceeds 500 ms',
@@ -53,13 +54,13 @@ export class PeerClocks {
    * nodes.
    */
   now(): Micros {
-    return this.#common.at(this.#clock.physicalMicros(), this.#clock.monotonicMs());
+    return this.#medianClock.at(this.#clock.physicalMicros(), this.#clock.monotonicMs());
   }
 
   /**
    * Returns the peer's latest round-trip time and clock offset, or undefined if it has not answered a heartbeat yet.
    */
-  measured(peer: string): Measured | undefined {
+  measured(peer: string): ClockMeasurement | undefined {
     return this.#measured.get(peer);
   }
 

@@ -27,9 +27,9 @@ import type {
   SingleReplyFrame,
 } from '../../ports/peers.js';
 import { PendingFrameAcks, type FrameSink, type ReplySink } from './pending-replies.js';
-import { Outbox, type Draft, type FrameKind, type LinkMessage } from './outbox.js';
+import { Outbox, type DraftFrame, type FrameKind, type LinkMessage } from './outbox.js';
 import { NO_EPOCH, type PeerWalPositions } from './peer-wal-positions.js';
-import { NEW_PROCESS, newPeer, recordHeartbeat, type Peer } from './peer.js';
+import { INITIAL_PEER_PROCESS_STATE, newPeer, recordHeartbeat, type Peer } from './peer.js';
 import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { InFlightFrames } from './in-flight-frames.js';
@@ -57,10 +57,10 @@ export class PeerLinks implements LinkReceiver {
   readonly #options: PeerLinksOptions;
   readonly #peers = new Map<string, Peer>();
   /** A clock that excludes pauses of this process, so that a local stall does not make peers look dead. */
-  readonly #awake: PauseAwareClock;
+  readonly #pauseAwareClock: PauseAwareClock;
   readonly clocks: PeerClocks;
   readonly #outbox = new Outbox();
-  readonly #sent = new InFlightFrames();
+  readonly #inFlightFrames = new InFlightFrames();
   /** Handles incoming peer requests. Set by `start`. */
   #service!: PeerService;
   #nextFrame = 1;
@@ -72,7 +72,7 @@ export class PeerLinks implements LinkReceiver {
 
   constructor(options: PeerLinksOptions) {
     this.#options = options;
-    this.#awake = new PauseAwareClock(SUSPECT_AFTER_MS / 2);
+    this.#pauseAwareClock = new PauseAwareClock(SUSPECT_AFTER_MS / 2);
     this.clocks = new PeerClocks(options.clock, options.log);
     for (const id of Object.keys(options.addresses)) this.#add(id);
   }
@@ -103,7 +103,7 @@ export class PeerLinks implements LinkReceiver {
 
   reachable(id: string): boolean {
     const peer = this.#peers.get(id);
-    return peer?.votes === true && peer.liveness.reachable(this.#awakeMs());
+    return peer?.votes === true && peer.liveness.reachable(this.#pauseAwareNowMs());
   }
 
   get peers(): Readonly<Peer>[] {
@@ -180,7 +180,7 @@ export class PeerLinks implements LinkReceiver {
 
   /** Fails the outstanding vote requests of the previous membership epoch (docs/protocol.md rule 18a). */
   newEpoch(): void {
-    this.#sent.newEpoch();
+    this.#inFlightFrames.newEpoch();
   }
 
   /**
@@ -204,7 +204,7 @@ export class PeerLinks implements LinkReceiver {
     const id = this.#nextFrame++;
     const awaited = new PendingFrameAcks(targets, sink, clock.monotonicMs());
     transport.send(targets, frame(id, this.#service.epochs()));
-    this.#sent.add(id, awaited, this.#lostOf(targets));
+    this.#inFlightFrames.add(id, awaited, this.#disconnectedTargets(targets));
   }
 
   forward(target: string, request: Request, sink: ReplySink, token: number): void {
@@ -229,8 +229,8 @@ export class PeerLinks implements LinkReceiver {
     return Array.from(this.#peers.values(), ({ id, linkUp, liveness, lastHeardMs }) => ({
       id,
       reachable: this.reachable(id),
-      verdict: liveness.verdict(this.#awakeMs()),
-      phi: linkUp ? liveness.phi(this.#awakeMs()) : undefined,
+      verdict: liveness.verdict(this.#pauseAwareNowMs()),
+      phi: linkUp ? liveness.phi(this.#pauseAwareNowMs()) : undefined,
       heardMsAgo: lastHeardMs === -Infinity ? undefined : nowMs - lastHeardMs,
       roundTripMs: this.clocks.measured(id)?.roundTripMs,
       clockOffsetMs: this.clocks.measured(id)?.clockOffsetMs,
@@ -260,7 +260,7 @@ export class PeerLinks implements LinkReceiver {
     const peer = this.#peers.get(end.process.node);
     if (peer === undefined || !this.#options.heard.met(end)) return false;
     if (peer.end?.process.incarnation !== end.process.incarnation) {
-      Object.assign(peer, NEW_PROCESS);
+      Object.assign(peer, INITIAL_PEER_PROCESS_STATE);
       if (peer.end !== undefined) peer.coldUntilMs = Infinity;
     }
     peer.end = end;
@@ -273,7 +273,7 @@ export class PeerLinks implements LinkReceiver {
     if (peer === undefined || !this.met(end)) return;
     peer.linkUp = true;
     peer.lastHeardMs = this.#options.clock.monotonicMs();
-    peer.liveness.linkUp(this.#awakeMs());
+    peer.liveness.linkUp(this.#pauseAwareNowMs());
     this.#options.log.info({ peer: id, incarnation: end.process.incarnation }, 'link up');
     this.#service.members.linkUp(id);
     if (peer.votes) this.#service.background.linkUp(id);
@@ -287,18 +287,18 @@ export class PeerLinks implements LinkReceiver {
     peer.view = undefined;
     this.#service.members.linkDown(id);
     peer.liveness.linkDown();
-    this.#sent.lost(id);
+    this.#inFlightFrames.lost(id);
   }
 
   outstanding(id: string): () => boolean {
-    return this.#sent.outstanding(id);
+    return this.#inFlightFrames.outstanding(id);
   }
 
   progressed(from: ProcessId): void {
     const peer = this.#peers.get(from.node);
     if (peer === undefined || !this.#options.heard.isPresent(from)) return;
     peer.lastHeardMs = this.#options.clock.monotonicMs();
-    peer.liveness.heard(this.#awakeMs());
+    peer.liveness.heard(this.#pauseAwareNowMs());
     peer.progress.moved(peer.lastHeardMs);
   }
 
@@ -306,20 +306,20 @@ export class PeerLinks implements LinkReceiver {
     const id = from.node;
     const peer = this.#peers.get(id);
     if (peer === undefined || !this.#options.heard.isPresent(from)) return;
-    const isOfEpoch = frame.kind !== 'heartbeat' && this.#sent.isOfEpoch(frame.to);
+    const isOfEpoch = frame.kind !== 'heartbeat' && this.#inFlightFrames.isOfEpoch(frame.to);
     this.#options.heard.heard(from, position, isOfEpoch ? this.#service.epochs().config : NO_EPOCH);
     peer.lastHeardMs = this.#options.clock.monotonicMs();
     if (frame.kind === 'heartbeat') {
-      peer.liveness.heartbeat(this.#awakeMs());
+      peer.liveness.heartbeat(this.#pauseAwareNowMs());
       peer.view = frame.view;
       this.clocks.heard(id, frame.sentMs, frame.clock);
       this.#service.users.heard(frame.users);
       return;
     }
-    peer.liveness.heard(this.#awakeMs());
+    peer.liveness.heard(this.#pauseAwareNowMs());
     this.#isQuiet = false;
-    peer.progress.replied(this.#sent.sentMs(frame.to) ?? peer.lastHeardMs, peer.lastHeardMs);
-    this.#sent.answered(id, frame);
+    peer.progress.replied(this.#inFlightFrames.sentMs(frame.to) ?? peer.lastHeardMs, peer.lastHeardMs);
+    this.#inFlightFrames.answered(id, frame);
   }
 
   asked(
@@ -360,7 +360,7 @@ export class PeerLinks implements LinkReceiver {
     for (const draft of this.#outbox.take()) this.#send(draft);
   }
 
-  #send(draft: Draft): void {
+  #send(draft: DraftFrame): void {
     const { transport, clock } = this.#options;
     const epochs = this.#service.epochs();
     const id = this.#nextFrame++;
@@ -372,18 +372,18 @@ export class PeerLinks implements LinkReceiver {
       epochs,
       messages: draft.messages,
     } as RequestFrame);
-    this.#sent.add(id, draft.calls, this.#lostOf(draft.calls.targets));
+    this.#inFlightFrames.add(id, draft.calls, this.#disconnectedTargets(draft.calls.targets));
   }
 
   /** Returns the targets that cannot receive a frame because their link is down. */
-  #lostOf(targets: readonly string[]): string[] {
+  #disconnectedTargets(targets: readonly string[]): string[] {
     return targets.filter((target) => this.#peers.get(target)?.linkUp !== true);
   }
 
   #sendHeartbeats(): void {
     const { clock, transport } = this.#options;
     const nowMs = clock.monotonicMs();
-    this.#awake.tick(nowMs);
+    this.#pauseAwareClock.tick(nowMs);
     const up = Array.from(this.#peers.values()).filter((peer) => peer.linkUp);
     this.announce();
     for (const peer of up) {
@@ -395,19 +395,19 @@ export class PeerLinks implements LinkReceiver {
       peer.resetAtMs = nowMs;
       transport.reset(peer.id);
     }
-    this.#sent.dropExpired(nowMs);
+    this.#inFlightFrames.dropExpired(nowMs);
     const areAllPeersReachable = [...this.#peers.values()].every(({ id }) => this.reachable(id));
     const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, areAllPeersReachable, isQuiet: this.#isQuiet });
     this.#isQuiet = true;
-    this.#awake.limitStep(periodMs + TIMER_DELAY_MAX_MS);
+    this.#pauseAwareClock.limitStep(periodMs + TIMER_DELAY_MAX_MS);
     this.#timer = clock.setTimer(periodMs, () => this.#sendHeartbeats());
   }
 
   #add(id: string): void {
-    if (id !== this.#options.self && !this.#peers.has(id)) this.#peers.set(id, newPeer(id, this.#awakeMs()));
+    if (id !== this.#options.self && !this.#peers.has(id)) this.#peers.set(id, newPeer(id, this.#pauseAwareNowMs()));
   }
 
-  #awakeMs(): number {
-    return this.#awake.at(this.#options.clock.monotonicMs());
+  #pauseAwareNowMs(): number {
+    return this.#pauseAwareClock.at(this.#options.clock.monotonicMs());
   }
 }

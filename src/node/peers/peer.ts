@@ -26,14 +26,17 @@ export interface Peer {
   lastCallMs: number;
   /** The peer counts as stopping until this time. Infinity once it has announced its stop. */
   stoppingUntilMs: number;
-  /** Set by that announcement. Tests whether any request sent before it still awaits its reply. */
+  /**
+   * Set when the peer announces that it is stopping. Returns whether any request sent to the peer before then is still
+   * unanswered.
+   */
   owesReplies: (() => boolean) | undefined;
   lastHeardMs: number;
   resetAtMs: number;
 }
 
 /** The fields that describe one process of the peer, before it has sent anything. */
-export const NEW_PROCESS = {
+export const INITIAL_PEER_PROCESS_STATE = {
   votes: false,
   firstCallMs: Infinity,
   lastCallMs: -Infinity,
@@ -51,7 +54,7 @@ export function newPeer(id: string, nowMs: number): Peer {
     isFull: false,
     coldUntilMs: -Infinity,
     view: undefined,
-    ...NEW_PROCESS,
+    ...INITIAL_PEER_PROCESS_STATE,
     lastHeardMs: -Infinity,
     resetAtMs: -Infinity,
   };

@@ -1,20 +1,20 @@
 /** Tracks the outstanding replies to one sent frame and routes each reply to its handler. */
-import type { ReplyOrSilence } from '../../core/register/peer-message.js';
+import type { ReplyOrUnreachable } from '../../core/register/peer-message.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 
 /** A peer's reply to one message. */
-export type PeerAnswer = ReplyOrSilence | Forwarded | Repaired;
+export type PeerAnswer = ReplyOrUnreachable | ForwardedAnswer | RepairAnswer;
 
 /** The reply to a forwarded client request. */
-interface Forwarded {
+interface ForwardedAnswer {
   readonly kind: 'forwarded';
   readonly reply: Reply;
 }
 
 /** The reply to a background (repair or membership) request. */
-interface Repaired {
+interface RepairAnswer {
   readonly kind: 'repaired';
   readonly reply: RepairReply;
 }
@@ -106,12 +106,12 @@ export class PendingReplies {
         else for (const index of frame.indexes) this.answer(peer, index, { kind: frame.reply });
         break;
       case 'replies':
-        this.#each(peer, frame.indexes, frame.replies);
+        this.#deliverAnswers(peer, frame.indexes, frame.replies);
         break;
       case 'forwarded':
       case 'repaired': {
         const answers = frame.replies.map((reply) => ({ kind: frame.kind, reply }) as PeerAnswer);
-        this.#each(peer, frame.indexes, answers);
+        this.#deliverAnswers(peer, frame.indexes, answers);
         break;
       }
       case 'agreed':
@@ -119,7 +119,7 @@ export class PendingReplies {
     }
   }
 
-  #each(peer: string, indexes: readonly number[], answers: readonly PeerAnswer[]): void {
+  #deliverAnswers(peer: string, indexes: readonly number[], answers: readonly PeerAnswer[]): void {
     for (const [at, index] of indexes.entries()) this.answer(peer, index, answers[at]!);
   }
 }

@@ -15,11 +15,11 @@ interface Answer {
  * all replies are `accepted`, or all are `same`, one small frame covers them.
  */
 export class ReplyBatcher implements ReplySink {
-  #accepted: number[] = [];
-  #same: number[] = [];
+  #acceptedIndexes: number[] = [];
+  #sameBallotIndexes: number[] = [];
   #others: Answer[] = [];
-  #left: number;
-  #armed = false;
+  #pendingReplyCount: number;
+  #isFlushScheduled = false;
 
   constructor(
     private readonly to: number,
@@ -27,30 +27,30 @@ export class ReplyBatcher implements ReplySink {
     private readonly respond: (frame: ReplyFrame) => void,
     private readonly clock: Clock,
   ) {
-    this.#left = size;
+    this.#pendingReplyCount = size;
   }
 
   onReply(index: number, _from: string, reply: PeerAnswer): void {
-    if (reply.kind === 'accepted') this.#accepted.push(index);
-    else if (reply.kind === 'same') this.#same.push(index);
+    if (reply.kind === 'accepted') this.#acceptedIndexes.push(index);
+    else if (reply.kind === 'same') this.#sameBallotIndexes.push(index);
     else this.#others.push({ index, reply });
-    this.#left -= 1;
-    if (this.#left === 0) this.#flush();
-    else if (!this.#armed) {
-      this.#armed = true;
+    this.#pendingReplyCount -= 1;
+    if (this.#pendingReplyCount === 0) this.#flush();
+    else if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true;
       this.clock.defer(() => {
-        this.#armed = false;
+        this.#isFlushScheduled = false;
         this.#flush();
       });
     }
   }
 
   #flush(): void {
-    this.#uniform('accepted', this.#accepted);
-    this.#uniform('same', this.#same);
+    this.#sendUniformReply('accepted', this.#acceptedIndexes);
+    this.#sendUniformReply('same', this.#sameBallotIndexes);
     const others = this.#others;
-    this.#accepted = [];
-    this.#same = [];
+    this.#acceptedIndexes = [];
+    this.#sameBallotIndexes = [];
     this.#others = [];
     for (const bulk of [false, true])
       this.#sendDistinct(
@@ -59,7 +59,7 @@ export class ReplyBatcher implements ReplySink {
       );
   }
 
-  #uniform(reply: 'accepted' | 'same', indexes: readonly number[]): void {
+  #sendUniformReply(reply: 'accepted' | 'same', indexes: readonly number[]): void {
     if (indexes.length === 0) return;
     const all = indexes.length === this.size;
     this.respond({ kind: 'uniform', to: this.to, bulk: false, indexes: all ? null : indexes, reply });

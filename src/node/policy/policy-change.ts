@@ -20,7 +20,7 @@ interface PolicyHolder {
   settle(): void;
 }
 
-type Report = (step: PolicyStep) => void;
+type ProgressListener = (step: PolicyStep) => void;
 
 /** How often to poll the nodes that have not finished a policy change. */
 export const POLICY_POLL_MS = 200;
@@ -29,19 +29,22 @@ export class PolicyChange {
   readonly #deps: PolicyChangeDeps;
   readonly #manager: PolicyHolder;
   readonly #epoch: number;
-  readonly #reports: Report[];
+  readonly #progressListeners: ProgressListener[];
   /** Peers that have acknowledged the latest announcement of this policy change. */
-  #announced = new Set<string>();
-  readonly #asking = new Set<string>();
-  readonly #settled = new Map<string, { readonly permille: number; readonly done: boolean; readonly keys: number }>();
+  #confirmedPeers = new Set<string>();
+  readonly #peersBeingNotified = new Set<string>();
+  readonly #barrierProgressByNode = new Map<
+    string,
+    { readonly permille: number; readonly done: boolean; readonly keys: number }
+  >();
   #timer: Timer | undefined;
   isRunning = true;
 
-  constructor(deps: PolicyChangeDeps, manager: PolicyHolder, report: Report) {
+  constructor(deps: PolicyChangeDeps, manager: PolicyHolder, report: ProgressListener) {
     this.#deps = deps;
     this.#manager = manager;
     this.#epoch = manager.policyState.epoch;
-    this.#reports = [report];
+    this.#progressListeners = [report];
   }
 
   /** Announces the change once it is durable locally, so that a crash cannot lose a change that peers have seen. */
@@ -52,15 +55,15 @@ export class PolicyChange {
   }
 
   /** Adds a progress listener. */
-  follow(report: Report): void {
-    this.#reports.push(report);
+  follow(report: ProgressListener): void {
+    this.#progressListeners.push(report);
     report(this.#progress());
   }
 
   readonly #step = (): void => {
     this.#timer?.cancel();
     if (!this.isRunning || this.#endIfSuperseded()) return;
-    const awaited = this.#awaited();
+    const awaited = this.#unconfirmedPeers();
     if (awaited.length > 0) this.#announce(awaited);
     else if (!this.#manager.policyState.settled) this.#settle();
     else {
@@ -77,16 +80,16 @@ export class PolicyChange {
    * Returns the peers that must still acknowledge the new policy. A stronger policy needs every peer before it takes
    * effect. Once a policy is in effect, unreachable peers are skipped, because they receive it when they reconnect.
    */
-  #awaited(): string[] {
+  #unconfirmedPeers(): string[] {
     const { context, ring } = this.#deps;
     const peers = ring.othersThan(context.self.node);
-    const unheard = peers.filter((peer) => !this.#announced.has(peer));
+    const unheard = peers.filter((peer) => !this.#confirmedPeers.has(peer));
     return this.#manager.policyState.settled ? unheard.filter((peer) => context.links.reachable(peer)) : unheard;
   }
 
   /** A peer that has passed the barrier has the policy, even if it missed the last announcement. */
   #hasAdopted(peer: string): boolean {
-    return this.#announced.has(peer) || this.#settled.has(peer);
+    return this.#confirmedPeers.has(peer) || this.#barrierProgressByNode.has(peer);
   }
 
   /** Ends this change, and returns true, if a concurrent change with a higher epoch has replaced it. */
@@ -100,15 +103,15 @@ export class PolicyChange {
 
   #announce(awaited: readonly string[]): void {
     const { policyState } = this.#manager;
-    for (const peer of awaited.filter((one) => !this.#asking.has(one))) {
-      this.#asking.add(peer);
+    for (const peer of awaited.filter((one) => !this.#peersBeingNotified.has(one))) {
+      this.#peersBeingNotified.add(peer);
       requestFromPeer(this.#deps.context, peer, { kind: 'policy', policyState }, 'policy', (reply) => {
-        this.#asking.delete(peer);
+        this.#peersBeingNotified.delete(peer);
         if (reply === undefined) return;
         const theirs = reply.policyState;
         if (theirs.epoch !== this.#epoch) this.#manager.adopt(theirs);
-        else if (theirs.settled === this.#manager.policyState.settled) this.#announced.add(peer);
-        if (this.#awaited().length === 0) this.#step();
+        else if (theirs.settled === this.#manager.policyState.settled) this.#confirmedPeers.add(peer);
+        if (this.#unconfirmedPeers().length === 0) this.#step();
       });
     }
   }
@@ -117,7 +120,7 @@ export class PolicyChange {
     const { context, ring } = this.#deps;
     const peers = ring.othersThan(context.self.node);
     this.#record(context.self.node, this.#manager.barrier(this.#epoch));
-    for (const peer of peers.filter((one) => this.#settled.get(one)?.done !== true)) {
+    for (const peer of peers.filter((one) => this.#barrierProgressByNode.get(one)?.done !== true)) {
       requestFromPeer(context, peer, { kind: 'barrier', epoch: this.#epoch }, 'barrier', (reply) => {
         if (reply !== undefined) this.#record(peer, reply);
       });
@@ -127,11 +130,11 @@ export class PolicyChange {
   #record(node: string, reply: RepairReply): void {
     const { policyState } = this.#manager;
     if (!this.isRunning || policyState.epoch !== this.#epoch || policyState.settled || reply.kind !== 'barrier') return;
-    this.#settled.set(node, reply);
-    const done = [...this.#settled.values()].filter((one) => one.done).length;
+    this.#barrierProgressByNode.set(node, reply);
+    const done = [...this.#barrierProgressByNode.values()].filter((one) => one.done).length;
     if (done <= this.#deps.ring.othersThan(this.#deps.context.self.node).length) return;
     this.#manager.settle();
-    this.#announced = new Set();
+    this.#confirmedPeers = new Set();
     this.start();
   }
 
@@ -142,16 +145,18 @@ export class PolicyChange {
   }
 
   #notify(step: PolicyStep): void {
-    for (const report of this.#reports) report(step);
+    for (const report of this.#progressListeners) report(step);
   }
 
   #progress(): PolicyStep {
     const { context, ring } = this.#deps;
     const peers = ring.othersThan(context.self.node);
     const { policy, epoch } = this.#manager.policyState;
-    const awaited = this.#awaited();
-    const unsettled = [context.self.node, ...peers].filter((node) => this.#settled.get(node)?.done !== true);
-    const states = [...this.#settled.values()];
+    const awaited = this.#unconfirmedPeers();
+    const unsettled = [context.self.node, ...peers].filter(
+      (node) => this.#barrierProgressByNode.get(node)?.done !== true,
+    );
+    const states = [...this.#barrierProgressByNode.values()];
     return {
       phase: awaited.length > 0 ? 'announcing' : 'settling',
       policy,

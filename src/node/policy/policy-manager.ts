@@ -42,7 +42,7 @@ export class PolicyManager {
   readonly #deps: PolicyManagerDeps;
   #state: PolicyState;
   /** When an epoch mismatch last triggered a policy exchange with each peer. */
-  readonly #metAtMs = new Map<string, number>();
+  readonly #lastExchangeAtMs = new Map<string, number>();
   #barrier: Barrier | undefined;
   #change: PolicyChange | undefined;
   #timer: Timer | undefined;
@@ -80,7 +80,7 @@ export class PolicyManager {
   get settlingProgress(): number {
     if (this.#state.settled) return 1;
     const barrier = this.#barrier;
-    return barrier?.epoch === this.#state.epoch ? this.#permille(barrier) / 1_000 : 0;
+    return barrier?.epoch === this.#state.epoch ? this.#progressPermille(barrier) / 1_000 : 0;
   }
 
   /** Adopts a peer's policy state if it is newer. `answer` receives the local state once that is durable. */
@@ -97,8 +97,8 @@ export class PolicyManager {
   /** Starts a rate-limited policy exchange with a peer whose frame had a different epoch. */
   onEpochMismatch(peer: string): void {
     const nowMs = this.#deps.context.clock.monotonicMs();
-    if (nowMs - (this.#metAtMs.get(peer) ?? -Infinity) < POLICY_POLL_MS) return;
-    this.#metAtMs.set(peer, nowMs);
+    if (nowMs - (this.#lastExchangeAtMs.get(peer) ?? -Infinity) < POLICY_POLL_MS) return;
+    this.#lastExchangeAtMs.set(peer, nowMs);
     this.exchange(peer);
   }
 
@@ -116,7 +116,7 @@ export class PolicyManager {
     const isResumed = policy === this.#state.policy;
     const unreachable = peers.filter((peer) => !context.links.reachable(peer));
     if (isResumed && this.#state.settled) {
-      report({ ...this.#ended('done'), waitingFor: unreachable });
+      report({ ...this.#buildFinalReport('done'), waitingFor: unreachable });
       return;
     }
     if (isResumed && this.#change?.isRunning === true) {
@@ -125,11 +125,15 @@ export class PolicyManager {
     }
     if (ring.isMoving) {
       const reason = 'a rebalance is in progress. Retry when it has finished (see npx fulcrum members)';
-      return report({ ...this.#ended('refused'), reason });
+      return report({ ...this.#buildFinalReport('refused'), reason });
     }
     const hasBarrier = isResumed || needsBarrier(this.#state, policy);
     if (hasBarrier && unreachable.length > 0) {
-      report({ ...this.#ended('refused'), waitingFor: unreachable, reason: needsAll(policy, unreachable) });
+      report({
+        ...this.#buildFinalReport('refused'),
+        waitingFor: unreachable,
+        reason: needsAllNodesMessage(policy, unreachable),
+      });
       return;
     }
     const epoch = isResumed ? this.#state.epoch : epochAfter(this.#state.epoch, context.self.node, peers);
@@ -150,7 +154,7 @@ export class PolicyManager {
       };
     if (this.#barrier?.epoch !== epoch) this.#beginBarrier(epoch);
     const barrier = this.#barrier!;
-    return { kind: 'barrier', done: barrier.done, permille: this.#permille(barrier), keys: barrier.keys };
+    return { kind: 'barrier', done: barrier.done, permille: this.#progressPermille(barrier), keys: barrier.keys };
   }
 
   /** Puts the stronger policy's guarantees into effect. Called after all nodes have repaired their differing keys. */
@@ -158,7 +162,7 @@ export class PolicyManager {
     this.#adopt({ ...this.#state, settled: true });
   }
 
-  #permille({ done, waiting, current }: Barrier): number {
+  #progressPermille({ done, waiting, current }: Barrier): number {
     const { length } = this.#peers;
     const passed = length - waiting.length - (current === undefined ? 0 : 1 - current.progress);
     return done || length === 0 ? 1_000 : Math.floor((passed / length) * 999);
@@ -224,14 +228,14 @@ export class PolicyManager {
     });
   }
 
-  #ended(phase: 'done' | 'refused'): PolicyStep {
+  #buildFinalReport(phase: 'done' | 'refused'): PolicyStep {
     const { policy, epoch } = this.#state;
     const settledShare = phase === 'done' ? 1 : 0;
     return { phase, policy, policyEpoch: epoch, waitingFor: [], settledShare, keys: 0, reason: '' };
   }
 }
 
-function needsAll(policy: Policy, unreachable: readonly string[]): string {
+function needsAllNodesMessage(policy: Policy, unreachable: readonly string[]): string {
   const who = unreachable.join(', ');
   return `changing to the stronger policy ${policy} needs every node, and ${who} cannot be reached. Nothing was changed. Restart the missing nodes or wait for the network to recover`;
 }

@@ -6,7 +6,7 @@ import type { Reply } from '../../core/requests/request.js';
 import { RESERVATION_MS } from '../../core/requests/reservation.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import type { CommittedWrite } from './read-from-write.js';
+import type { CommittedWrite } from './answer-read-from-write.js';
 import { WriteObservers } from './write-observers.js';
 
 /** Reads per reservation. The holder can still lose to writes that other clients prepared before it reserved the key. */
@@ -17,10 +17,10 @@ const KEYS_MAX = 10_000;
 const WAIT_SHARE = 0.85;
 
 /** Starts a read. `after` is the write that ended the previous reservation, if one did. */
-type Read = (after?: CommittedWrite) => void;
+type StartRead = (after?: CommittedWrite) => void;
 
 interface Waiter {
-  readonly read: Read;
+  readonly read: StartRead;
   readonly timer: Timer;
 }
 
@@ -41,7 +41,7 @@ export class KeyReservations {
   }
 
   /** Performs the reservation action of a read, and calls `read` when the read may start. */
-  admit(pending: PendingRequest, read: Read): void {
+  admit(pending: PendingRequest, read: StartRead): void {
     const { key, request } = pending;
     const { client, action } = request.reservation!;
     if (action === 'observe') return this.#observers.add(pending, read);
@@ -69,7 +69,7 @@ export class KeyReservations {
     for (const key of [...this.#keys.keys()]) this.#drop(key);
   }
 
-  #acquire(key: string, client: string, waitMs: number, read: Read): void {
+  #acquire(key: string, client: string, waitMs: number, read: StartRead): void {
     const reserved = this.#keys.get(key);
     if (reserved === undefined) {
       if (this.#keys.size < KEYS_MAX) this.#grant(key, client, 1, new Map());

@@ -18,7 +18,7 @@ import type { Layout } from '../../core/members/rebalance-plan.js';
 import type { LocalCopy } from '../../ports/inspect.js';
 
 /** For load shedding, all requests that list conflicts count as one connection with this name. */
-const OPERATORS = 'operators';
+const OPERATOR_CONNECTION_ID = 'operators';
 
 interface ListDeps {
   readonly self: Pick<Ballot, 'node' | 'incarnation'>;
@@ -94,10 +94,10 @@ export function listLocalConflicts(
   list: AdminService['conflicts'],
   ...[after, limit, done]: Parameters<AdminService['conflicts']>
 ): void {
-  const full = admission.take(LISTED_BYTES_MAX, OPERATORS);
+  const full = admission.take(LISTED_BYTES_MAX, OPERATOR_CONNECTION_ID);
   if (full !== undefined) return done(new FulcrumError(refusals.overloaded(full).error), [], undefined);
   list(after, limit, (...page) => {
-    admission.release(LISTED_BYTES_MAX, OPERATORS);
+    admission.release(LISTED_BYTES_MAX, OPERATOR_CONNECTION_ID);
     done(...page);
   });
 }

@@ -8,7 +8,7 @@ import { sizeOf, type GetRequest, type ValueReply } from '../../core/requests/re
 import type { Caller } from '../../ports/kv.js';
 import type { Admission } from '../admission/load-shedding.js';
 import { refusalOf, type NodeClock } from '../requests/request-check.js';
-import { unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 
 /** The node's clock and request statistics. */
@@ -44,7 +44,7 @@ export class LocalReadFastPath {
     if (refusalOf(request, 'client', node) !== undefined) return undefined;
     if (!admission.hasCapacityFor(sizeOf(request), caller?.connection)) return undefined;
     const replicas = context.ring.replicasOf(request.key);
-    if (!replicas.includes(context.self.node) || unreachableOf(context, replicas) !== 0) return undefined;
+    if (!replicas.includes(context.self.node) || unreachableMaskOf(context, replicas) !== 0) return undefined;
     if (context.space.isBypassed(request.key)) return undefined;
     const record = context.replica.cachedDurable(request);
     if (record === undefined) return undefined;

@@ -3,7 +3,7 @@
  * (docs/protocol.md rule 9). After a mismatch, the read is retried individually on all replicas. If a replica is slow,
  * a second batch goes to all replicas, because individual retries would add the most work just when load is highest.
  */
-import { LARGE_VALUE_BYTES, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { LARGE_VALUE_BYTES, READ_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import { countBits } from '../../core/level.js';
 import type { ReadMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -11,13 +11,13 @@ import type { ReceiptShape } from '../../core/receipt.js';
 import type { GetRequest, ValueReply } from '../../core/requests/request.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { ReadCall } from './read-call.js';
-import { bitOf, RequestBatch, type Row } from '../requests/request-batch.js';
+import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
 import { serverMicros, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 import { nearestFirst, quorumDistanceMs } from '../requests/replica-distance.js';
 
-interface ReadRow extends Row<GetRequest> {
+interface BatchedRead extends BatchedRequest<GetRequest> {
   /** The local durable record. */
   readonly record: ReplicaRecord;
 }
@@ -25,8 +25,8 @@ interface ReadRow extends Row<GetRequest> {
 /** Multiplies the timeout when slow reads are retried on all replicas, because no other replica is left to try. */
 const SECOND_BATCH_TIMEOUT_FACTOR = 5;
 
-export class ReadBatch extends RequestBatch<ReadRow> {
-  #second: ReadBatch | undefined;
+export class ReadBatch extends RequestBatch<BatchedRead> {
+  #retryBatch: ReadBatch | undefined;
 
   constructor(
     context: CoordinatorContext,
@@ -52,23 +52,23 @@ export class ReadBatch extends RequestBatch<ReadRow> {
 
   protected override get attemptTimeoutMs(): number {
     const distanceMs = quorumDistanceMs(this.context, this.rows[0]!.pending.replicas, this.plan.required);
-    return distanceMs + READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
+    return distanceMs + READ_FAN_OUT_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
   }
 
-  protected override slow(row: ReadRow): void {
+  protected override slow(row: BatchedRead): void {
     const { pending } = row;
     if (this.asksAll || !this.context.ring.isAt(pending.key, pending.replicas)) return this.fallBack(row);
-    if (this.#second?.isOpen !== true) this.#second = new ReadBatch(this.context, this.plan, true);
+    if (this.#retryBatch?.isOpen !== true) this.#retryBatch = new ReadBatch(this.context, this.plan, true);
     this.leave(row);
-    if (!this.#second.take(pending)) this.runIndividually(row);
+    if (!this.#retryBatch.take(pending)) this.runIndividually(row);
   }
 
   /**
    * Handles a replica whose record differs from the local one. Gives up on the other replicas too, so that the read is
    * retried immediately instead of waiting for them.
    */
-  protected override except(row: ReadRow): void {
-    row.lost = othersOf(row);
+  protected override except(row: BatchedRead): void {
+    row.lost = unconfirmedReplicaMask(row);
   }
 
   /**
@@ -80,21 +80,21 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     const replicaSets = new Set<readonly string[]>();
     for (const row of this.rows) {
       replicaSets.add(row.pending.replicas);
-      row.holding = bitOf(row, self.node);
-      row.lost = othersOf(row);
+      row.holding = replicaBitOf(row, self.node);
+      row.lost = unconfirmedReplicaMask(row);
     }
     const replicas = new Set([...replicaSets].flat());
     const others = ring
       .othersThan(self.node)
       .filter((id) => replicas.has(id) && links.reachable(id) && links.canSend(id));
     const first = Math.floor(random.unit() * others.length);
-    const asked = new Map<string, ReadRow[]>();
+    const asked = new Map<string, BatchedRead[]>();
     // Start at a random peer, so that ties spread the load.
     for (let left = nearestFirst(this.context, [...others.slice(first), ...others.slice(0, first)]); ;) {
-      const warm = this.#mostUseful(left.filter((id) => !links.isCold(id)));
-      const [peer, rows] = warm[1].length > 0 ? warm : this.#mostUseful(left.filter((id) => links.isCold(id)));
+      const warm = this.#pickBestPeer(left.filter((id) => !links.isCold(id)));
+      const [peer, rows] = warm[1].length > 0 ? warm : this.#pickBestPeer(left.filter((id) => links.isCold(id)));
       if (rows.length === 0) break;
-      for (const row of rows) row.lost &= ~bitOf(row, peer);
+      for (const row of rows) row.lost &= ~replicaBitOf(row, peer);
       asked.set(peer, rows);
       left = left.filter((other) => other !== peer);
     }
@@ -109,40 +109,40 @@ export class ReadBatch extends RequestBatch<ReadRow> {
   }
 
   /** Returns the peer that can serve the most reads that still need another replica, together with those reads. */
-  #mostUseful(peers: readonly string[]): [peer: string, rows: ReadRow[]] {
+  #pickBestPeer(peers: readonly string[]): [peer: string, rows: BatchedRead[]] {
     const unsatisfied = this.rows.filter((row) => this.#mayAsk(row));
-    let max: [string, ReadRow[]] = ['', []];
+    let max: [string, BatchedRead[]] = ['', []];
     for (const peer of peers) {
       if (max[1].length === unsatisfied.length) break;
-      const rows = unsatisfied.filter((row) => bitOf(row, peer) !== 0);
+      const rows = unsatisfied.filter((row) => replicaBitOf(row, peer) !== 0);
       if (rows.length > max[1].length) max = [peer, rows];
     }
     return max;
   }
 
-  #mayAsk({ pending, lost }: ReadRow): boolean {
+  #mayAsk({ pending, lost }: BatchedRead): boolean {
     return this.asksAll || pending.replicas.length - countBits(lost) < this.plan.required;
   }
 
-  protected reply(row: ReadRow): ValueReply {
+  protected reply(row: BatchedRead): ValueReply {
     const { pending, record } = row;
     const { accepted, state } = record;
     const took = serverMicros(this.context.clock, pending.startedMs);
     return valueReply(pending.request, { accepted, state, expired: false }, this.receipt(row), took);
   }
 
-  protected receiptOf({ pending, record, holding }: ReadRow): ReceiptShape {
+  protected receiptOf({ pending, record, holding }: BatchedRead): ReceiptShape {
     const read = { state: record.state, expired: false, holding, answered: holding, rounds: 1 };
     return readReceipt(this.context.shapes, pending, this.plan, read);
   }
 
   /** Retries the read on all replicas, because the first ones disagreed or were slow. */
-  protected runIndividually({ pending }: ReadRow): void {
+  protected runIndividually({ pending }: BatchedRead): void {
     new ReadCall(this.context, pending, this.plan).start(Infinity);
   }
 }
 
 /** Returns the bitmask of replicas that have not confirmed having the same record as this node. */
-function othersOf({ pending, holding }: ReadRow): number {
+function unconfirmedReplicaMask({ pending, holding }: BatchedRead): number {
   return (1 << pending.replicas.length) - 1 - holding;
 }

@@ -1,8 +1,8 @@
 /** Coordinates one read from several replicas, including read repair (docs/protocol.md rules 9, 10 and 12). */
 import { isDamaged } from '../../core/register/damaged-record.js';
-import { isNone, type Ballot } from '../../core/register/ballot.js';
-import { LARGE_VALUE_BYTES, READ_REPAIR_WAIT_MS, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
-import { countBits, majority, replicasIn } from '../../core/level.js';
+import { isNoBallot, type Ballot } from '../../core/register/ballot.js';
+import { LARGE_VALUE_BYTES, READ_REPAIR_WAIT_MS, READ_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
+import { countBits, majority, replicasInMask } from '../../core/level.js';
 import { QuorumRead, type ReadResult, type ReadStep } from '../../core/register/quorum-read.js';
 import { makeOperation, type Operation } from '../../core/register/operation.js';
 import type { Proposer } from '../../core/register/proposer.js';
@@ -15,10 +15,10 @@ import { SlowPath } from '../requests/slow-path.js';
 import {
   sendToReplicas,
   reachesMajority,
-  repairAccept,
+  buildRepairAccept,
   serverMicros,
-  unreachableOf,
-  type Ticking,
+  unreachableMaskOf,
+  type TickListener,
   type CoordinatorContext,
 } from '../requests/coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
@@ -26,13 +26,13 @@ import { valueReply } from '../../core/requests/value-reply.js';
 import { nearestFirst, quorumDistanceMs } from '../requests/replica-distance.js';
 import { sameIntent, type Intent } from '../../core/register/intent.js';
 import { slotKey } from '../../core/transaction/slot.js';
-import { BLOCKED } from '../../core/transaction/transaction-replies.js';
+import { BLOCKED_REPLY } from '../../core/transaction/transaction-replies.js';
 import { readLocally } from './local-read.js';
 
-const READING = 1;
-const REPAIRING = 2;
+const READ_TOKEN = 1;
+const REPAIR_TOKEN = 2;
 
-export class ReadCall implements ReplySink, Ticking {
+export class ReadCall implements ReplySink, TickListener {
   readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest<GetRequest>;
   readonly #plan: ReadPlan;
@@ -42,8 +42,8 @@ export class ReadCall implements ReplySink, Ticking {
   /** An expired state that the first round chose, and that a second round replaces with a tombstone. */
   #chosenExpired: State | undefined;
   #mayRetry = false;
-  #isWaiting = false;
-  #spreadAtMs = Infinity;
+  #isWaitingForIntent = false;
+  #askAllReplicasAtMs = Infinity;
   #prepareAtMs = Infinity;
 
   /** @param awaited - the intent in this request's first result, if the request has waited for one */
@@ -78,9 +78,9 @@ export class ReadCall implements ReplySink, Ticking {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired' || this.#pending.isAnswered) return;
-    if (this.#isWaiting) return;
+    if (this.#isWaitingForIntent) return;
     if (reply.kind === 'refused' && reply.code !== 'OVERLOADED') this.#mayRetry = true;
-    if ((token === REPAIRING) === this.#read.repairing) this.#perform(this.#read.onReply(from, reply));
+    if ((token === REPAIR_TOKEN) === this.#read.repairing) this.#perform(this.#read.onReply(from, reply));
   }
 
   tick(nowMs: number): void {
@@ -88,7 +88,7 @@ export class ReadCall implements ReplySink, Ticking {
       this.#end(refusals.timeout('not enough replicas answered the read'));
       return;
     }
-    if (nowMs >= this.#spreadAtMs && !this.#read.repairing) this.#ask(Infinity);
+    if (nowMs >= this.#askAllReplicasAtMs && !this.#read.repairing) this.#ask(Infinity);
     if (nowMs >= this.#prepareAtMs && this.#round === undefined) this.#perform(this.#read.onRepairLate());
   }
 
@@ -102,12 +102,13 @@ export class ReadCall implements ReplySink, Ticking {
       .sort((a, b) => Number(links.reachable(b)) - Number(links.reachable(a)))
       .slice(0, count);
     this.#read.ask(targets);
-    this.#spreadAtMs = count === Infinity ? Infinity : clock.monotonicMs() + this.#distanceMs + READ_SPREAD_AFTER_MS;
-    links.request(targets, { kind: 'read', key: this.#pending.key, known: this.#read.known }, this, READING);
+    this.#askAllReplicasAtMs =
+      count === Infinity ? Infinity : clock.monotonicMs() + this.#quorumRoundTripMs + READ_FAN_OUT_AFTER_MS;
+    links.request(targets, { kind: 'read', key: this.#pending.key, known: this.#read.known }, this, READ_TOKEN);
     if (targets.length < count) this.#giveUpOnUnreachable();
   }
 
-  get #distanceMs(): number {
+  get #quorumRoundTripMs(): number {
     return quorumDistanceMs(this.#context, this.#pending.replicas, this.#plan.required);
   }
 
@@ -138,14 +139,20 @@ export class ReadCall implements ReplySink, Ticking {
         // If a replica rejected the read because the policy or membership is changing, switch to a consensus round,
         // which retries until the replicas have the same configuration. The round also replaces a damaged record.
         if (this.#mayRetry) this.#settle();
-        else this.#end(this.#unavailable());
+        else this.#end(this.#unavailableError());
     }
   }
 
   #repair(ballot: Ballot, state: State): void {
-    this.#prepareAtMs = this.#context.clock.monotonicMs() + this.#distanceMs + READ_REPAIR_WAIT_MS;
+    this.#prepareAtMs = this.#context.clock.monotonicMs() + this.#quorumRoundTripMs + READ_REPAIR_WAIT_MS;
     const { key, replicas } = this.#pending;
-    sendToReplicas(this.#context, replicas, repairAccept(this.#context.clock, key, ballot, state), this, REPAIRING);
+    sendToReplicas(
+      this.#context,
+      replicas,
+      buildRepairAccept(this.#context.clock, key, ballot, state),
+      this,
+      REPAIR_TOKEN,
+    );
   }
 
   #settle(): void {
@@ -153,7 +160,7 @@ export class ReadCall implements ReplySink, Ticking {
     this.#prepareAtMs = Infinity;
     const { key, replicas, deadlineMs } = this.#pending;
     const waitForAll = this.#plan.required > majority(replicas.length);
-    const operations = (): Operation[] => this.#expiring();
+    const operations = (): Operation[] => this.#buildExpiryDeletes();
     this.#round = new SlowPath(this.#context, { key, replicas, operations, waitForAll, deadlineMs }, (proposer) => {
       this.#onSettled(proposer);
     });
@@ -161,7 +168,7 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   /** Returns a conditional delete if the value that was read has expired, and otherwise no operations. */
-  #expiring(): Operation[] {
+  #buildExpiryDeletes(): Operation[] {
     const state = this.#chosenExpired ?? this.#read.result.state;
     if (state === null || !this.#isExpired(state)) return [];
     const { clock, mint } = this.#context;
@@ -174,13 +181,13 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #onSettled(proposer: Proposer | undefined): void {
-    if (this.#pending.isAnswered || this.#isWaiting || proposer === undefined) return;
+    if (this.#pending.isAnswered || this.#isWaitingForIntent || proposer === undefined) return;
     if (proposer.failure === 'damaged') return this.#end(refusals.damagedKey());
     if (proposer.failure !== undefined) {
       const shortfall = this.#shortfall();
       this.#end(
         proposer.failure === 'unavailable'
-          ? this.#unavailable()
+          ? this.#unavailableError()
           : proposer.skew !== undefined
             ? refusals.clockSkew(this.#context.self.node, proposer.skew)
             : refusals.timeout('the replicas did not agree on a value', shortfall),
@@ -189,7 +196,7 @@ export class ReadCall implements ReplySink, Ticking {
     }
     const { state, ballot: accepted } = proposer.chosen;
     const { acceptedMask: holding, acknowledgedMask: answered } = proposer;
-    if (countBits(answered) < this.#plan.required) this.#end(this.#unavailable());
+    if (countBits(answered) < this.#plan.required) this.#end(this.#unavailableError());
     else if (this.#mustWait(state)) this.#wait(state.intent!, accepted);
     else if (this.#plan.consistent && this.#chosenExpired === undefined && this.#isExpired(state)) {
       // The round found another value than the read did, or the value expired during the round (rule 15).
@@ -197,7 +204,7 @@ export class ReadCall implements ReplySink, Ticking {
       this.#round = undefined;
       this.#settle();
     } else {
-      const read = { accepted, state: isNone(accepted) ? null : state, holding, answered };
+      const read = { accepted, state: isNoBallot(accepted) ? null : state, holding, answered };
       this.#answer(read, this.#read.rounds + proposer.rounds);
     }
   }
@@ -223,15 +230,15 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #wait(intent: Intent, seenAt: Ballot): void {
-    if (this.#isWaiting) return;
+    if (this.#isWaitingForIntent) return;
     const context = this.#context;
     const pending = this.#pending;
     const { key, startedMs, deadlineMs } = pending;
-    this.#isWaiting = true;
+    this.#isWaitingForIntent = true;
     this.#round?.stop();
     context.calls.ends(this);
     const { validation, allowStale } = pending.request;
-    if (validation === 'no-wait') return context.clock.defer(() => pending.answer(BLOCKED));
+    if (validation === 'no-wait') return context.clock.defer(() => pending.answer(BLOCKED_REPLY));
     const mayBeStale = validation === undefined && (context.shapes.mayDegrade || allowStale);
     if (mayBeStale && !reachesMajority(context, context.ring.replicasOf(slotKey(intent.attempt.slot))))
       return readLocally(context, pending);
@@ -265,13 +272,16 @@ export class ReadCall implements ReplySink, Ticking {
 
   #end(reply: Reply): void {
     this.#pending.answer(reply);
-    this.#spreadAtMs = Infinity;
+    this.#askAllReplicasAtMs = Infinity;
     this.#round?.stop();
     this.#context.calls.ends(this);
   }
 
-  /** A full replica refuses a value that a majority can hold without it (rule 29b), so a read at ALL cannot repair it. */
-  #unavailable(): Reply {
+  /**
+   * Builds the error for a read with too few replicas, and names full disks if they are the cause. A full replica
+   * refuses a value that a majority can hold without it (rule 29b), so a read at ALL cannot repair that replica.
+   */
+  #unavailableError(): Reply {
     const shortfall = this.#shortfall();
     const { replicas } = this.#pending;
     const full = replicas.filter((id) => this.#context.space.isFullAt(id));
@@ -280,9 +290,9 @@ export class ReadCall implements ReplySink, Ticking {
     return needsFull ? refusals.readNeedsSpace(shortfall, full) : refusals.unavailable(shortfall);
   }
 
-  #shortfall(): refusals.Shortfall {
+  #shortfall(): refusals.ReplicaShortfall {
     const { replicas, level } = this.#pending;
-    const missing = replicasIn(replicas, unreachableOf(this.#context, replicas));
+    const missing = replicasInMask(replicas, unreachableMaskOf(this.#context, replicas));
     return { level, required: this.#plan.required, received: replicas.length - missing.length, missing };
   }
 }

@@ -1,7 +1,7 @@
 /** Builds a read's receipt, which tells the client what consistency guarantee the read achieved. */
 import type { State } from '../../core/register/state.js';
 import { countBits, majority } from '../../core/level.js';
-import type { Guarantee, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
+import type { Guarantee, ReceiptShape, ReceiptShapeCache } from '../../core/receipt.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 export interface ReadPlan {
@@ -26,7 +26,12 @@ interface Read {
   readonly rounds: number;
 }
 
-export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan: ReadPlan, read: Read): ReceiptShape {
+export function readReceipt(
+  shapes: ReceiptShapeCache,
+  pending: PendingRequest,
+  plan: ReadPlan,
+  read: Read,
+): ReceiptShape {
   const { state, expired, holding, answered, rounds } = read;
   const { request } = pending;
   return pending.receipt(shapes, {

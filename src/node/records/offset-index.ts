@@ -28,7 +28,7 @@ export class OffsetIndex {
   /** Adds the offset of a key that is not in the table. Returns false if the probe limit is reached. */
   add(hash: number, offset: number): boolean {
     if (this.#count * 4 >= this.#words.length) this.#grow();
-    if (!enter(this.#words, hash, offset, PROBES_MAX)) return false;
+    if (!insertEntry(this.#words, hash, offset, PROBES_MAX)) return false;
     this.#count += 1;
     return true;
   }
@@ -53,11 +53,11 @@ export class OffsetIndex {
     const before = this.#words;
     this.#words = new Int32Array(before.length * 2);
     for (let at = 0; at < before.length; at += 2)
-      if (before[at + 1] !== 0) enter(this.#words, before[at]!, before[at + 1]! - 1, before.length);
+      if (before[at + 1] !== 0) insertEntry(this.#words, before[at]!, before[at + 1]! - 1, before.length);
   }
 }
 
-function enter(words: Int32Array, hash: number, offset: number, stepsMax: number): boolean {
+function insertEntry(words: Int32Array, hash: number, offset: number, stepsMax: number): boolean {
   for (let step = 0; step < stepsMax; step += 1) {
     const at = ((hash + step) << 1) & (words.length - 1);
     if (words[at + 1] !== 0) continue;

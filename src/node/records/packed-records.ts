@@ -12,12 +12,12 @@ import type { ReplicaRecord } from '../../core/register/register.js';
 import type { RecordReadMode, RecordCodec } from '../../ports/codecs.js';
 import { OffsetIndex } from './offset-index.js';
 
-const SIZE = 2;
-const HASH = 3;
-const KEY_LENGTH = 4;
+const ENTRY_SIZE_FIELD = 2;
+const KEY_HASH_FIELD = 3;
+const KEY_LENGTH_FIELD = 4;
 /** A record length of 0 marks a free entry (a hole). */
-const RECORD_LENGTH = 5;
-const HEAD_WORDS = 6;
+const RECORD_LENGTH_FIELD = 5;
+const HEADER_WORDS = 6;
 
 /** Entries are padded to 64-byte CPU cache lines, which also lets most records grow. Offsets are counted in lines. */
 const LINE_WORDS = 16;
@@ -43,7 +43,7 @@ export class PackedRecords {
   readonly #blocks: Block[] = [];
   readonly #blockLines: number;
   readonly #ringLines: number;
-  readonly #index = new OffsetIndex((offset, key) => this.#isAt(offset, key));
+  readonly #index = new OffsetIndex((offset, key) => this.#hasKeyAt(offset, key));
   /**
    * Ring buffer positions, in 64-byte lines: `#head` is where the next entry goes and `#tail` is the oldest entry. Both
    * only grow, and are taken modulo the buffer size.
@@ -88,22 +88,22 @@ export class PackedRecords {
   }
 
   keyAt(offset: number): string {
-    const from = (wordAt(offset) + HEAD_WORDS) * 2;
-    const units = this.#blockOf(offset).units.subarray(from, from + this.#word(offset, KEY_LENGTH));
+    const from = (wordAt(offset) + HEADER_WORDS) * 2;
+    const units = this.#blockOf(offset).units.subarray(from, from + this.#readHeaderField(offset, KEY_LENGTH_FIELD));
     return Reflect.apply(String.fromCharCode, undefined, units) as string;
   }
 
   recordAt(offset: number, reading: RecordReadMode): ReplicaRecord {
     const { words, bytes } = this.#blockOf(offset);
     const at = wordAt(offset);
-    const from = recordStart(at, words[at + KEY_LENGTH]!);
-    return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH]!, reading);
+    const from = recordStart(at, words[at + KEY_LENGTH_FIELD]!);
+    return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH_FIELD]!, reading);
   }
 
   acceptedAt(offset: number): Ballot {
     return this.codec.readAccepted(
       this.#blockOf(offset).bytes,
-      recordStart(wordAt(offset), this.#word(offset, KEY_LENGTH)),
+      recordStart(wordAt(offset), this.#readHeaderField(offset, KEY_LENGTH_FIELD)),
     );
   }
 
@@ -116,30 +116,34 @@ export class PackedRecords {
     const length = this.codec.sizeOf(record);
     const lines = Math.ceil((recordStart(0, key.length) + length) / LINE_BYTES);
     let offset = this.offsetOf(key);
-    if (offset < 0 || this.#word(offset, SIZE) < lines) {
-      if (offset >= 0) this.#vacate(offset);
+    if (offset < 0 || this.#readHeaderField(offset, ENTRY_SIZE_FIELD) < lines) {
+      if (offset >= 0) this.#freeEntry(offset);
       offset = this.#lastOffset = this.#add(key, this.#lastHash, lines);
       if (offset < 0) return false;
     }
     const { numbers, words, bytes } = this.#blockOf(offset);
     const at = wordAt(offset);
     numbers[at / 2] = commit;
-    words[at + RECORD_LENGTH] = length;
+    words[at + RECORD_LENGTH_FIELD] = length;
     this.codec.write(record, bytes, recordStart(at, key.length));
     return true;
   }
 
   delete(key: string): void {
     const offset = this.offsetOf(key);
-    if (offset >= 0) this.#vacate(offset);
+    if (offset >= 0) this.#freeEntry(offset);
     this.#lastOffset = -1;
   }
 
   /** Yields all keys. The buffer must not be modified during the iteration. */
   *keys(): Generator<string> {
-    for (let line = this.#tail; line < this.#head; line += this.#word(line % this.#ringLines, SIZE)) {
+    for (
+      let line = this.#tail;
+      line < this.#head;
+      line += this.#readHeaderField(line % this.#ringLines, ENTRY_SIZE_FIELD)
+    ) {
       const offset = line % this.#ringLines;
-      if (this.#word(offset, RECORD_LENGTH) > 0) yield this.keyAt(offset);
+      if (this.#readHeaderField(offset, RECORD_LENGTH_FIELD) > 0) yield this.keyAt(offset);
     }
   }
 
@@ -147,40 +151,40 @@ export class PackedRecords {
     return this.#blocks[Math.floor(offset / BLOCK_LINES)]!;
   }
 
-  #word(offset: number, field: number): number {
+  #readHeaderField(offset: number, field: number): number {
     return this.#blockOf(offset).words[wordAt(offset) + field]!;
   }
 
-  #isAt(offset: number, key: string): boolean {
+  #hasKeyAt(offset: number, key: string): boolean {
     const { words, units } = this.#blockOf(offset);
     const at = wordAt(offset);
-    if (words[at + KEY_LENGTH] !== key.length) return false;
-    const from = (at + HEAD_WORDS) * 2;
+    if (words[at + KEY_LENGTH_FIELD] !== key.length) return false;
+    const from = (at + HEADER_WORDS) * 2;
     for (let i = 0; i < key.length; i += 1) if (units[from + i] !== key.charCodeAt(i)) return false;
     return true;
   }
 
   /** Allocates an entry for the key. Returns its offset, or -1 on failure. */
   #add(key: string, hash: number, lines: number): number {
-    const offset = this.#hole(lines) ?? this.#atHead(lines);
+    const offset = this.#takeFreeEntry(lines) ?? this.#allocateAtHead(lines);
     if (offset < 0 || !this.#index.add(hash, offset)) return -1;
     const { words, units } = this.#blockOf(offset);
     const at = wordAt(offset);
-    words[at + HASH] = hash;
-    words[at + KEY_LENGTH] = key.length;
-    for (let i = 0; i < key.length; i += 1) units[(at + HEAD_WORDS) * 2 + i] = key.charCodeAt(i);
+    words[at + KEY_HASH_FIELD] = hash;
+    words[at + KEY_LENGTH_FIELD] = key.length;
+    for (let i = 0; i < key.length; i += 1) units[(at + HEADER_WORDS) * 2 + i] = key.charCodeAt(i);
     return offset;
   }
 
-  #vacate(offset: number): void {
-    this.#index.remove(this.#word(offset, HASH), offset);
-    this.#blockOf(offset).words[wordAt(offset) + RECORD_LENGTH] = 0;
-    const holes = (this.#holes[this.#word(offset, SIZE)] ??= []);
+  #freeEntry(offset: number): void {
+    this.#index.remove(this.#readHeaderField(offset, KEY_HASH_FIELD), offset);
+    this.#blockOf(offset).words[wordAt(offset) + RECORD_LENGTH_FIELD] = 0;
+    const holes = (this.#holes[this.#readHeaderField(offset, ENTRY_SIZE_FIELD)] ??= []);
     const afterTail = (offset - (this.#tail % this.#ringLines) + this.#ringLines) % this.#ringLines;
     if (holes.length < HOLES_MAX) holes.push(this.#tail + afterTail);
   }
 
-  #hole(lines: number): number | undefined {
+  #takeFreeEntry(lines: number): number | undefined {
     const holes = this.#holes[lines] ?? [];
     for (let line = holes.pop(); line !== undefined; line = holes.pop())
       if (line >= this.#tail) return line % this.#ringLines;
@@ -191,31 +195,31 @@ export class PackedRecords {
    * Allocates `lines` 64-byte lines at the head of the ring buffer. If they do not fit in the current block, skips to
    * the next block.
    */
-  #atHead(lines: number): number {
+  #allocateAtHead(lines: number): number {
     if (lines > this.#blockLines) return -1;
     const rest = this.#blockLines - (this.#head % this.#blockLines);
-    if (rest < lines) this.#atHead(rest);
+    if (rest < lines) this.#allocateAtHead(rest);
     while (this.#head + lines - this.#tail > this.#ringLines) this.#dropOldest();
     const offset = this.#head % this.#ringLines;
-    if (offset === this.#blocks.length * this.#blockLines) this.#blocks.push(blockOf(this.#blockLines));
+    if (offset === this.#blocks.length * this.#blockLines) this.#blocks.push(allocateBlock(this.#blockLines));
     const { words } = this.#blockOf(offset);
-    words[wordAt(offset) + SIZE] = lines;
-    words[wordAt(offset) + RECORD_LENGTH] = 0;
+    words[wordAt(offset) + ENTRY_SIZE_FIELD] = lines;
+    words[wordAt(offset) + RECORD_LENGTH_FIELD] = 0;
     this.#head += lines;
     return offset;
   }
 
   #dropOldest(): void {
     const offset = this.#tail % this.#ringLines;
-    if (this.#word(offset, RECORD_LENGTH) > 0) {
+    if (this.#readHeaderField(offset, RECORD_LENGTH_FIELD) > 0) {
       this.leaves(offset);
-      this.#index.remove(this.#word(offset, HASH), offset);
+      this.#index.remove(this.#readHeaderField(offset, KEY_HASH_FIELD), offset);
     }
-    this.#tail += this.#word(offset, SIZE);
+    this.#tail += this.#readHeaderField(offset, ENTRY_SIZE_FIELD);
   }
 }
 
-function blockOf(lines: number): Block {
+function allocateBlock(lines: number): Block {
   const buffer = new ArrayBuffer(lines * LINE_BYTES);
   return {
     numbers: new Float64Array(buffer),
@@ -232,5 +236,5 @@ function wordAt(offset: number): number {
 
 /** Returns the byte offset of the record in the entry that starts at word `at`. */
 function recordStart(at: number, keyLength: number): number {
-  return (at + HEAD_WORDS) * 4 + keyLength * 2;
+  return (at + HEADER_WORDS) * 4 + keyLength * 2;
 }

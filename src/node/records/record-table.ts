@@ -15,7 +15,7 @@ export interface CachedRecord {
 /** Maximum fraction of the memory budget for records packed as bytes. Records kept as objects use the rest. */
 const PACKED_SHARE = 3 / 4;
 /** Measured memory overhead of a record kept as a JavaScript object in a Map, excluding its key and state. */
-const OBJECTS_BYTES = 1_000;
+const OBJECT_OVERHEAD_BYTES = 1_000;
 /** Maximum eviction candidates per insert. One is not enough, because sizes differ and unsynced records must stay. */
 const EVICTIONS_MAX = 16;
 
@@ -38,7 +38,7 @@ export class RecordTable {
   ) {
     this.#packed = new PackedRecords(bytesMax * PACKED_SHARE, codec, seed | 0, (offset) => {
       if (!this.#isEvictable(this.#packed.commitAt(offset)))
-        this.#keep(this.#packed.keyAt(offset), this.#entryAt(offset, 'full'));
+        this.#storeAsObject(this.#packed.keyAt(offset), this.#entryAt(offset, 'full'));
     });
   }
 
@@ -49,9 +49,9 @@ export class RecordTable {
   get(key: string, reading: RecordReadMode = 'full'): CachedRecord | undefined {
     const offset = this.#packed.offsetOf(key);
     if (offset >= 0) return this.#entryAt(offset, reading);
-    const entry = this.#take(key);
+    const entry = this.#removeObject(key);
     if (entry === undefined) return undefined;
-    this.#keep(key, entry);
+    this.#storeAsObject(key, entry);
     return this.#entryOf(entry.record, entry.commit);
   }
 
@@ -62,16 +62,16 @@ export class RecordTable {
   }
 
   set(key: string, record: ReplicaRecord, commit = 0): void {
-    this.#take(key);
+    this.#removeObject(key);
     if (!this.#pack(key, record, commit)) {
       this.#packed.delete(key);
-      this.#keep(key, { record, commit });
+      this.#storeAsObject(key, { record, commit });
     }
     if (this.#objects.size > 1 && this.bytes > this.bytesMax) this.#evict(key);
   }
 
   delete(key: string): void {
-    this.#take(key);
+    this.#removeObject(key);
     this.#packed.delete(key);
   }
 
@@ -105,12 +105,12 @@ export class RecordTable {
     }
   }
 
-  #keep(key: string, entry: CachedRecord): void {
+  #storeAsObject(key: string, entry: CachedRecord): void {
     this.#objects.set(key, entry);
     this.#objectBytes += sizeOf(key, entry);
   }
 
-  #take(key: string): CachedRecord | undefined {
+  #removeObject(key: string): CachedRecord | undefined {
     const entry = this.#objects.size === 0 ? undefined : this.#objects.get(key);
     if (entry === undefined) return undefined;
     this.#objects.delete(key);
@@ -123,12 +123,12 @@ export class RecordTable {
     for (const [key, entry] of this.#objects) {
       if (left === 0 || key === newest || this.bytes <= this.bytesMax) return;
       left -= 1;
-      this.#take(key);
-      if (!this.#isEvictable(entry.commit)) this.#keep(key, entry);
+      this.#removeObject(key);
+      if (!this.#isEvictable(entry.commit)) this.#storeAsObject(key, entry);
     }
   }
 }
 
 function sizeOf(key: string, { record }: CachedRecord): number {
-  return key.length * 2 + (record.state?.size ?? 0) + OBJECTS_BYTES;
+  return key.length * 2 + (record.state?.size ?? 0) + OBJECT_OVERHEAD_BYTES;
 }

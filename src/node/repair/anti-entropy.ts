@@ -3,10 +3,10 @@
  * differing key. If a replica rejects the copy because it promised a higher ballot, a consensus round rewrites the
  * current value instead (docs/protocol.md rule 16).
  */
-import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_YOUNG_MS } from '../../core/defaults.js';
+import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_AGE_MIN_MS } from '../../core/defaults.js';
 import type { LeafDifference } from '../../core/repair/merkle-comparison.js';
 import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
-import { sharedBy, type Ring } from '../../core/placement/ring.js';
+import { sharedArcFilter, type Ring } from '../../core/placement/ring.js';
 import { PeriodicTask } from './periodic-task.js';
 import type { KeyRepair } from './key-repair.js';
 import { watermarksEntry } from '../replica/persistent-metadata.js';
@@ -23,13 +23,13 @@ interface AntiEntropyDeps {
 }
 
 export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
-  readonly #waiting: string[] = [];
+  readonly #queuedPeers: string[] = [];
   #current: { readonly peer: string; readonly comparison: TreeComparison } | undefined;
-  #complete = 0;
+  #completedComparisons = 0;
   readonly #comparedAtMs = new Map<string, number>();
 
   protected begin(): void {
-    this.#round();
+    this.#queueAllPeers();
   }
 
   /**
@@ -51,7 +51,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
       context,
       trees,
       peer,
-      isSelected: sharedBy(context.self.node, peer),
+      isSelected: sharedArcFilter(context.self.node, peer),
       youngFrom: Infinity,
       repairsOf: settlesOf,
       // If the trees were still being built, the comparison may have missed keys.
@@ -63,8 +63,8 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
 
   /** Puts a reconnected peer first in the queue for Merkle tree comparison, unless it is already queued. */
   prioritize(peer: string): void {
-    if (!this.#waiting.includes(peer)) this.#waiting.unshift(peer);
-    this.#next();
+    if (!this.#queuedPeers.includes(peer)) this.#queuedPeers.unshift(peer);
+    this.#compareNextPeer();
   }
 
   /**
@@ -83,7 +83,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
       keysScanned: trees.scanned,
       comparing: this.#current?.peer,
       progress: this.#current?.comparison.progress ?? 1,
-      comparisons: this.#complete,
+      comparisons: this.#completedComparisons,
       pushed,
       pulled,
       settled,
@@ -92,34 +92,35 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   }
 
   /** Queues a Merkle tree comparison with every peer and schedules the next anti-entropy run. */
-  #round(): void {
+  #queueAllPeers(): void {
     if (this.isStopped) return;
     const { ring, context } = this.deps;
-    for (const peer of ring.othersThan(context.self.node)) if (!this.#waiting.includes(peer)) this.#waiting.push(peer);
-    this.#next();
-    this.later(ANTI_ENTROPY_PERIOD_MS, () => this.#round());
+    for (const peer of ring.othersThan(context.self.node))
+      if (!this.#queuedPeers.includes(peer)) this.#queuedPeers.push(peer);
+    this.#compareNextPeer();
+    this.later(ANTI_ENTROPY_PERIOD_MS, () => this.#queueAllPeers());
   }
 
-  #next(): void {
+  #compareNextPeer(): void {
     if (this.#current !== undefined || this.isStopped || !this.deps.trees.forest.isComplete) return;
-    const peer = this.#waiting.shift();
+    const peer = this.#queuedPeers.shift();
     if (peer === undefined) return;
     if (!this.deps.context.links.reachable(peer)) {
-      this.#next();
+      this.#compareNextPeer();
       return;
     }
     const { context, trees, watermarks } = this.deps;
-    const youngFrom = context.clock.physicalMicros() - ANTI_ENTROPY_YOUNG_MS * 1_000;
+    const youngFrom = context.clock.physicalMicros() - ANTI_ENTROPY_AGE_MIN_MS * 1_000;
     const onEnd = (isComplete: boolean): void => {
       this.#current = undefined;
       watermarks.comparisonEnds(peer, isComplete);
       if (isComplete) this.#onComplete(peer);
       context.clock.defer(() => {
-        this.#next();
+        this.#compareNextPeer();
       });
     };
     const repairsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
-    const isSelected = sharedBy(context.self.node, peer);
+    const isSelected = sharedArcFilter(context.self.node, peer);
     const comparison = new TreeComparison({ context, trees, peer, isSelected, youngFrom, repairsOf, onEnd });
     this.#current = { peer, comparison };
     watermarks.comparisonBegins(peer, youngFrom);
@@ -143,7 +144,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
 
   #onComplete(peer: string): void {
     this.deps.context.replica.writeMetadata(watermarksEntry(this.deps.watermarks));
-    this.#complete += 1;
+    this.#completedComparisons += 1;
     this.#comparedAtMs.set(peer, Math.floor(this.deps.context.clock.physicalMicros() / 1_000));
   }
 }

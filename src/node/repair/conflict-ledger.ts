@@ -10,13 +10,18 @@ import {
   mergeConflicts,
   type Conflict,
 } from '../../core/repair/conflict-ledger.js';
-import { classifyOverwrite, writtenAt, type Evidence, type Held } from '../../core/repair/conflicts.js';
+import {
+  classifyOverwrite,
+  writtenAt,
+  type ConflictEvidence,
+  type AcceptedState,
+} from '../../core/repair/conflicts.js';
 import { ReorderedWrites } from '../../core/repair/reordered-writes.js';
 import { sameBallot } from '../../core/register/ballot.js';
 import { LEDGER_SWEEP_PERIOD_MS } from '../../core/defaults.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { ConflictsDone } from '../../ports/admin.js';
+import type { ConflictsCallback } from '../../ports/admin.js';
 import type { MetadataCodec } from '../../ports/codecs.js';
 import type { MetadataEntry, Store } from '../../ports/store.js';
 import type { RecordChange } from '../replica/record-watcher.js';
@@ -29,7 +34,7 @@ interface ConflictLedgerDeps {
   readonly codec: MetadataCodec;
 }
 
-const PAGE = 256;
+const ENTRIES_PER_PAGE = 256;
 
 export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   /** Number of conflicts recorded since startup. */
@@ -61,7 +66,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
       this.reordered({ key, ballot: after.accepted, state: after.state, base });
     const evidence = { settledUntil, base: base ?? null, isLive: base !== undefined };
     const loser = { ballot: before.accepted, state: before.state };
-    this.#judge(key, loser, { ballot: after.accepted, state: after.state }, evidence);
+    this.#recordIfConflict(key, loser, { ballot: after.accepted, state: after.state }, evidence);
   }
 
   /**
@@ -71,7 +76,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   late({ key, ballot, state }: AcceptMessage, { accepted, state: winner }: ReplicaRecord): void {
     if (winner === null || winner.isDamaged) return;
     const evidence = { settledUntil: 0, base: null, isLive: true };
-    this.#judge(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
+    this.#recordIfConflict(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
   }
 
   /** Records what a write was based on, and removes the possible conflicts that this disproves. */
@@ -84,14 +89,16 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   }
 
   /** Lists a page of conflicts in key order after the cursor `after`. `done` also receives the next cursor. */
-  list(after: string, limit: number, done: ConflictsDone): void {
+  list(after: string, limit: number, done: ConflictsCallback): void {
     this.deps.store.metadata('conflict', '', after, limit, (error, metadata) => {
-      const conflicts = metadata.map((entry) => this.#unpacked(entry)).filter((conflict) => conflict !== undefined);
+      const conflicts = metadata
+        .map((entry) => this.#decodeConflict(entry))
+        .filter((conflict) => conflict !== undefined);
       done(error, conflicts, metadata.length === limit ? metadata.at(-1)!.name : undefined);
     });
   }
 
-  #judge(key: string, loser: Held, winner: Held, evidence: Evidence): void {
+  #recordIfConflict(key: string, loser: AcceptedState, winner: AcceptedState, evidence: ConflictEvidence): void {
     const verdict = classifyOverwrite(loser, winner, evidence);
     if (verdict === 'superseded') return;
     const name = conflictName(key, loser.state.version);
@@ -112,7 +119,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
     this.recorded += 1;
     context.replica.writeMetadata({ space: 'conflict', name, bytes: codec.packConflict(conflict) });
     store.metadata('conflict', name, '', 1, (error, [known]) => {
-      const other = error === null && known?.name === name ? this.#unpacked(known) : undefined;
+      const other = error === null && known?.name === name ? this.#decodeConflict(known) : undefined;
       const isOwn = other?.seenAt === conflict.seenAt;
       if (other === undefined || isOwn) this.kept += 1;
       if (other === undefined || isOwn) return;
@@ -126,29 +133,29 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
 
   /** Counts the conflict entries that were stored before startup. */
   #count(after: string): void {
-    this.deps.store.metadata('conflict', '', after, PAGE, (error, metadata) => {
+    this.deps.store.metadata('conflict', '', after, ENTRIES_PER_PAGE, (error, metadata) => {
       if (this.isStopped || error !== null) return;
       this.kept += metadata.length;
-      if (metadata.length === PAGE) this.#count(metadata.at(-1)!.name);
+      if (metadata.length === ENTRIES_PER_PAGE) this.#count(metadata.at(-1)!.name);
     });
   }
 
   #sweep(after: string): void {
     const { context, store } = this.deps;
-    store.metadata('conflict', '', after, PAGE, (error, metadata) => {
+    store.metadata('conflict', '', after, ENTRIES_PER_PAGE, (error, metadata) => {
       if (this.isStopped || error !== null) return;
       const now = context.clock.physicalMicros();
       for (const entry of metadata) {
-        const conflict = this.#unpacked(entry);
+        const conflict = this.#decodeConflict(entry);
         if (conflict !== undefined && !isOutdated(conflict, now)) continue;
         context.replica.writeMetadata({ space: 'conflict', name: entry.name, bytes: null });
         this.kept -= 1;
       }
-      if (metadata.length === PAGE) this.#sweep(metadata.at(-1)!.name);
+      if (metadata.length === ENTRIES_PER_PAGE) this.#sweep(metadata.at(-1)!.name);
     });
   }
 
-  #unpacked({ bytes, name }: MetadataEntry): Conflict | undefined {
+  #decodeConflict({ bytes, name }: MetadataEntry): Conflict | undefined {
     try {
       return this.deps.codec.unpackConflict(bytes);
     } catch (error) {

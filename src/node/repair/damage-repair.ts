@@ -1,13 +1,13 @@
 /** Tracks this node's damaged records, and replaces each with a copy from another replica (docs/protocol.md rule 28c). */
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import type { DamageStats } from '../../core/live/damage-stats.js';
-import type { Seed } from '../../core/register/adopt-state.js';
+import type { RepairSeed } from '../../core/register/adopt-state.js';
 import { compareBallots } from '../../core/register/ballot.js';
 import { isDamaged, revertsValue } from '../../core/register/damaged-record.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import type { Store } from '../../ports/store.js';
 import type { RecordChange } from '../replica/record-watcher.js';
-import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from './key-repair.js';
 import { requestFromPeer } from '../requests/peer-request.js';
@@ -23,14 +23,17 @@ interface DamageRepairDeps {
 }
 
 /** What the other replicas answered when they were asked for a copy. */
-interface Search {
+interface CopySearchResult {
   hasHeardAll: boolean;
   /** A copy that is new enough, but that a local promise may forbid accepting. */
-  copy?: Seed;
+  copy?: RepairSeed;
 }
 
 export const REPAIR_CONCURRENCY = 16;
-/** Bounds the memory for the keys of a lost file. A later scrub finds the others. */
+/**
+ * The most damaged keys that are tracked, which bounds memory use when a whole file is lost. A later scrub finds the
+ * untracked keys.
+ */
 const TRACKED_KEYS_MAX = 100_000;
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 60_000;
@@ -38,19 +41,19 @@ const RETRY_MAX_MS = 60_000;
 const LOGGED_KEYS_MAX = 100;
 const LOG_PERIOD_MS = 3_600_000;
 
-const FOUND = 'A record on this disk is damaged; repairing it from another replica';
-const UNREPAIRED = 'A damaged record could not be repaired yet, because no reachable replica has a copy';
-const REVERTED = 'A damaged record had no other copy and no majority; its key has returned to an older value';
+const DAMAGE_FOUND_MESSAGE = 'A record on this disk is damaged; repairing it from another replica';
+const UNREPAIRED_MESSAGE = 'A damaged record could not be repaired yet, because no reachable replica has a copy';
+const REVERTED_MESSAGE = 'A damaged record had no other copy and no majority; its key has returned to an older value';
 
 export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
   readonly #counts = { found: 0, repaired: 0, reverted: 0, fetchedBytes: 0 };
   /** The damaged keys, each with whether a repair has failed. */
   readonly #keys = new Map<string, boolean>();
-  readonly #searches = new Map<string, ((search: Search) => void)[]>();
-  readonly #logged = new Map<string, number>();
+  readonly #searches = new Map<string, ((search: CopySearchResult) => void)[]>();
+  readonly #logCountByMessage = new Map<string, number>();
   #logPeriod = 0;
   #isRunning = false;
-  #isDue = false;
+  #isPassRequested = false;
   #failedPasses = 0;
 
   stats(): DamageStats {
@@ -68,8 +71,8 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
 
   /** Tries to repair every damaged key soon. */
   retry(): void {
-    if (this.isStopped || this.#keys.size === 0 || this.#isDue) return;
-    this.#isDue = true;
+    if (this.isStopped || this.#keys.size === 0 || this.#isPassRequested) return;
+    this.#isPassRequested = true;
     if (!this.#isRunning) this.deps.context.clock.defer(() => this.#runPass());
   }
 
@@ -83,7 +86,7 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
   }
 
   /** Calls `done` once a copy has replaced the damaged record, or no replica has supplied one. */
-  fetchCopy(key: string, done: (search: Search) => void): void {
+  fetchCopy(key: string, done: (search: CopySearchResult) => void): void {
     if (this.isStopped) return done({ hasHeardAll: false });
     const waiting = this.#searches.get(key);
     if (waiting !== undefined) return void waiting.push(done);
@@ -98,10 +101,10 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
   /** Called with each change of a damaged record. Any accept can replace one, not only a repair. */
   changed({ key, before, after }: RecordChange): void {
     if (isDamaged(after)) return;
-    this.#repaired(key);
+    this.#markRepaired(key);
     if (!revertsValue(before, after)) return;
     this.#counts.reverted += 1;
-    this.#log('error', key, REVERTED);
+    this.#log('error', key, REVERTED_MESSAGE);
   }
 
   #track(key: string): boolean {
@@ -110,11 +113,11 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
     if (this.#keys.size === TRACKED_KEYS_MAX) return false;
     this.#keys.set(key, false);
     this.#counts.found += 1;
-    this.#log('warn', key, FOUND);
+    this.#log('warn', key, DAMAGE_FOUND_MESSAGE);
     return true;
   }
 
-  #repaired(key: string): void {
+  #markRepaired(key: string): void {
     if (!this.#keys.delete(key)) return;
     this.#counts.repaired += 1;
     this.deps.onRepaired(key);
@@ -122,7 +125,7 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
 
   #runPass(): void {
     this.#isRunning = true;
-    this.#isDue = false;
+    this.#isPassRequested = false;
     const attempt = (key: string, next: () => void): void => {
       if (this.#keys.has(key)) this.#attempt(key, next);
       else next();
@@ -130,7 +133,7 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
     forEachLimited([...this.#keys.keys()], REPAIR_CONCURRENCY, attempt, () => {
       this.#isRunning = false;
       this.#failedPasses = this.#keys.size === 0 ? 0 : this.#failedPasses + 1;
-      if (this.#isDue) this.deps.context.clock.defer(() => this.#runPass());
+      if (this.#isPassRequested) this.deps.context.clock.defer(() => this.#runPass());
       else if (this.#keys.size > 0) this.#retryLater();
     });
   }
@@ -144,12 +147,13 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
     if (this.isStopped) return done(false);
     const { context, keyRepair } = this.deps;
     const { replica } = context;
-    const ended = (): void => (this.isStopped ? done(false) : this.#ended(key, done));
+    const ended = (): void => (this.isStopped ? done(false) : this.#finishAttempt(key, done));
     // The cache may still have the record that the disk has lost.
     replica.rewrite(key, (wasIntact) => {
       if (wasIntact) return ended();
       this.fetchCopy(key, ({ hasHeardAll, copy }) => {
-        // A round could return to an older value, so it waits for the replica that may have the only copy.
+        // Without an intact copy, a consensus round could revert the key to an older value. In that case, run the round
+        // only after every replica has answered, because a silent one may have the only copy.
         const mayRun = copy !== undefined || (hasHeardAll && context.ring.replicasOf(key).length > 1);
         if (this.isStopped || !mayRun) return ended();
         replica.newest(key, (record) => (isDamaged(record) ? keyRepair.settle(key, copy, ended) : ended()));
@@ -157,40 +161,45 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
     });
   }
 
-  #ended(key: string, done: (isRepaired: boolean) => void): void {
+  #finishAttempt(key: string, done: (isRepaired: boolean) => void): void {
     this.deps.context.replica.durable(key, (record) => {
-      if (!isDamaged(record)) this.#repaired(key);
+      if (!isDamaged(record)) this.#markRepaired(key);
       else if (this.#keys.get(key) === false) {
         this.#keys.set(key, true);
-        this.#log('error', key, UNREPAIRED);
+        this.#log('error', key, UNREPAIRED_MESSAGE);
       }
       done(!isDamaged(record));
     });
   }
 
   /** Asks the connected replicas, and the local disk again in case its error was transient. */
-  #search(key: string, done: (search: Search) => void): void {
+  #search(key: string, done: (search: CopySearchResult) => void): void {
     const { context, store } = this.deps;
     const others = context.ring.replicasOf(key).filter((node) => node !== context.self.node);
     const asked = others.filter((node) => context.links.isUp(node));
-    const search: Search = { hasHeardAll: asked.length === others.length };
+    const search: CopySearchResult = { hasHeardAll: asked.length === others.length };
     let left = asked.length + 1;
     const answered = (isIntact: boolean): void => {
       if (left === 0) return;
       left = isIntact ? 0 : left - 1;
       if (left === 0) done(search);
     };
-    store.read([key], (_error, [stored]) => this.#offer(key, stored, search, answered));
+    store.read([key], (_error, [stored]) => this.#tryAcceptCopy(key, stored, search, answered));
     for (const peer of asked)
       requestFromPeer(context, peer, { kind: 'record', key, settled: false }, 'record', (reply) => {
         if (reply === undefined) search.hasHeardAll = false;
         this.#counts.fetchedBytes += reply?.state?.size ?? 0;
-        this.#offer(key, reply, search, answered);
+        this.#tryAcceptCopy(key, reply, search, answered);
       });
   }
 
   /** Accepts a copy under rule 5 if the record is still damaged. `done` receives whether it is intact afterwards. */
-  #offer(key: string, copy: TransferredRecord | undefined, search: Search, done: (isIntact: boolean) => void): void {
+  #tryAcceptCopy(
+    key: string,
+    copy: TransferredRecord | undefined,
+    search: CopySearchResult,
+    done: (isIntact: boolean) => void,
+  ): void {
     const { replica, clock } = this.deps.context;
     if (this.isStopped || copy?.state == null || isDamaged(copy)) return done(false);
     const { accepted: ballot, state } = copy;
@@ -199,7 +208,7 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
       if (compareBallots(ballot, record.accepted) < 0) return done(false);
       search.copy = { ballot, state };
       replica.handle(
-        repairAccept(clock, key, ballot, state),
+        buildRepairAccept(clock, key, ballot, state),
         { onReply: (_token, _from, reply) => done(reply.kind === 'accepted') },
         0,
       );
@@ -209,10 +218,10 @@ export class DamageRepair extends PeriodicTask<DamageRepairDeps> {
   #log(level: 'warn' | 'error', key: string, message: string): void {
     const { clock, log } = this.deps.context;
     const period = Math.floor(clock.monotonicMs() / LOG_PERIOD_MS);
-    if (period !== this.#logPeriod) this.#logged.clear();
+    if (period !== this.#logPeriod) this.#logCountByMessage.clear();
     this.#logPeriod = period;
-    const count = (this.#logged.get(message) ?? 0) + 1;
-    this.#logged.set(message, count);
+    const count = (this.#logCountByMessage.get(message) ?? 0) + 1;
+    this.#logCountByMessage.set(message, count);
     if (count <= LOGGED_KEYS_MAX) log[level]({ key }, message);
   }
 }

@@ -25,7 +25,7 @@ interface ExpirySweeperDeps {
   readonly execute: Kv['execute'];
 }
 
-/** How much each expired value that stays in the index delays the next look at those values. */
+/** The delay before expired values that remain in the index are checked again, per remaining value. */
 const RETRY_MS_PER_VALUE = 5;
 
 export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
@@ -61,7 +61,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
       };
       forEachLimited(expiries, Infinity, visit, () => {
         if (this.isStopped) return;
-        this.#forget();
+        this.#removeOutdatedEntries();
         if (expiries.length < SWEEP_BATCH) this.later(SWEEP_PERIOD_MS, () => this.#run());
         else this.later(SWEEP_BUSY_PAUSE_MS, () => this.#readPage(pass, expiries.at(-1)!));
       });
@@ -79,13 +79,13 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
       const { intent, version } = record.state!;
       if (this.isStopped) done();
       else if (intent !== null) this.deps.context.intents.recover(expiry.key, intent, done);
-      else if (this.#isFirst(expiry.key)) this.#sweep(expiry.key, version, done);
+      else if (this.#isFirstReachableReplica(expiry.key)) this.#sweep(expiry.key, version, done);
       else done();
     });
   }
 
   /** Whether this node is the key's first reachable replica. */
-  #isFirst(key: string): boolean {
+  #isFirstReachableReplica(key: string): boolean {
     const { ring, context } = this.deps;
     const { node } = context.self;
     return ring.replicasOf(key).find((id) => id === node || context.links.reachable(id)) === node;
@@ -108,7 +108,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
    * Removes expiry index entries that no longer match their record. Each record is checked again just before the
    * removal is queued, so the entry of a newly written value is never lost.
    */
-  #forget(): void {
+  #removeOutdatedEntries(): void {
     const { context, store } = this.deps;
     const outdated: Expiry[] = [];
     for (const expiry of this.#outdated.splice(0)) {

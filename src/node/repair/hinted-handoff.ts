@@ -25,7 +25,7 @@ interface HintedHandoffDeps {
 }
 
 /** Number of hints loaded per disk read at startup. */
-const PAGE = 256;
+const HINTS_PER_PAGE = 256;
 /** The range of the batch size, which follows the rate of the link. */
 const BATCH_BYTES = { min: 64 * 1024, max: HINT_BYTES_PER_SECOND };
 
@@ -67,7 +67,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   drain(target: string): void {
     if (this.isStopped || this.#draining.has(target) || !this.#index.targets().includes(target)) return;
     this.#draining.add(target);
-    this.#step(target, BATCH_BYTES.min);
+    this.#deliverNextBatch(target, BATCH_BYTES.min);
   }
 
   /** Drops all hints for a node, after its removal or during a policy change (docs/protocol.md rule 19). */
@@ -82,7 +82,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     return { hints, hintBytes: bytes };
   }
 
-  #step(target: string, batchBytes: number): void {
+  #deliverNextBatch(target: string, batchBytes: number): void {
     const { clock, links, replica } = this.deps.context;
     if (this.isStopped || !links.reachable(target) || links.isFull(target)) {
       this.#draining.delete(target);
@@ -94,10 +94,10 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     const next = (): void => {
       const nextBytes = nextBatchSize(batchBytes, clock.monotonicMs() - startedMs, BATCH_BYTES);
       if (failed || (waitMs === null && hints.length === 0)) this.#draining.delete(target);
-      else if (waitMs === null) this.#step(target, nextBytes);
+      else if (waitMs === null) this.#deliverNextBatch(target, nextBytes);
       else
         clock.setTimer(waitMs, () => {
-          this.#step(target, nextBytes);
+          this.#deliverNextBatch(target, nextBytes);
         });
     };
     if (hints.length === 0) return next();
@@ -135,24 +135,24 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     const name = hintName(target, hint.key);
     this.deps.store.metadata('hint', name, '', 1, (error, metadata) => {
       const entry = metadata[0];
-      use(error, entry?.name === name ? this.#unpacked(entry.bytes) : undefined);
+      use(error, entry?.name === name ? this.#decodeHint(entry.bytes) : undefined);
     });
   }
 
   #load(after: string): void {
-    this.deps.store.metadata('hint', '', after, PAGE, (error, metadata) => {
+    this.deps.store.metadata('hint', '', after, HINTS_PER_PAGE, (error, metadata) => {
       if (this.isStopped) return;
       if (error !== null)
         this.deps.context.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
       for (const { bytes } of metadata) {
-        const kept = this.#unpacked(bytes);
+        const kept = this.#decodeHint(bytes);
         if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });
       }
-      if (metadata.length === PAGE) this.#load(metadata.at(-1)!.name);
+      if (metadata.length === HINTS_PER_PAGE) this.#load(metadata.at(-1)!.name);
     });
   }
 
-  #unpacked(bytes: Uint8Array): StoredHint | undefined {
+  #decodeHint(bytes: Uint8Array): StoredHint | undefined {
     try {
       return this.deps.codec.unpackHint(bytes);
     } catch (error) {

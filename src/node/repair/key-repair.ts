@@ -4,7 +4,7 @@
  * and 19).
  */
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
-import type { Seed } from '../../core/register/adopt-state.js';
+import type { RepairSeed } from '../../core/register/adopt-state.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Ring } from '../../core/placement/ring.js';
@@ -13,7 +13,7 @@ import { requestFromPeer, requestFromReplica } from '../requests/peer-request.js
 import type { PeerAnswer } from '../peers/pending-replies.js';
 import { holdsData, isClusterMetadata } from '../replica/space-policy.js';
 import { SlowPath } from '../requests/slow-path.js';
-import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 
 export class KeyRepair {
   /**
@@ -32,7 +32,7 @@ export class KeyRepair {
     this.context.replica.readable(key, ({ accepted, state }) => {
       if (state === null || state.isDamaged) return done(state === null);
       if (holdsData(state) && this.context.space.isFullAt(peer) && !isClusterMetadata(key)) return done(false);
-      const message = repairAccept(this.context.clock, key, accepted, state);
+      const message = buildRepairAccept(this.context.clock, key, accepted, state);
       requestFromReplica(this.context, peer, message, (reply) => {
         if (reply?.kind === 'accepted') this.counts.pushed += 1;
         this.#settleIfBlocked(key, accepted, reply, done);
@@ -44,9 +44,9 @@ export class KeyRepair {
    * Delivers a record to a replica. If the replica has promised a higher ballot, asks it to run a consensus round with
    * the record as a candidate value.
    */
-  handOff(peer: string, key: string, { ballot, state }: Seed, done: (isThere: boolean) => void): void {
+  handOff(peer: string, key: string, { ballot, state }: RepairSeed, done: (isThere: boolean) => void): void {
     const context = this.context;
-    requestFromReplica(context, peer, repairAccept(context.clock, key, ballot, state), (reply) => {
+    requestFromReplica(context, peer, buildRepairAccept(context.clock, key, ballot, state), (reply) => {
       const isThere =
         reply?.kind === 'accepted' || (reply?.kind === 'nack' && compareBallots(reply.accepted, ballot) >= 0);
       if (isThere || reply?.kind !== 'nack') return done(isThere);
@@ -72,7 +72,7 @@ export class KeyRepair {
    * Makes the key's replicas agree by rewriting its newest value in a consensus round. This node must be a replica
    * (docs/protocol.md rule 16). With `requiresAll`, every replica must take part, not only a majority (rule 19).
    */
-  settle(key: string, seed: Seed | undefined, done: (settled: boolean) => void, requiresAll = false): void {
+  settle(key: string, seed: RepairSeed | undefined, done: (settled: boolean) => void, requiresAll = false): void {
     this.settled(key, seed, (record) => done(record !== undefined), requiresAll);
   }
 
@@ -82,7 +82,7 @@ export class KeyRepair {
    */
   settled(
     key: string,
-    seed: Seed | undefined,
+    seed: RepairSeed | undefined,
     done: (record: TransferredRecord | undefined) => void,
     requiresAll = false,
   ): void {
@@ -105,7 +105,7 @@ export class KeyRepair {
       if (reply.kind === 'accepted') this.counts.pulled += 1;
       this.#settleIfBlocked(key, ballot, reply, done, { ballot, state });
     };
-    replica.handle(repairAccept(clock, key, ballot, state), { onReply }, 0, peer);
+    replica.handle(buildRepairAccept(clock, key, ballot, state), { onReply }, 0, peer);
   }
 
   /**
@@ -117,7 +117,7 @@ export class KeyRepair {
     ballot: Ballot,
     reply: PeerAnswer | undefined,
     done: (isRepaired: boolean) => void,
-    seed?: Seed,
+    seed?: RepairSeed,
   ): void {
     if (reply?.kind !== 'nack' || compareBallots(reply.accepted, ballot) >= 0) {
       done(reply?.kind === 'accepted' || reply?.kind === 'nack');

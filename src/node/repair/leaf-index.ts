@@ -20,7 +20,7 @@ export interface LeafIndexDeps {
 }
 
 /** One unit of the cache: the index entries of 256 adjacent Merkle tree leaves. */
-interface Row {
+interface LeafBlock {
   readonly names: Set<string>;
   bytes: number;
   /** Callbacks waiting for these index entries to load from disk. Undefined once they are loaded. */
@@ -28,8 +28,8 @@ interface Row {
 }
 
 const LEAF_DIGITS = leafPrefix(0).length;
-const ROW_DIGITS = LEAF_DIGITS - 2;
-const ROWS = 16 ** ROW_DIGITS;
+const BLOCK_PREFIX_DIGITS = LEAF_DIGITS - 2;
+const BLOCK_COUNT = 16 ** BLOCK_PREFIX_DIGITS;
 /** Maximum concurrent index reads, which limits the delay for the disk reads of client requests. */
 const READ_CONCURRENCY = 16;
 const PAGE_KEYS = 10_000;
@@ -43,32 +43,32 @@ export const LEAF_CACHE_BYTES_MAX = 32 * 1024 * 1024;
 const KEY_OVERHEAD_BYTES = 100;
 /** Idle time after which the cache is cleared. It must exceed the pauses of a throttled transfer. */
 export const LEAF_CACHE_IDLE_MS = 20_000;
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 export class LeafIndex {
   /**
    * Approximate number of indexed keys, used to choose between reading Merkle tree leaves singly or in blocks of 256.
    */
   size = 0;
-  readonly #rows = new Map<string, Row>();
+  readonly #cachedBlocks = new Map<string, LeafBlock>();
   #bytes = 0;
-  #forgetting: Timer | undefined;
+  #cacheClearTimer: Timer | undefined;
   #isStopped = false;
 
   constructor(private readonly deps: LeafIndexDeps) {}
 
   stop(): void {
     this.#isStopped = true;
-    this.#forgetting?.cancel();
+    this.#cacheClearTimer?.cancel();
   }
 
   /** Adds or removes a key's index entry, in the same commit as its record. */
   changed(key: string, isThere: boolean): void {
     const name = leafIndexName(key);
     this.size += isThere ? 1 : -1;
-    this.deps.context.replica.writeMetadata({ space: 'place', name, bytes: isThere ? NOTHING : null });
-    const row = this.#rows.size === 0 ? undefined : this.#rows.get(rowOf(name));
-    if (row !== undefined && isThere) this.#enter(row, name);
+    this.deps.context.replica.writeMetadata({ space: 'place', name, bytes: isThere ? EMPTY_BYTES : null });
+    const row = this.#cachedBlocks.size === 0 ? undefined : this.#cachedBlocks.get(blockPrefixOf(name));
+    if (row !== undefined && isThere) this.#addToBlock(row, name);
   }
 
   /**
@@ -80,46 +80,46 @@ export class LeafIndex {
     done: () => void,
   ): void {
     const wanted = new Set(leaves.map(leafPrefix));
-    const rows = new Set(Array.from(wanted, rowOf));
-    const areMany = wanted.size * KEYS_PER_SEEK > (rows.size * this.size) / ROWS;
+    const rows = new Set(Array.from(wanted, blockPrefixOf));
+    const areMany = wanted.size * KEYS_PER_SEEK > (rows.size * this.size) / BLOCK_COUNT;
     const look = (prefix: string, next: () => void): void => {
       const use = (names: Iterable<string>): void =>
         found([...names].filter((name) => wanted.has(name.slice(0, LEAF_DIGITS))).map(keyOfLeafIndexName), next);
-      if (areMany) this.#row(prefix, use);
+      if (areMany) this.#loadBlock(prefix, use);
       else this.#read(prefix, [], use);
     };
-    if (areMany) this.#forgetLater();
+    if (areMany) this.#scheduleCacheClear();
     forEachLimited([...(areMany ? rows : wanted)], READ_CONCURRENCY, look, done);
   }
 
-  #row(prefix: string, use: (names: Iterable<string>) => void): void {
-    const kept = this.#rows.get(prefix);
+  #loadBlock(prefix: string, use: (names: Iterable<string>) => void): void {
+    const kept = this.#cachedBlocks.get(prefix);
     if (kept?.waiting !== undefined) return void kept.waiting.push(() => use(kept.names));
     if (kept !== undefined) return use(kept.names);
     const waiting = [() => use(row.names)];
-    const row: Row = { names: new Set(), bytes: 0, waiting };
-    this.#rows.set(prefix, row);
+    const row: LeafBlock = { names: new Set(), bytes: 0, waiting };
+    this.#cachedBlocks.set(prefix, row);
     // Wait for pending writes, so that the disk read finds every existing key. `changed` adds keys created later to the
     // cache.
     this.deps.context.replica.whenWritten(() =>
       this.#read(prefix, [], (names) => {
-        for (const name of names) this.#enter(row, name);
+        for (const name of names) this.#addToBlock(row, name);
         row.waiting = undefined;
         for (const run of waiting) run();
       }),
     );
   }
 
-  #enter(row: Row, name: string): void {
+  #addToBlock(row: LeafBlock, name: string): void {
     row.names.add(name);
-    if (this.#rows.get(rowOf(name)) !== row) return;
+    if (this.#cachedBlocks.get(blockPrefixOf(name)) !== row) return;
     const bytes = name.length + KEY_OVERHEAD_BYTES;
     row.bytes += bytes;
     this.#bytes += bytes;
     if (this.#bytes <= LEAF_CACHE_BYTES_MAX * (this.deps.memoryScale ?? 1)) return;
     // The cache is full. Evict the block being filled, not the oldest: anti-entropy reads all blocks in order, so an
     // LRU cache would never hit.
-    this.#rows.delete(rowOf(name));
+    this.#cachedBlocks.delete(blockPrefixOf(name));
     this.#bytes -= row.bytes;
   }
 
@@ -133,16 +133,16 @@ export class LeafIndex {
     });
   }
 
-  #forgetLater(): void {
-    this.#forgetting?.cancel();
+  #scheduleCacheClear(): void {
+    this.#cacheClearTimer?.cancel();
     if (this.#isStopped) return;
-    this.#forgetting = this.deps.context.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
-      this.#rows.clear();
+    this.#cacheClearTimer = this.deps.context.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
+      this.#cachedBlocks.clear();
       this.#bytes = 0;
     });
   }
 }
 
-function rowOf(name: string): string {
-  return name.slice(0, ROW_DIGITS);
+function blockPrefixOf(name: string): string {
+  return name.slice(0, BLOCK_PREFIX_DIGITS);
 }

@@ -4,15 +4,15 @@
  * replicates.
  */
 import { KeyCounter } from '../../core/live/key-counter.js';
-import { isNone, type Ballot } from '../../core/register/ballot.js';
-import { isAhead } from '../../core/register/replica-catch-up.js';
+import { isNoBallot, type Ballot } from '../../core/register/ballot.js';
+import { isAheadOfAcceptedState } from '../../core/register/replica-catch-up.js';
 import { MerkleForest } from '../../core/repair/merkle-forest.js';
 import { RecentChanges } from '../../core/repair/recent-changes.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import { groupAfter, keeps, type Ring } from '../../core/placement/ring.js';
+import { groupAfterRebalance, isArcStoredOn, type Ring } from '../../core/placement/ring.js';
 import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
-import { compareKeys, restAfter, type KeyRange } from '../../core/scan/key-range.js';
-import { AheadKeys } from '../../core/repair/ahead-keys.js';
+import { compareKeys, rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
+import { AheadKeys } from '../../core/repair/keys-ahead-of-accepted.js';
 import { SummaryCodec, UNKNOWN_DELTA, type SummaryCounts } from '../../core/repair/record-summary.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Store, SummaryChange } from '../../ports/store.js';
@@ -31,10 +31,10 @@ interface MerkleIndexDeps extends LeafIndexDeps {
 }
 
 /** Records per page of a scan. Client requests are served between pages. */
-const SCAN_PAGE = 2_048;
-const CLEANUP_PAGE = 512;
+const SCAN_PAGE_RECORDS = 2_048;
+const CLEANUP_PAGE_RECORDS = 512;
 const ALL_KEYS: KeyRange = { from: '', to: '', reverse: false };
-const AHEAD_PAGE = 10_000;
+const AHEAD_KEYS_PER_PAGE = 10_000;
 /** Cleanup after a rebalance is not urgent, so it pauses for this multiple of the time that each page took. */
 const CLEANUP_PAUSE_FACTOR = 9;
 
@@ -55,14 +55,14 @@ export class MerkleIndex {
    * Identifies the replica set of every key, now and after the current rebalance step. The names of the sets are not
    * enough, because a placement table can move keys between sets that exist both before and after.
    */
-  #groups = { now: '', afterStep: '' };
+  #placementSignatures = { now: '', afterStep: '' };
   /** Whether the store may hold keys that this node no longer replicates. */
   #hasForeign = false;
   /** Rises whenever a running cleanup may have missed a key, so that the cleanup leaves `#hasForeign` set. */
   #foreignVersion = 0;
-  #mayDrop = false;
+  #isCleanupEnabled = false;
   /** Timer for deleting the next page of keys that a rebalance moved to other nodes. */
-  #dropping: Timer | undefined;
+  #cleanupTimer: Timer | undefined;
 
   constructor(deps: MerkleIndexDeps) {
     this.#deps = deps;
@@ -82,7 +82,7 @@ export class MerkleIndex {
   /** Restores or builds the Merkle trees for all key ranges, including empty ones. */
   start(): void {
     const { ring, store } = this.#deps;
-    this.#groups = groupsOf(ring);
+    this.#placementSignatures = placementSignaturesOf(ring);
     this.forest.setArcs(ring.arcs);
     this.#codec = new SummaryCodec(this.forest, ring);
     const saved = this.#codec.restore(store.summary?.takeRecovered() ?? []);
@@ -138,17 +138,17 @@ export class MerkleIndex {
 
   #updateTrees(): void {
     const { ring, context } = this.#deps;
-    const previous = this.#groups;
-    this.#groups = groupsOf(ring);
+    const previous = this.#placementSignatures;
+    this.#placementSignatures = placementSignaturesOf(ring);
     // A new tree starts empty, which is wrong if the store still has records of its range.
     const mayReuse = !this.#hasForeign || this.forest.covers(ring.arcs);
-    if (mayReuse && this.#groups.now === previous.now) {
+    if (mayReuse && this.#placementSignatures.now === previous.now) {
       this.forest.setArcs(ring.arcs);
-      return this.#maybeDrop();
+      return this.#startCleanupIfReady();
     }
-    if (mayReuse && this.#groups.now === previous.afterStep && this.forest.merge(ring.arcs)) {
+    if (mayReuse && this.#placementSignatures.now === previous.afterStep && this.forest.merge(ring.arcs)) {
       this.#hasForeign = true;
-      return this.#maybeDrop();
+      return this.#startCleanupIfReady();
     }
     const forest = new MerkleForest(context.self.node);
     this.forest = forest;
@@ -161,13 +161,13 @@ export class MerkleIndex {
   stop(): void {
     this.#stopped = true;
     this.#index.stop();
-    this.#dropping?.cancel();
+    this.#cleanupTimer?.cancel();
   }
 
   /** Enables the cleanup of keys that have moved to other nodes. Called when this node becomes a voter. */
   onVoting(): void {
-    this.#mayDrop = true;
-    this.#maybeDrop();
+    this.#isCleanupEnabled = true;
+    this.#startCleanupIfReady();
   }
 
   /**
@@ -179,13 +179,13 @@ export class MerkleIndex {
       .keys()
       .filter((key) => compareKeys(key, after) > 0)
       .sort(compareKeys);
-    return { keys: left.slice(0, AHEAD_PAGE), more: left.length > AHEAD_PAGE };
+    return { keys: left.slice(0, AHEAD_KEYS_PER_PAGE), more: left.length > AHEAD_KEYS_PER_PAGE };
   }
 
   /** Tracks whether the key's Paxos promise or latest operation time is newer than its accepted state. */
   trackAhead(key: string, record: ReplicaRecord): void {
     // A purged key has no record to list. Peers learn the ballot floor instead.
-    this.#ahead.wrote(key, isAhead(record) && !isEmptyRecord(record, this.#deps.context.replica.floor));
+    this.#ahead.wrote(key, isAheadOfAcceptedState(record) && !isEmptyRecord(record, this.#deps.context.replica.floor));
   }
 
   /** Updates the trees and the leaf index. Called synchronously on each record change. */
@@ -197,8 +197,8 @@ export class MerkleIndex {
     this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
     this.keys.wrote(key, before.state?.hasValue === true, after.state?.hasValue === true);
     this.recent.add(key);
-    const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];
-    if (isThere && !wasThere && !this.#keeps(key)) {
+    const [wasThere, isThere] = [!isNoBallot(before.accepted), !isNoBallot(after.accepted)];
+    if (isThere && !wasThere && !this.#shouldStoreKey(key)) {
       this.#hasForeign = true;
       this.#foreignVersion += 1;
     }
@@ -225,7 +225,7 @@ export class MerkleIndex {
   #ballotsOf(keys: readonly string[], add: (key: string, accepted: Ballot) => void, done: () => void): void {
     const read = (key: string, isRead: () => void): void => {
       this.#deps.context.replica.accepted(key, (accepted) => {
-        if (!isNone(accepted)) add(key, accepted);
+        if (!isNoBallot(accepted)) add(key, accepted);
         isRead();
       });
     };
@@ -235,14 +235,14 @@ export class MerkleIndex {
   #scan(forest: MerkleForest, range: KeyRange): void {
     const { store, ring, context } = this.#deps;
     if (range === ALL_KEYS) this.#index.size = 0;
-    store.headers(range, { limit: SCAN_PAGE }, (error, { entries, through }) => {
+    store.headers(range, { limit: SCAN_PAGE_RECORDS }, (error, { entries, through }) => {
       if (this.#stopped || forest !== this.forest) return;
       if (error !== null) return this.#deps.onFatal(error);
       for (const { key, header } of entries) {
         forest.scanned(key, ring.arcOf(key), header.accepted);
-        if (isAhead(header)) this.#ahead.scanned(key);
+        if (isAheadOfAcceptedState(header)) this.#ahead.scanned(key);
         this.keys.scanned(key, header.state?.hasValue === true);
-        this.#hasForeign ||= this.#isForeign(key) || !this.#keeps(key);
+        this.#hasForeign ||= this.#hasMovedAway(key) || !this.#shouldStoreKey(key);
       }
       this.#scanned += entries.length;
       this.#index.size += entries.length;
@@ -251,41 +251,43 @@ export class MerkleIndex {
         this.keys.scanEnded();
         this.#ahead.scanEnded();
         this.#save();
-        return this.#maybeDrop();
+        return this.#startCleanupIfReady();
       }
-      context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, restAfter(range, through))));
+      context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, rangeAfterKey(range, through))));
     });
   }
 
-  #keeps(key: string): boolean {
-    return keeps(this.#deps.ring.arcOf(key), this.#deps.context.self.node);
+  #shouldStoreKey(key: string): boolean {
+    return isArcStoredOn(this.#deps.ring.arcOf(key), this.#deps.context.self.node);
   }
 
-  #isForeign(key: string): boolean {
+  #hasMovedAway(key: string): boolean {
     const { ring, context } = this.#deps;
     return !ring.isMoving && !ring.replicasOf(key).includes(context.self.node);
   }
 
-  #maybeDrop(): void {
-    this.#dropping?.cancel();
+  #startCleanupIfReady(): void {
+    this.#cleanupTimer?.cancel();
     const version = this.#foreignVersion;
-    if (this.#mayDrop && this.forest.isComplete && !this.#deps.ring.isMoving)
-      this.#deps.context.replica.bulk.whenStored(() => this.#dropForeign(ALL_KEYS, version));
+    if (this.#isCleanupEnabled && this.forest.isComplete && !this.#deps.ring.isMoving)
+      this.#deps.context.replica.bulk.whenStored(() => this.#dropMovedKeys(ALL_KEYS, version));
   }
 
   /** Deletes the keys that a completed rebalance has moved to other nodes (docs/protocol.md rule 18e). */
-  #dropForeign(range: KeyRange, version: number): void {
+  #dropMovedKeys(range: KeyRange, version: number): void {
     const { store, context } = this.#deps;
     if (!this.#hasForeign || this.#stopped) return;
     const beganMs = context.clock.monotonicMs();
-    store.headers(range, { limit: CLEANUP_PAGE }, (error, { entries, through }) => {
+    store.headers(range, { limit: CLEANUP_PAGE_RECORDS }, (error, { entries, through }) => {
       if (this.#stopped || error !== null) return;
       this.#drop(
         entries.map(({ key }) => key),
         () => {
           if (through === null) return void (this.#hasForeign &&= version !== this.#foreignVersion);
           const restMs = CLEANUP_PAUSE_FACTOR * (context.clock.monotonicMs() - beganMs);
-          this.#dropping = context.clock.setTimer(restMs, () => this.#dropForeign(restAfter(range, through), version));
+          this.#cleanupTimer = context.clock.setTimer(restMs, () =>
+            this.#dropMovedKeys(rangeAfterKey(range, through), version),
+          );
         },
       );
     });
@@ -293,13 +295,13 @@ export class MerkleIndex {
 
   #drop(keys: readonly string[], done: () => void): void {
     const { replica } = this.#deps.context;
-    const isForeign = (key: string): boolean => this.#isForeign(key);
+    const isForeign = (key: string): boolean => this.#hasMovedAway(key);
     const drop = (key: string, dropped: () => void): void =>
       replica.learn('drop', key, (record, floor) => (isForeign(key) ? emptyRecord(floor) : record), dropped);
     replica.bulk.drop(keys.filter(isForeign), isForeign, (others) => forEachLimited(others, Infinity, drop, done));
   }
 }
 
-function groupsOf(ring: Ring): { now: string; afterStep: string } {
-  return { now: ring.signature(({ group }) => group), afterStep: ring.signature(groupAfter) };
+function placementSignaturesOf(ring: Ring): { now: string; afterStep: string } {
+  return { now: ring.signature(({ group }) => group), afterStep: ring.signature(groupAfterRebalance) };
 }

@@ -4,7 +4,7 @@
  * A write during the exchange can only make the remainders differ.
  */
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import { DIGEST_WORDS, leafAt, leafHashOf } from '../../core/repair/merkle-tree.js';
+import { DIGEST_WORDS, leafOfHash, leafHashOf } from '../../core/repair/merkle-tree.js';
 import { changeHashOf } from '../../core/repair/recent-changes.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -55,7 +55,7 @@ export function listRecent(
         const unresolved = new Set(
           leaves.filter((_, at) => differs(at * DIGEST_WORDS) || differs(at * DIGEST_WORDS + 1)),
         );
-        const isResolved = ({ key }: KeyBallot): boolean => !unresolved.has(leafAt(leafHashOf(key)));
+        const isResolved = ({ key }: KeyBallot): boolean => !unresolved.has(leafOfHash(leafHashOf(key)));
         done({
           ours: ours.filter(isResolved),
           theirs: reply.keys.filter(isResolved),
@@ -86,7 +86,7 @@ function keysWithHashes(
   hashes: ReadonlySet<number>,
   done: (keys: readonly KeyBallot[]) => void,
 ): void {
-  trees.keysOf(group, [...new Set(Array.from(hashes, leafAt))], done, (key) => hashes.has(changeHashOf(key)));
+  trees.keysOf(group, [...new Set(Array.from(hashes, leafOfHash))], done, (key) => hashes.has(changeHashOf(key)));
 }
 
 function remaindersOf(

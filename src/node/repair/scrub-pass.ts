@@ -1,5 +1,5 @@
 /** One scrub: checks the store's files, then reads every record and repairs the damaged ones. */
-import { isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { NO_SCRUB_COUNTS, type ScrubCounts } from '../../core/live/damage-stats.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -126,7 +126,7 @@ export class ScrubPass {
       if (this.#isCancelled) return next();
       const ended = (isRepaired: boolean): void => {
         if (isRepaired) counts.repaired += 1;
-        else if (unrepairedKeys.length < UNREPAIRED_KEYS_MAX && !isReserved(key)) unrepairedKeys.push(key);
+        else if (unrepairedKeys.length < UNREPAIRED_KEYS_MAX && !isReservedKey(key)) unrepairedKeys.push(key);
         next();
       };
       if (this.repairedMeanwhile.has(key)) ended(true);

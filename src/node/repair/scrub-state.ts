@@ -1,7 +1,7 @@
 /** The scrub's schedule and progress, stored as JSON in a metadata entry that older releases ignore. */
 import type { MetadataChange, Store } from '../../ports/store.js';
 
-const NAME = 'scrub';
+const SCRUB_ENTRY_NAME = 'scrub';
 
 export interface ScrubState {
   /** Wall-clock times. */
@@ -15,26 +15,26 @@ export interface ScrubState {
   readonly hasDamage: boolean;
 }
 
-/** A scrub at once is the safe result if the entry cannot be read. */
-const UNKNOWN: ScrubState = { dueAtMs: 0, completedAtMs: 0, createdAtMs: 0, after: '', hasDamage: false };
+/** The state to use if the stored entry is unreadable. To be safe, it makes a scrub due immediately. */
+const FALLBACK_SCRUB_STATE: ScrubState = { dueAtMs: 0, completedAtMs: 0, createdAtMs: 0, after: '', hasDamage: false };
 
 export function scrubStateEntry(state: ScrubState): MetadataChange {
-  return { space: 'meta', name: NAME, bytes: new TextEncoder().encode(JSON.stringify(state)) };
+  return { space: 'meta', name: SCRUB_ENTRY_NAME, bytes: new TextEncoder().encode(JSON.stringify(state)) };
 }
 
 /** Passes undefined if the store has no such entry. */
 export function loadScrubState(store: Store, done: (state: ScrubState | undefined) => void): void {
-  store.metadata('meta', NAME, '', 1, (error, [entry]) =>
-    done(error === null ? entry && decoded(entry.bytes) : UNKNOWN),
+  store.metadata('meta', SCRUB_ENTRY_NAME, '', 1, (error, [entry]) =>
+    done(error === null ? entry && decodeScrubState(entry.bytes) : FALLBACK_SCRUB_STATE),
   );
 }
 
-function decoded(bytes: Uint8Array): ScrubState {
+function decodeScrubState(bytes: Uint8Array): ScrubState {
   try {
     const state = JSON.parse(new TextDecoder().decode(bytes)) as ScrubState;
     const times = [state.dueAtMs, state.completedAtMs, state.createdAtMs];
-    return times.every(Number.isFinite) && typeof state.after === 'string' ? state : UNKNOWN;
+    return times.every(Number.isFinite) && typeof state.after === 'string' ? state : FALLBACK_SCRUB_STATE;
   } catch {
-    return UNKNOWN;
+    return FALLBACK_SCRUB_STATE;
   }
 }

@@ -21,27 +21,33 @@ interface ScrubberDeps {
   readonly repair: Pick<DamageRepair, 'repair' | 'stats'>;
   /** Returns an estimate of the number of stored records. */
   readonly records: () => number;
-  /** The time between scheduled scrubs. Without it, the node schedules none, stores nothing and draws no number. */
+  /**
+   * The time between scheduled scrubs. If undefined, the scrubber schedules none, stores no state and uses no random
+   * numbers.
+   */
   readonly periodMs: number | undefined;
   readonly onStoreDamage?: ((what: string) => void) | undefined;
 }
 
-type Report = (step: ScrubStep) => void;
+type ProgressListener = (step: ScrubStep) => void;
 
 const SAVE_PERIOD_MS = 5 * 60_000;
 const CHECK_PERIOD_MS = 60_000;
-/** Damage is seldom alone, so finding some brings the next scrub forward to this long after the last one. */
-const AFTER_DAMAGE_MS = 3_600_000;
+/** The shortened time between scrubs after damage is found, because one damaged record suggests that there are more. */
+const PERIOD_AFTER_DAMAGE_MS = 3_600_000;
 /** A scrub that is due more than a period and this much from now was scheduled while the clock was wrong. */
 const CLOCK_ERROR_MS = 24 * 3_600_000;
 
 export class Scrubber extends PeriodicTask<ScrubberDeps> {
   #state: ScrubState = { dueAtMs: Infinity, completedAtMs: 0, createdAtMs: 0, after: '', hasDamage: false };
   #isLoaded = false;
-  #savedMs = 0;
+  #progressSavedAtMs = 0;
   #pass: ScrubPass | undefined;
-  readonly #reports = new Set<Report>();
-  /** Never cleared, because a compaction can copy the damage into a table with valid checksums. */
+  readonly #progressListeners = new Set<ProgressListener>();
+  /**
+   * Set when a scrub finds damage that needs a full recovery. It is never cleared, because a compaction can hide the
+   * damage by copying it into a table with valid checksums.
+   */
   #storeDamage: ScrubFailure | undefined;
 
   stats(): ScrubStats {
@@ -60,7 +66,7 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     if (store.mayBeDamaged === true) this.scrub(() => undefined);
     if (periodMs === undefined) return;
     loadScrubState(store, (stored) => {
-      if (!this.isStopped) this.#loaded(stored, periodMs);
+      if (!this.isStopped) this.#onStateLoaded(stored, periodMs);
     });
   }
 
@@ -74,17 +80,17 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
    * Scrubs the whole store at full speed. A caller joins such a scrub if one is running. Returns a function that ends
    * the reports, but not the scrub.
    */
-  scrub(report: Report): () => void {
-    this.#reports.add(report);
+  scrub(report: ProgressListener): () => void {
+    this.#progressListeners.add(report);
     const refusal = this.isStopped ? { reason: 'the node is starting, recovering or stopping' } : this.#storeDamage;
     if (refusal !== undefined) this.#report(undefined, 'failed', refusal.reason);
     else if (this.#pass?.isUrgent !== true) this.#startPass(true, '');
-    return () => void this.#reports.delete(report);
+    return () => void this.#progressListeners.delete(report);
   }
 
   damageFound(): void {
     const { hasDamage, dueAtMs, completedAtMs } = this.#state;
-    const soonMs = this.#pass === undefined ? Math.min(dueAtMs, completedAtMs + AFTER_DAMAGE_MS) : dueAtMs;
+    const soonMs = this.#pass === undefined ? Math.min(dueAtMs, completedAtMs + PERIOD_AFTER_DAMAGE_MS) : dueAtMs;
     if (!hasDamage || soonMs < dueAtMs) this.#save({ hasDamage: true, dueAtMs: soonMs });
   }
 
@@ -96,7 +102,7 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     return Math.floor(this.deps.context.clock.physicalMicros() / 1_000);
   }
 
-  #loaded(stored: ScrubState | undefined, periodMs: number): void {
+  #onStateLoaded(stored: ScrubState | undefined, periodMs: number): void {
     const { context, repair } = this.deps;
     const hasScrubbed = this.#state.completedAtMs > 0;
     if (!hasScrubbed)
@@ -107,17 +113,17 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     // The keys that an earlier process could not repair are not stored, so only a scrub finds them again.
     if (stored?.hasDamage === true && !hasScrubbed) this.scrub(() => undefined);
     if (repair.stats().left > 0) this.damageFound();
-    if (this.#pass === undefined) this.#check();
+    if (this.#pass === undefined) this.#startPassIfDue();
   }
 
-  #check(): void {
+  #startPassIfDue(): void {
     const { periodMs, repair } = this.deps;
     if (periodMs === undefined || !this.#isLoaded || this.#storeDamage !== undefined) return;
     const { dueAtMs, after, hasDamage } = this.#state;
     const waitMs = dueAtMs - this.#nowMs;
     if (waitMs <= 0 || waitMs > periodMs + CLOCK_ERROR_MS) return this.#startPass(false, after);
     if (hasDamage && repair.stats().left === 0) this.#save({ hasDamage: false });
-    this.later(Math.min(CHECK_PERIOD_MS, waitMs), () => this.#check());
+    this.later(Math.min(CHECK_PERIOD_MS, waitMs), () => this.#startPassIfDue());
   }
 
   #startPass(isUrgent: boolean, after: string): void {
@@ -125,18 +131,18 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     const { clock, log } = context;
     this.cancelNext();
     this.#pass?.cancel();
-    this.#savedMs = clock.monotonicMs();
-    const onProgress = (): void => this.#progressed();
+    this.#progressSavedAtMs = clock.monotonicMs();
+    const onProgress = (): void => this.#onPassProgress();
     const onEnd = (failure?: ScrubFailure): void => this.#end(failure);
     this.#pass = new ScrubPass({ clock, log, store, repair, isUrgent, after, onProgress, onEnd });
     this.#pass.start();
   }
 
-  #progressed(): void {
+  #onPassProgress(): void {
     const pass = this.#pass!;
     const nowMs = this.deps.context.clock.monotonicMs();
-    if (!pass.isUrgent && nowMs >= this.#savedMs + SAVE_PERIOD_MS) {
-      this.#savedMs = nowMs;
+    if (!pass.isUrgent && nowMs >= this.#progressSavedAtMs + SAVE_PERIOD_MS) {
+      this.#progressSavedAtMs = nowMs;
       this.#save({ after: pass.after });
     }
     this.#report(pass, 'reading', '');
@@ -147,26 +153,26 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     pass.cancel();
     this.#pass = undefined;
     if (!this.isStopped) {
-      if (failure === undefined) this.#completed(pass);
-      else this.#failed(pass, failure);
-      this.#check();
+      if (failure === undefined) this.#onPassCompleted(pass);
+      else this.#onPassFailed(pass, failure);
+      this.#startPassIfDue();
     }
     this.#report(pass, failure === undefined ? 'done' : 'failed', failure?.reason ?? '');
   }
 
-  #completed({ counts }: ScrubPass): void {
+  #onPassCompleted({ counts }: ScrubPass): void {
     const { context, repair, periodMs = Infinity } = this.deps;
     const { left } = repair.stats();
     // Keys beyond those that the repair tracks are retried only by a scrub.
-    const waitMs = counts.damaged - counts.repaired > left ? Math.min(periodMs, AFTER_DAMAGE_MS) : periodMs;
+    const waitMs = counts.damaged - counts.repaired > left ? Math.min(periodMs, PERIOD_AFTER_DAMAGE_MS) : periodMs;
     this.#save({ dueAtMs: this.#nowMs + waitMs, completedAtMs: this.#nowMs, after: '', hasDamage: left > 0 });
     context.log.info({ ...counts }, 'The scrub has ended');
   }
 
-  #failed({ counts, after }: ScrubPass, failure: ScrubFailure): void {
+  #onPassFailed({ counts, after }: ScrubPass, failure: ScrubFailure): void {
     const { context, onStoreDamage, periodMs = Infinity } = this.deps;
     const { reason, storeDamage } = failure;
-    this.#save({ dueAtMs: this.#nowMs + Math.min(periodMs, AFTER_DAMAGE_MS), after });
+    this.#save({ dueAtMs: this.#nowMs + Math.min(periodMs, PERIOD_AFTER_DAMAGE_MS), after });
     if (storeDamage === undefined)
       return context.log.error({ ...counts, reason }, 'The scrub could not read the store; it continues in an hour');
     this.#storeDamage = failure;
@@ -175,8 +181,8 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
   }
 
   #report(pass: ScrubPass | undefined, phase: ScrubStep['phase'], reason: string): void {
-    const reports = [...this.#reports];
-    if (phase !== 'reading') this.#reports.clear();
+    const reports = [...this.#progressListeners];
+    if (phase !== 'reading') this.#progressListeners.clear();
     if (reports.length === 0) return;
     const counts = pass?.counts ?? NO_SCRUB_COUNTS;
     const step: ScrubStep = {

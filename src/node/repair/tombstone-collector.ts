@@ -3,8 +3,8 @@
  * replica coordinates the purge, and only while all replicas are reachable.
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
-import { collectable, inspect } from '../../core/repair/tombstone-gc.js';
-import { COLLECT_BATCH, COLLECT_PERIOD_MS, SWEEP_BUSY_PAUSE_MS } from '../../core/defaults.js';
+import { findPurgeableBallot, inspect } from '../../core/repair/tombstone-gc.js';
+import { TOMBSTONE_GC_BATCH_SIZE, TOMBSTONE_GC_PERIOD_MS, SWEEP_BUSY_PAUSE_MS } from '../../core/defaults.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { Store } from '../../ports/store.js';
@@ -34,7 +34,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   readonly #index = new TombstoneIndex(this.deps.store, this.deps.context.replica, (time) => this.#passes.added(time));
 
   protected begin(): void {
-    this.later(COLLECT_PERIOD_MS, () => this.#migrate(''));
+    this.later(TOMBSTONE_GC_PERIOD_MS, () => this.#migrate(''));
   }
 
   changed(step: RecordStep): void {
@@ -52,13 +52,13 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
     const before = clock.physicalMicros() - graceMs * 1_000;
     replica.durable(key, (record) => {
       const own = inspect(record);
-      if (!replicas.includes(self.node) || collectable([own], 1, before) === undefined) {
+      if (!replicas.includes(self.node) || findPurgeableBallot([own], 1, before) === undefined) {
         done(false);
         return;
       }
       const others = replicas.filter((replica) => replica !== self.node);
       this.#inspectAll(key, others, (found) => {
-        const accepted = collectable([own, ...found], replicas.length, before);
+        const accepted = findPurgeableBallot([own, ...found], replicas.length, before);
         if (accepted === undefined) return done(false);
         context.retention.storeAll(key, accepted, record.state, (isStored) => {
           if (isStored && !this.isStopped && ring.isAt(key, replicas))
@@ -75,7 +75,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
       if (this.isStopped) return;
       if (error !== null) this.#warn(error);
       if (next === undefined) this.#run();
-      else this.later(error === null ? SWEEP_BUSY_PAUSE_MS : COLLECT_PERIOD_MS, () => this.#migrate(next));
+      else this.later(error === null ? SWEEP_BUSY_PAUSE_MS : TOMBSTONE_GC_PERIOD_MS, () => this.#migrate(next));
     });
   }
 
@@ -87,7 +87,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
 
   #readPage(pass: IndexPass, after: IndexedTombstone): void {
     if (this.isStopped) return;
-    this.#index.list(after, COLLECT_BATCH, (error, entries) => {
+    this.#index.list(after, TOMBSTONE_GC_BATCH_SIZE, (error, entries) => {
       if (this.isStopped) return;
       if (error !== null) {
         this.#warn(error);
@@ -100,17 +100,17 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
           done();
         });
       forEachLimited(due, Infinity, visit, () => {
-        if (due.length === COLLECT_BATCH) this.#readPage(pass, due.at(-1)!);
-        else this.later(COLLECT_PERIOD_MS, () => this.#run());
+        if (due.length === TOMBSTONE_GC_BATCH_SIZE) this.#readPage(pass, due.at(-1)!);
+        else this.later(TOMBSTONE_GC_PERIOD_MS, () => this.#run());
       });
     });
   }
 
   /** Purges a due tombstone if this node coordinates that. Otherwise only the first visit reads the record. */
   #visit(pass: IndexPass, entry: IndexedTombstone, done: (isRemoved: boolean) => void): void {
-    if (entry.time < pass.unseenFrom && !this.#coordinates(entry.key)) return done(false);
+    if (entry.time < pass.unseenFrom && !this.#isPurgeCoordinator(entry.key)) return done(false);
     this.#index.verify(entry, (isCurrent) => {
-      if (!isCurrent || !this.#coordinates(entry.key)) return done(!isCurrent);
+      if (!isCurrent || !this.#isPurgeCoordinator(entry.key)) return done(!isCurrent);
       this.collect(entry.key, (collected) => {
         if (collected) this.collected += 1;
         done(collected);
@@ -118,7 +118,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
     });
   }
 
-  #coordinates(key: string): boolean {
+  #isPurgeCoordinator(key: string): boolean {
     const { context, ring } = this.deps;
     const replicas = ring.replicasOf(key);
     const { node } = context.self;

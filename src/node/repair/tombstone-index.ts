@@ -20,7 +20,7 @@ export interface IndexedTombstone {
 const PREFIX = '~deleted/';
 /** Hexadecimal digits of the largest safe integer. */
 const TIME_DIGITS = 14;
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 export class TombstoneIndex {
   constructor(
@@ -70,7 +70,7 @@ export class TombstoneIndex {
   }
 
   #add(entry: IndexedTombstone): void {
-    this.replica.writeMetadata({ space: 'place', name: nameOf(entry), bytes: NOTHING });
+    this.replica.writeMetadata({ space: 'place', name: nameOf(entry), bytes: EMPTY_BYTES });
     this.onAdded(entry.time);
   }
 

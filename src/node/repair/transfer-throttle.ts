@@ -20,7 +20,7 @@ const PAUSE_MS_MAX = 1_000;
 /** After this much idle time, the next request counts as the start of a new transfer. */
 const IDLE_RESET_MS = 3_000;
 /** The transfer's share of the time is multiplied by this after a saturated slice, and divided by it after any other. */
-const SHARE_STEP = 0.8;
+const DUTY_CYCLE_FACTOR = 0.8;
 
 export interface TransferLimits {
   /** Returns the total time for which the event loop has been active. Without it, the node never counts as saturated. */
@@ -36,12 +36,12 @@ export class TransferThrottle {
   #waiting: (() => void)[] | undefined;
   readonly #timers = new Set<Timer>();
   #isStopped = false;
-  #sliceFromMs = 0;
-  #workedMs = -Infinity;
+  #sliceStartedAtMs = 0;
+  #lastWorkAtMs = -Infinity;
   /** The fraction of the time for which the transfer runs. */
-  #share = 1;
+  #dutyCycle = 1;
   /** The time at which the rate limit covers all bytes received so far. */
-  #coveredMs = -Infinity;
+  #rateLimitedUntilMs = -Infinity;
   #counters: { readonly atMs: number; readonly calls: number; readonly activeMs: number };
   #load = { callsPerSecond: 0, utilization: 0 };
 
@@ -78,8 +78,8 @@ export class TransferThrottle {
   received(bytes: number, next: () => void): void {
     const nowMs = this.clock.monotonicMs();
     const costMs = (1_000 * bytes) / this.bytesPerSecond;
-    this.#coveredMs = Math.max(this.#coveredMs + costMs, nowMs);
-    if (this.#coveredMs > nowMs) this.#later(this.#coveredMs - nowMs, next);
+    this.#rateLimitedUntilMs = Math.max(this.#rateLimitedUntilMs + costMs, nowMs);
+    if (this.#rateLimitedUntilMs > nowMs) this.#schedule(this.#rateLimitedUntilMs - nowMs, next);
     else next();
   }
 
@@ -89,7 +89,7 @@ export class TransferThrottle {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  #later(delayMs: number, run: () => void): void {
+  #schedule(delayMs: number, run: () => void): void {
     if (this.#isStopped) return;
     const timer = this.clock.setTimer(delayMs, () => {
       this.#timers.delete(timer);
@@ -100,25 +100,25 @@ export class TransferThrottle {
 
   #pauseIfDue(): void {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.#workedMs > IDLE_RESET_MS) {
-      this.#sliceFromMs = this.isUrgent() ? nowMs + GRACE_MS : nowMs;
-      this.#share = 1;
+    if (nowMs - this.#lastWorkAtMs > IDLE_RESET_MS) {
+      this.#sliceStartedAtMs = this.isUrgent() ? nowMs + GRACE_MS : nowMs;
+      this.#dutyCycle = 1;
       this.#sample(nowMs);
     }
-    this.#workedMs = nowMs;
-    const sliceMs = nowMs - this.#sliceFromMs;
+    this.#lastWorkAtMs = nowMs;
+    const sliceMs = nowMs - this.#sliceStartedAtMs;
     if (sliceMs < SLICE_MS) return;
-    this.#sliceFromMs = nowMs;
+    this.#sliceStartedAtMs = nowMs;
     this.#sample(nowMs);
     const isSaturated = this.#load.callsPerSecond > 0 && this.#load.utilization > TRANSFER_SATURATION;
-    const share = isSaturated ? this.#share * SHARE_STEP : this.#share / SHARE_STEP;
-    this.#share = Math.min(1, Math.max(share, this.isUrgent() ? URGENT_TRANSFER_SHARE_MIN : COPY_SHARE_MIN));
-    const pauseMs = Math.min(PAUSE_MS_MAX, sliceMs / this.#share - sliceMs);
+    const share = isSaturated ? this.#dutyCycle * DUTY_CYCLE_FACTOR : this.#dutyCycle / DUTY_CYCLE_FACTOR;
+    this.#dutyCycle = Math.min(1, Math.max(share, this.isUrgent() ? URGENT_TRANSFER_SHARE_MIN : COPY_SHARE_MIN));
+    const pauseMs = Math.min(PAUSE_MS_MAX, sliceMs / this.#dutyCycle - sliceMs);
     if (pauseMs < 1) return;
     const waiting: (() => void)[] = (this.#waiting = []);
-    this.#later(pauseMs, () => {
+    this.#schedule(pauseMs, () => {
       this.#waiting = undefined;
-      this.#sliceFromMs = this.#workedMs = this.clock.monotonicMs();
+      this.#sliceStartedAtMs = this.#lastWorkAtMs = this.clock.monotonicMs();
       for (const work of waiting) work();
     });
   }

@@ -12,7 +12,7 @@ import {
   type MerkleComparisonOptions,
   type MerkleStep,
 } from '../../core/repair/merkle-comparison.js';
-import { RECENT_DEPTH_MAX } from '../../core/repair/recent-changes.js';
+import { RECENT_KEYS_PER_LEAF } from '../../core/repair/recent-changes.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Arc } from '../../core/placement/ring.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -46,14 +46,14 @@ interface TreeComparisonOptions {
   readonly onEnd: (isComplete: boolean) => void;
 }
 
-const LISTS: MerkleComparisonOptions = {
+const DEFAULT_PAGE_SIZES: MerkleComparisonOptions = {
   leavesPerList: ANTI_ENTROPY_LEAVES,
   keysPerList: ANTI_ENTROPY_KEYS,
   leavesPerListMax: ANTI_ENTROPY_LEAVES_MAX,
 };
 
 /** How many of a differing leaf's most recently changed keys are listed, in successive attempts. */
-const LISTING_DEPTHS = [1, 3, RECENT_DEPTH_MAX, Infinity];
+const LISTING_DEPTHS = [1, 3, RECENT_KEYS_PER_LEAF, Infinity];
 
 export class TreeComparison {
   readonly #options: TreeComparisonOptions;
@@ -64,7 +64,11 @@ export class TreeComparison {
 
   constructor(options: TreeComparisonOptions) {
     this.#options = options;
-    this.#comparison = new MerkleComparison(options.trees.forest, options.isSelected, options.pageSizes ?? LISTS);
+    this.#comparison = new MerkleComparison(
+      options.trees.forest,
+      options.isSelected,
+      options.pageSizes ?? DEFAULT_PAGE_SIZES,
+    );
   }
 
   /** Fraction completed, 0 to 1. */
@@ -100,36 +104,42 @@ export class TreeComparison {
   #list(group: string, leaves: readonly number[]): void {
     const { context, peer } = this.#options;
     const depths = context.links.supports(peer, 'recentChanges') ? LISTING_DEPTHS : [Infinity];
-    this.#resolve(group, leaves, depths, (keys) => this.#perform(this.#comparison.onListed(keys)));
+    this.#repairLeaves(group, leaves, depths, (keys) => this.#perform(this.#comparison.onListed(keys)));
   }
 
   /**
    * Repairs the leaves that a listing at the first depth resolves, and tries the other depths on the rest. `done`
    * receives the number of keys read at the first depth.
    */
-  #resolve(group: string, leaves: readonly number[], depths: readonly number[], done: (keys: number) => void): void {
+  #repairLeaves(
+    group: string,
+    leaves: readonly number[],
+    depths: readonly number[],
+    done: (keys: number) => void,
+  ): void {
     const { youngFrom, repairsOf, onEnd } = this.#options;
-    this.#listing(group, leaves, depths[0]!, (listing) => {
+    this.#fetchListing(group, leaves, depths[0]!, (listing) => {
       if (listing === undefined) return onEnd(false);
       this.#repair(repairsOf(compareLeaf(listing.ours, listing.theirs, youngFrom)), () =>
-        this.#resolveInBatches(group, listing.unresolved, depths.slice(1), () => done(listing.keysRead)),
+        this.#repairLeavesInBatches(group, listing.unresolved, depths.slice(1), () => done(listing.keysRead)),
       );
     });
   }
 
   /** A deeper listing has more keys per leaf, so each depth adapts its own batch size. */
-  #resolveInBatches(group: string, leaves: readonly number[], depths: readonly number[], done: () => void): void {
+  #repairLeavesInBatches(group: string, leaves: readonly number[], depths: readonly number[], done: () => void): void {
     if (leaves.length === 0) return done();
-    const { leavesPerList = ANTI_ENTROPY_LEAVES, keysPerList = ANTI_ENTROPY_KEYS } = this.#options.pageSizes ?? LISTS;
+    const { leavesPerList = ANTI_ENTROPY_LEAVES, keysPerList = ANTI_ENTROPY_KEYS } =
+      this.#options.pageSizes ?? DEFAULT_PAGE_SIZES;
     const size = this.#batchSizes.get(depths[0]!) ?? leavesPerList;
     const batch = leaves.slice(0, size);
-    this.#resolve(group, batch, depths, (keys) => {
+    this.#repairLeaves(group, batch, depths, (keys) => {
       this.#batchSizes.set(depths[0]!, Math.min(2 * size, Math.ceil((batch.length * keysPerList) / Math.max(keys, 1))));
-      this.#resolveInBatches(group, leaves.slice(size), depths, done);
+      this.#repairLeavesInBatches(group, leaves.slice(size), depths, done);
     });
   }
 
-  #listing(
+  #fetchListing(
     group: string,
     leaves: readonly number[],
     depth: number,

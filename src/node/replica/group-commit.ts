@@ -3,8 +3,8 @@
  * that changes several times in a batch is written once.
  */
 import type { Clock } from '../../ports/clock.js';
-import { violated } from '../../core/invariants.js';
-import { buildsOn, compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
+import { failInvariant } from '../../core/invariants.js';
+import { buildsOn, compareBallots, isNoBallot, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type {
   CopiedPage,
@@ -21,7 +21,7 @@ import type { CreatedKeys } from './created-keys.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 
 interface GroupCommitOptions {
-  /** Its position advances before a commit is acknowledged (`commit-is-in-wal`). */
+  /** The store, whose WAL position must advance before a commit is acknowledged (`commit-is-in-wal`). */
   readonly store: LoggedStore;
   readonly created: CreatedKeys;
   /** Called with each batch once it is durable, before any reply that waits for it. */
@@ -53,7 +53,10 @@ export function newRecord(key: string, before: ReplicaRecord, record: ReplicaRec
   return { key, record, overwrites, keepsValue: keepsValue(before, record) };
 }
 
-/** Apart from a lock or release, a new proposal of the same version counts as a change, because it may commit it. */
+/**
+ * Whether the new record leaves the key's value unchanged. A new proposal of the same version counts as a change,
+ * because it may be the proposal that commits the version. Taking or releasing a lock does not count.
+ */
 function keepsValue(before: ReplicaRecord, { state, accepted }: ReplicaRecord): boolean {
   if (state === null) return before.state === null;
   if (before.state === null) return sameVersion(state.version, NO_VERSION);
@@ -67,19 +70,19 @@ function combine(first: NewRecord, { key, record, overwrites, keepsValue: keeps 
 
 export class GroupCommit {
   /** Sequence number of the next commit. */
-  #number = 1;
+  #nextCommitNumber = 1;
   #entries = new Map<string, NewRecord>();
   #metadata: MetadataChange[] = [];
-  /** Encoded batches of replicated writes to log in the next commit. `#framed` counts the records that they changed. */
+  /** Encoded batches of replicated writes to log in the next commit. */
   #frames: StoreFrame[] = [];
-  #framed = 0;
-  #copied: CopiedPage[] | undefined;
-  #closing: (() => void)[] = [];
-  #waiting: (() => void)[] = [];
+  #framedRecordCount = 0;
+  #copiedPages: CopiedPage[] | undefined;
+  #beforeWriteCallbacks: (() => void)[] = [];
+  #nextCommitWaiters: (() => void)[] = [];
   #writing = false;
-  #armed = false;
+  #isWriteScheduled = false;
   #failed = false;
-  #idle: (() => void)[] = [];
+  #idleWaiters: (() => void)[] = [];
   commits = 0;
   recordsCommitted = 0;
 
@@ -89,8 +92,8 @@ export class GroupCommit {
   add(change: NewRecord): number {
     const queued = this.#entries.get(change.key);
     this.#entries.set(change.key, queued === undefined ? change : combine(queued, change));
-    this.#install(change);
-    return this.#number;
+    this.#applyToCache(change);
+    return this.#nextCommitNumber;
   }
 
   /**
@@ -98,11 +101,11 @@ export class GroupCommit {
    * Pass that frame to `addFrame` before the commit is written.
    */
   addFramed(change: NewRecord): void {
-    this.#framed += 1;
+    this.#framedRecordCount += 1;
     // Crash recovery replays individual records after batched writes. If a record is already queued for this key,
     // update it too, or recovery would undo this change.
     if (this.#entries.size > 0 && this.#entries.has(change.key)) this.add(change);
-    else this.#install(change);
+    else this.#applyToCache(change);
   }
 
   addFrame(frame: StoreFrame): void {
@@ -124,85 +127,85 @@ export class GroupCommit {
       this.options.onDurable?.({ records, metadata });
       done();
     };
-    (this.#copied ??= []).push({ records, metadata, done: stored });
-    this.#arm();
+    (this.#copiedPages ??= []).push({ records, metadata, done: stored });
+    this.#scheduleWrite();
   }
 
   /** Calls `run` just before the next commit is written. */
   beforeWrite(run: () => void): void {
-    this.#closing.push(run);
+    this.#beforeWriteCallbacks.push(run);
   }
 
   /** Queues a metadata entry, which is written atomically with the records of the next commit. */
   addMetadata(entry: MetadataChange): void {
     this.#metadata.push(entry);
-    this.#arm();
+    this.#scheduleWrite();
   }
 
   /** Calls `run` once everything added so far is durable. */
   whenWritten(run: () => void): void {
-    if (this.#hasChanges) this.#waiting.push(run);
-    else if (this.#writing) this.#written.push(run);
+    if (this.#hasChanges) this.#nextCommitWaiters.push(run);
+    else if (this.#writing) this.#inFlightCommitWaiters.push(run);
     else run();
   }
 
   /** Calls `run` once the commit is durable: synchronously if it already is, and never if the disk fails. */
   whenDurable(commit: number, run: () => void): void {
     if (commit <= this.options.cache.durable) run();
-    else if (commit === this.#number) this.#waiting.push(run);
-    else this.#written.push(run);
+    else if (commit === this.#nextCommitNumber) this.#nextCommitWaiters.push(run);
+    else this.#inFlightCommitWaiters.push(run);
   }
 
   /** Calls back when nothing is left to write. */
   whenIdle(run: () => void): void {
     if (!this.#hasChanges && !this.#writing) run();
-    else this.#idle.push(run);
+    else this.#idleWaiters.push(run);
   }
 
   get #hasChanges(): boolean {
-    return this.#entries.size + this.#framed + this.#metadata.length > 0 || this.#copied !== undefined;
+    return this.#entries.size + this.#framedRecordCount + this.#metadata.length > 0 || this.#copiedPages !== undefined;
   }
 
   /** Callbacks waiting for the commit in flight. */
-  #written: (() => void)[] = [];
+  #inFlightCommitWaiters: (() => void)[] = [];
 
-  #install({ key, record, overwrites }: NewRecord): void {
+  #applyToCache({ key, record, overwrites }: NewRecord): void {
     if (!overwrites && (record.state?.hasValue === true || record.state?.hasPendingWrite === true))
       this.options.created.add(key);
-    this.options.cache.set(key, record, this.#number);
-    this.#arm();
+    this.options.cache.set(key, record, this.#nextCommitNumber);
+    this.#scheduleWrite();
   }
 
-  #arm(): void {
-    if (this.#armed || this.#writing) return;
-    this.#armed = true;
+  #scheduleWrite(): void {
+    if (this.#isWriteScheduled || this.#writing) return;
+    this.#isWriteScheduled = true;
     this.options.clock.defer(this.#write);
   }
 
   readonly #write = (): void => {
-    this.#armed = false;
+    this.#isWriteScheduled = false;
     if (this.#failed || this.#writing) return;
-    const closing = this.#closing;
-    this.#closing = [];
+    const closing = this.#beforeWriteCallbacks;
+    this.#beforeWriteCallbacks = [];
     for (const run of closing) run();
-    const number = this.#number;
-    const count = this.#entries.size + this.#framed;
+    const number = this.#nextCommitNumber;
+    const count = this.#entries.size + this.#framedRecordCount;
     const batch = {
       frames: this.#frames,
       records: this.#takeRecords(),
       metadata: this.#metadata,
-      copied: this.#copied,
+      copied: this.#copiedPages,
       summary: this.options.summarize?.(),
     };
     const piggyback = this.options.piggyback();
     if (piggyback !== undefined) batch.metadata.push(piggyback);
-    this.#number += 1;
+    this.#nextCommitNumber += 1;
     this.#frames = [];
-    this.#framed = 0;
-    this.#copied = undefined;
+    this.#framedRecordCount = 0;
+    this.#copiedPages = undefined;
     this.#metadata = [];
-    this.#written = this.#waiting;
-    this.#waiting = [];
+    this.#inFlightCommitWaiters = this.#nextCommitWaiters;
+    this.#nextCommitWaiters = [];
     this.#writing = true;
     const { created, store, onFatal } = this.options;
     const { position } = store;
@@ -210,7 +213,7 @@ export class GroupCommit {
     store.write(batch, (error) => {
       if (error !== null) return this.#fail(error);
       if (store.position <= position)
-        violated(onFatal, 'commit-is-in-wal', { before: position, after: store.position });
+        failInvariant(onFatal, 'commit-is-in-wal', { before: position, after: store.position });
       created.durable = createdCount;
       this.options.onDurable?.(batch);
       this.#onWritten(number, count);
@@ -230,11 +233,11 @@ export class GroupCommit {
     this.recordsCommitted += records;
     this.options.cache.durable = number;
     this.#writing = false;
-    const waiting = this.#written;
-    this.#written = [];
+    const waiting = this.#inFlightCommitWaiters;
+    this.#inFlightCommitWaiters = [];
     for (const run of waiting) run();
-    if (this.#hasChanges) this.#arm();
-    else if (this.#idle.length > 0) for (const run of this.#idle.splice(0)) run();
+    if (this.#hasChanges) this.#scheduleWrite();
+    else if (this.#idleWaiters.length > 0) for (const run of this.#idleWaiters.splice(0)) run();
   }
 
   #fail(error: Error): void {
@@ -246,5 +249,5 @@ export class GroupCommit {
 
 /** Whether the record is deleted instead of stored. */
 export function isEmptyRecord({ promised, accepted }: ReplicaRecord, floor: Ballot): boolean {
-  return isNone(accepted) && compareBallots(promised, floor) <= 0;
+  return isNoBallot(accepted) && compareBallots(promised, floor) <= 0;
 }

@@ -11,7 +11,7 @@ import {
   type OwnerWriteContext,
   type AppliedOwnerWrite,
   type OwnerWriteMessage,
-  type OwnerTerms,
+  type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
 import { hasComputedWrite, readsState, type Operation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -30,7 +30,7 @@ interface OwnerPathDeps {
   readonly registers: RecordLoader;
   readonly commit: GroupCommit;
   readonly ownerWriteCodec: OwnerWriteCodec;
-  /** Without it, the disk is never full. */
+  /** Decides what may be stored when the disk is full. If omitted, no write is refused for lack of space. */
   readonly space?: Pick<SpacePolicy, 'mayAccept'> | undefined;
   /** Stops the node if replacing the record would violate an invariant. */
   readonly assertVote: (key: string, before: ReplicaRecord, after: ReplicaRecord) => void;
@@ -54,8 +54,8 @@ export class OwnerPath {
    * durable, pass it to {@link sent} before the next commit. Returns undefined if the operation cannot be applied this
    * way.
    */
-  own(key: string, terms: OwnerTerms, context: OwnerWriteContext): OwnWrite | undefined {
-    const entry = this.#parentOf(key, terms.operation);
+  own(key: string, terms: OwnerWriteOptions, context: OwnerWriteContext): OwnWrite | undefined {
+    const entry = this.#cachedBaseRecord(key, terms.operation);
     if (entry === undefined || isDamaged(entry.record) || ownerBallot(entry.record, terms) === undefined)
       return undefined;
     const { accepted: parent } = entry.record;
@@ -130,8 +130,8 @@ export class OwnerPath {
     for (let index = 0; index < messages.length; index += 1) {
       const message = messages[index]!;
       const { key } = message;
-      const entry = this.#parentOf(key, message.operation);
-      const change = entry === undefined ? undefined : this.#ownerWriteApplied(entry, message, context, from);
+      const entry = this.#cachedBaseRecord(key, message.operation);
+      const change = entry === undefined ? undefined : this.#tryApplyMessage(entry, message, context, from);
       if (change !== undefined) {
         changes.push(change);
         applied.push(message);
@@ -157,7 +157,7 @@ export class OwnerPath {
    * Returns the cached record that the operation will replace. For an unconditional write, the record's bytes are
    * borrowed instead of copied, because the new record keeps no reference to them.
    */
-  #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
+  #cachedBaseRecord(key: string, { mutation }: Operation): CachedRecord | undefined {
     return this.deps.registers.cached(key, readsState(mutation) ? 'full' : 'lent');
   }
 
@@ -166,12 +166,12 @@ export class OwnerPath {
    * WAL, so the resulting record is logged separately.
    */
   #applyAfterLoad(entry: CachedRecord, message: OwnerWriteMessage, context: OwnerWriteContext, from: string): boolean {
-    const change = this.#ownerWriteApplied(entry, message, context, from);
+    const change = this.#tryApplyMessage(entry, message, context, from);
     if (change !== undefined) this.deps.commit.add(change);
     return change !== undefined || isAlreadyApplied(entry.record, message);
   }
 
-  #ownerWriteApplied(
+  #tryApplyMessage(
     entry: CachedRecord,
     message: OwnerWriteMessage,
     context: OwnerWriteContext,
@@ -214,7 +214,7 @@ function isAlreadyApplied({ accepted }: ReplicaRecord, { parent }: OwnerWriteMes
 }
 
 /** Replays logged frames during recovery, skipping operations whose record is already newer. */
-export function replayOf(codec: OwnerWriteCodec): FrameReplay {
+export function createFrameReplay(codec: OwnerWriteCodec): FrameReplay {
   return {
     keysOf: (bytes) => codec.unpack(bytes).messages.map(({ key }) => key),
     replay: (bytes, recordOf) => {

@@ -4,7 +4,7 @@
  */
 import { utf8Length } from '../../core/limits/key-value-limits.js';
 import { slabAllocator } from '../../core/register/slab-allocator.js';
-import { isIncarnation, isWellFormed, NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
+import { isIncarnation, isWellFormedBallot, NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
 import type { Membership } from '../../core/placement/ring.js';
 import type { ReportedWalPosition } from '../../core/members/wal-position.js';
 import { INITIAL_MEMBERSHIP_CONFIG, type MembershipConfig } from '../../core/members/membership-config.js';
@@ -41,69 +41,74 @@ type WrappedConfig = Partial<Record<'zoned' | 'transactional', MembershipConfig>
 /** Limit for loading metadata entries. It must exceed the number of entries that a node stores. */
 export const METADATA_ENTRIES_MAX = 100;
 
-const FLOOR = 'floor';
-const POLICY = 'policy';
-const WATERMARKS = 'marks';
-const LOG = 'log';
-const HEARD = 'heard';
-const MEMBERSHIP_CONFIG = 'seats';
-const LOSS_EVIDENCE = 'doubt';
-const MEMBERS = 'members';
-const NEW_CLUSTER = 'new';
+const BALLOT_FLOOR_ENTRY = 'floor';
+const POLICY_ENTRY = 'policy';
+const WATERMARKS_ENTRY = 'marks';
+const WAL_ID_ENTRY = 'log';
+const PEER_WAL_POSITIONS_ENTRY = 'heard';
+const MEMBERSHIP_CONFIG_ENTRY = 'seats';
+const LOSS_EVIDENCE_ENTRY = 'doubt';
+const MEMBERS_ENTRY = 'members';
+const NEW_CLUSTER_ENTRY = 'new';
 
 /** Decodes the entries of the `meta` space. `policy` is the default if none is stored. Throws on a corrupt entry. */
 export function decodeMetadata(metadata: readonly MetadataEntry[], policy: Policy): PersistentMetadata {
   const found = <T>(name: string, none: T, isValid: (value: T) => boolean): T => {
     const value = (decodeEntry(metadata, name) ?? none) as T;
-    if (value !== none && !isValid(value)) throw damaged(name);
+    if (value !== none && !isValid(value)) throw damagedEntryError(name);
     return value;
   };
   const isObject = (value: unknown): boolean => typeof value === 'object';
   return {
-    floor: found<Ballot>(FLOOR, NO_BALLOT, isWellFormed),
-    policyState: found<PolicyState>(POLICY, { epoch: 1, policy, settled: true }, (policyState) =>
+    floor: found<Ballot>(BALLOT_FLOOR_ENTRY, NO_BALLOT, isWellFormedBallot),
+    policyState: found<PolicyState>(POLICY_ENTRY, { epoch: 1, policy, settled: true }, (policyState) =>
       isPolicy(policyState.policy),
     ),
-    watermarks: found<PersistentMetadata['watermarks']>(WATERMARKS, {}, (watermarks) =>
+    watermarks: found<PersistentMetadata['watermarks']>(WATERMARKS_ENTRY, {}, (watermarks) =>
       Object.values(watermarks).every(Number.isSafeInteger),
     ),
-    log: found<string | undefined>(LOG, undefined, isIncarnation),
-    heard: found<PersistentMetadata['heard']>(HEARD, {}, isObject),
-    membershipConfig: configIn(
-      found<StoredConfig>(MEMBERSHIP_CONFIG, INITIAL_MEMBERSHIP_CONFIG, (stored) =>
-        Number.isSafeInteger(configIn(stored).epoch),
+    log: found<string | undefined>(WAL_ID_ENTRY, undefined, isIncarnation),
+    heard: found<PersistentMetadata['heard']>(PEER_WAL_POSITIONS_ENTRY, {}, isObject),
+    membershipConfig: unwrapConfig(
+      found<StoredConfig>(MEMBERSHIP_CONFIG_ENTRY, INITIAL_MEMBERSHIP_CONFIG, (stored) =>
+        Number.isSafeInteger(unwrapConfig(stored).epoch),
       ),
     ),
     lossEvidence: found<string | undefined>(
-      LOSS_EVIDENCE,
+      LOSS_EVIDENCE_ENTRY,
       undefined,
       (lossEvidence) => typeof lossEvidence === 'string',
     ),
-    members: found<Membership | undefined>(MEMBERS, undefined, (members) => Array.isArray(members?.nodes)),
-    isNewCluster: decodeEntry(metadata, NEW_CLUSTER) === true || decodeEntry(metadata, LOG) === undefined,
+    members: found<Membership | undefined>(MEMBERS_ENTRY, undefined, (members) => Array.isArray(members?.nodes)),
+    isNewCluster:
+      decodeEntry(metadata, NEW_CLUSTER_ENTRY) === true || decodeEntry(metadata, WAL_ID_ENTRY) === undefined,
   };
 }
 
 export function floorEntry(floor: Ballot): MetadataChange {
-  return { space: 'meta', name: FLOOR, bytes: encoded(floor) };
+  return { space: 'meta', name: BALLOT_FLOOR_ENTRY, bytes: encodeJson(floor) };
 }
 
 export function policyEntry(policyState: PolicyState): MetadataChange {
-  return { space: 'meta', name: POLICY, bytes: encoded(policyState) };
+  return { space: 'meta', name: POLICY_ENTRY, bytes: encodeJson(policyState) };
 }
 
 export function watermarksEntry(watermarks: RepairWatermarks): MetadataChange {
-  return { space: 'meta', name: WATERMARKS, bytes: encoded(watermarks) };
+  return { space: 'meta', name: WATERMARKS_ENTRY, bytes: encodeJson(watermarks) };
 }
 
 /** Encodes the WAL ID, which must be durable before the node contacts any peer. */
 export function walIdEntry(log: string): MetadataChange {
-  return { space: 'meta', name: LOG, bytes: encoded(log) };
+  return { space: 'meta', name: WAL_ID_ENTRY, bytes: encodeJson(log) };
 }
 
 /** Encodes the evidence of data loss. Passing undefined deletes the entry. */
 export function dataLossEntry(lossEvidence: string | undefined): MetadataChange {
-  return { space: 'meta', name: LOSS_EVIDENCE, bytes: lossEvidence === undefined ? null : encoded(lossEvidence) };
+  return {
+    space: 'meta',
+    name: LOSS_EVIDENCE_ENTRY,
+    bytes: lossEvidence === undefined ? null : encodeJson(lossEvidence),
+  };
 }
 
 /** Encodes the peers' WAL positions. Returns undefined if they have not changed since the last call. */
@@ -111,27 +116,27 @@ export function peerPositionsEntry(logs: {
   unwritten(): PersistentMetadata['heard'] | undefined;
 }): MetadataChange | undefined {
   const heard = logs.unwritten();
-  return heard && { space: 'meta', name: HEARD, bytes: encoded(heard) };
+  return heard && { space: 'meta', name: PEER_WAL_POSITIONS_ENTRY, bytes: encodeJson(heard) };
 }
 
 export function membershipConfigEntry(membershipConfig: MembershipConfig): MetadataChange {
   let stored: StoredConfig = membershipConfig;
   if (membershipConfig.transactions) stored = { transactional: membershipConfig };
   else if (usesZones(membershipConfig.layout)) stored = { zoned: membershipConfig };
-  return { space: 'meta', name: MEMBERSHIP_CONFIG, bytes: encoded(stored) };
+  return { space: 'meta', name: MEMBERSHIP_CONFIG_ENTRY, bytes: encodeJson(stored) };
 }
 
-function configIn(stored: StoredConfig): MembershipConfig {
+function unwrapConfig(stored: StoredConfig): MembershipConfig {
   const { transactional, zoned } = stored as WrappedConfig;
   return transactional ?? zoned ?? (stored as MembershipConfig);
 }
 
 export function newClusterEntry(isNewCluster: boolean): MetadataChange {
-  return { space: 'meta', name: NEW_CLUSTER, bytes: isNewCluster ? encoded(true) : null };
+  return { space: 'meta', name: NEW_CLUSTER_ENTRY, bytes: isNewCluster ? encodeJson(true) : null };
 }
 
 export function membersEntry(members: Membership): MetadataChange {
-  return { space: 'meta', name: MEMBERS, bytes: encoded(members) };
+  return { space: 'meta', name: MEMBERS_ENTRY, bytes: encodeJson(members) };
 }
 
 function decodeEntry(metadata: readonly MetadataEntry[], name: string): unknown {
@@ -140,7 +145,7 @@ function decodeEntry(metadata: readonly MetadataEntry[], name: string): unknown 
   try {
     return JSON.parse(new TextDecoder().decode(entry.bytes)) as unknown;
   } catch {
-    throw damaged(name);
+    throw damagedEntryError(name);
   }
 }
 
@@ -149,15 +154,15 @@ function decodeEntry(metadata: readonly MetadataEntry[], name: string): unknown 
  * encoding.
  */
 const allocateBytes = slabAllocator(1_024);
-const toUtf8 = new TextEncoder();
+const utf8Encoder = new TextEncoder();
 
-function encoded(value: object | string | true): Uint8Array {
+function encodeJson(value: object | string | true): Uint8Array {
   const text = JSON.stringify(value);
   const bytes = allocateBytes(utf8Length(text));
-  toUtf8.encodeInto(text, bytes);
+  utf8Encoder.encodeInto(text, bytes);
   return bytes;
 }
 
-function damaged(name: string): Error {
+function damagedEntryError(name: string): Error {
   return new Error(`The metadata entry "${name}" on this node's disk is damaged.`);
 }

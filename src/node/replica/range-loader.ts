@@ -28,7 +28,7 @@ export interface RowPage {
 export const NO_ROWS: RowPage = { rows: [], through: null };
 
 /** Selects the keys whose value this node sends. Undefined if the scan reads no values from any replica. */
-export type ValueChoice = ((key: string) => boolean) | undefined;
+export type ValueKeyFilter = ((key: string) => boolean) | undefined;
 
 interface RangeLoaderOptions {
   readonly store: Store;
@@ -46,7 +46,7 @@ export class RangeLoader {
   constructor(private readonly options: RangeLoaderOptions) {}
 
   /** Only the content of selected rows may be used. Without `selects`, no record or row is cached. */
-  read(range: KeyRange, limit: number, selects: ValueChoice, done: Done<RowPage>): void {
+  read(range: KeyRange, limit: number, selects: ValueKeyFilter, done: Done<RowPage>): void {
     // Defer, so that the requests to peers leave first and a long scan does not block the event loop.
     this.options.clock.defer(() => {
       const known = this.options.order.keysOf(range, limit);
@@ -56,7 +56,7 @@ export class RangeLoader {
   }
 
   /** Returns false, without calling `done`, if too many records are missing. */
-  #fromCache({ keys, more }: KnownKeys, selects: ValueChoice, done: Done<RowPage>): boolean {
+  #fromCache({ keys, more }: KnownKeys, selects: ValueKeyFilter, done: Done<RowPage>): boolean {
     const rows: StoredRow[] = [];
     const missed: string[] = [];
     for (const key of keys) {
@@ -68,13 +68,13 @@ export class RangeLoader {
     if (missed.length === 0) done(null, { rows, through });
     else
       this.#lookUp(missed, selects, (error, others) => {
-        done(error, error === null ? { rows: inOrder(keys, rows, others), through } : NO_ROWS);
+        done(error, error === null ? { rows: mergeRowsInKeyOrder(keys, rows, others), through } : NO_ROWS);
       });
     return true;
   }
 
   /** Reads the records of the selected keys from the store, and the headers of the others. */
-  #lookUp(keys: readonly string[], selects: ValueChoice, done: Done<RowsByKey>): void {
+  #lookUp(keys: readonly string[], selects: ValueKeyFilter, done: Done<RowsByKey>): void {
     const { store } = this.options;
     const selected = keys.filter((key) => selects?.(key) === true);
     const others = keys.filter((key) => !selected.includes(key));
@@ -107,7 +107,7 @@ export class RangeLoader {
   #fromStore(
     range: KeyRange,
     limit: number,
-    { isRepeated, selects }: { readonly isRepeated: boolean; readonly selects: ValueChoice },
+    { isRepeated, selects }: { readonly isRepeated: boolean; readonly selects: ValueKeyFilter },
     done: Done<RowPage>,
   ): void {
     const { store, order } = this.options;
@@ -137,7 +137,7 @@ export class RangeLoader {
 }
 
 /** Combines the cached rows with the rows of the other keys, in the order of `keys`. */
-function inOrder(keys: readonly string[], cached: readonly StoredRow[], others: RowsByKey): StoredRow[] {
+function mergeRowsInKeyOrder(keys: readonly string[], cached: readonly StoredRow[], others: RowsByKey): StoredRow[] {
   let next = 0;
   return keys.flatMap((key) => (cached[next]?.key === key ? cached[next++]! : (others.get(key) ?? [])));
 }

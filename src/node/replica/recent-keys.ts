@@ -11,26 +11,26 @@ const BITS_PER_KEY = 8;
 const WORDS_MAX = 2 ** 22;
 
 export class RecentKeys {
-  #words: Int32Array | undefined;
+  #bitset: Int32Array | undefined;
   #bytes = 0;
 
   constructor(private readonly cacheBytesMax: number) {}
 
   has(key: string): boolean {
-    if (this.#words === undefined) return false;
+    if (this.#bitset === undefined) return false;
     const hash = hashText(key);
-    return (this.#words[(hash >>> 5) % this.#words.length]! & (1 << (hash & 31))) !== 0;
+    return (this.#bitset[(hash >>> 5) % this.#bitset.length]! & (1 << (hash & 31))) !== 0;
   }
 
   add(key: string, valueBytes: number): void {
     const bits = (BITS_PER_KEY * this.cacheBytesMax) / RECORD_BYTES;
-    this.#words ??= new Int32Array(Math.min(1 + Math.floor(bits / 32), WORDS_MAX));
+    this.#bitset ??= new Int32Array(Math.min(1 + Math.floor(bits / 32), WORDS_MAX));
     if (this.#bytes > this.cacheBytesMax) {
-      this.#words.fill(0);
+      this.#bitset.fill(0);
       this.#bytes = 0;
     }
     this.#bytes += RECORD_BYTES + valueBytes;
     const hash = hashText(key);
-    this.#words[(hash >>> 5) % this.#words.length]! |= 1 << (hash & 31);
+    this.#bitset[(hash >>> 5) % this.#bitset.length]! |= 1 << (hash & 31);
   }
 }

@@ -17,24 +17,27 @@ interface RecordLoaderOptions {
   readonly onFatal: (error: Error) => void;
 }
 
-/** `commit` makes the ballot durable, and is 0 if it already is. */
-export type UseBallot = (accepted: Ballot, commit: number) => void;
+/**
+ * Receives a key's accepted ballot, and the number of the commit that will make it durable (0 if it is already
+ * durable).
+ */
+export type BallotCallback = (accepted: Ballot, commit: number) => void;
 
 export class RecordLoader {
   readonly #options: RecordLoaderOptions;
-  readonly #empty: () => ReplicaRecord;
+  readonly #createEmptyRecord: () => ReplicaRecord;
   readonly #cache: RecordTable;
   readonly #loading = new TransientMap<string, ((entry: CachedRecord) => void)[]>();
   #toLoad: string[] = [];
   /** Number of keys with a disk read in flight. */
-  #beingRead = 0;
+  #readsInFlight = 0;
   hits = 0;
   misses = 0;
 
   /** `empty` creates the record for a key that is not in the store. */
   constructor(options: RecordLoaderOptions, empty: () => ReplicaRecord) {
     this.#options = options;
-    this.#empty = empty;
+    this.#createEmptyRecord = empty;
     this.#cache = options.cache;
   }
 
@@ -57,7 +60,7 @@ export class RecordLoader {
   }
 
   /** Passes on the accepted ballot of a record that is cached or being loaded. Returns false for any other key. */
-  acceptedIfLoaded(key: string, use: UseBallot): boolean {
+  acceptedIfLoaded(key: string, use: BallotCallback): boolean {
     const accepted = this.#cache.durablyAccepted(key);
     if (accepted !== undefined) {
       this.hits += 1;
@@ -106,11 +109,11 @@ export class RecordLoader {
   }
 
   #readBatch(): void {
-    const keys = this.#toLoad.splice(0, LOAD_BATCH_MAX - this.#beingRead);
+    const keys = this.#toLoad.splice(0, LOAD_BATCH_MAX - this.#readsInFlight);
     if (keys.length === 0) return;
-    this.#beingRead += keys.length;
+    this.#readsInFlight += keys.length;
     this.#options.store.read(keys, (error, records) => {
-      this.#beingRead -= keys.length;
+      this.#readsInFlight -= keys.length;
       if (error !== null) return this.#options.onFatal(error);
       keys.forEach((key, index) => {
         this.#onLoaded(key, records[index]);
@@ -120,7 +123,7 @@ export class RecordLoader {
   }
 
   #onLoaded(key: string, record: ReplicaRecord | undefined): void {
-    const entry: CachedRecord = { record: record ?? this.#empty(), commit: 0 };
+    const entry: CachedRecord = { record: record ?? this.#createEmptyRecord(), commit: 0 };
     this.#cache.set(key, entry.record);
     if (isDamaged(record)) this.#options.onDamaged?.(key);
     // Look the key up for each callback, because an earlier one may have changed or evicted it. A callback that

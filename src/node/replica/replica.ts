@@ -4,7 +4,7 @@
  */
 import {
   compareBallots,
-  isNone,
+  isNoBallot,
   maxBallot,
   NO_BALLOT,
   sameBallot,
@@ -12,11 +12,11 @@ import {
   type Micros,
   type ProcessId,
 } from '../../core/register/ballot.js';
-import { violated } from '../../core/invariants.js';
-import { DAMAGED, isDamaged } from '../../core/register/damaged-record.js';
+import { failInvariant } from '../../core/invariants.js';
+import { DAMAGED_RECORD_REPLY, isDamaged } from '../../core/register/damaged-record.js';
 import { lwwState } from '../../core/register/mutation.js';
 import type { Operation } from '../../core/register/operation.js';
-import { collect } from '../../core/repair/tombstone-gc.js';
+import { floorAfterPurge } from '../../core/repair/tombstone-gc.js';
 import {
   ACCEPTED,
   SAME,
@@ -29,14 +29,19 @@ import {
 } from '../../core/register/peer-message.js';
 import {
   accept,
-  atFloor,
+  raiseToFloor,
   emptyRecord,
-  highest,
+  highestBallotOf,
   prepare,
   type ReplicaRecord,
   type ReplicaContext,
 } from '../../core/register/register.js';
-import { factsOf, floorViolation, recordViolation, type ChangeCause } from '../../core/register/record-invariants.js';
+import {
+  recordLogFields,
+  floorViolation,
+  recordViolation,
+  type ChangeCause,
+} from '../../core/register/record-invariants.js';
 import type { GetRequest } from '../../core/requests/request.js';
 import type { MetadataChange, StoreBatch, LoggedStore } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
@@ -77,7 +82,7 @@ interface ReplicaOptions {
   readonly floor: Ballot;
   /** Returns a metadata entry to piggyback on the next commit. */
   readonly piggyback: () => MetadataChange | undefined;
-  /** Without it, the disk is never full. */
+  /** Decides what may be stored when the disk is full. If omitted, no write is refused for lack of space. */
   readonly space?: Pick<SpacePolicy, 'mayAccept' | 'mayPromise'> | undefined;
   readonly onFatal: (error: Error) => void;
 }
@@ -90,7 +95,7 @@ const ROW_CACHE_SHARE = 1 / 8;
 const ROW_CACHE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Creates the caches that serve repeated scans, in proportion to the record cache. */
-function scanCaches(cacheBytesMax: number): { readonly order: KeyOrderCache; readonly rows: RowCache } {
+function createScanCaches(cacheBytesMax: number): { readonly order: KeyOrderCache; readonly rows: RowCache } {
   return {
     order: new KeyOrderCache(Math.min(cacheBytesMax * KEY_ORDER_SHARE, KEY_ORDER_BYTES_MAX)),
     rows: new RowCache(Math.min(cacheBytesMax * ROW_CACHE_SHARE, ROW_CACHE_BYTES_MAX)),
@@ -120,10 +125,13 @@ class AcceptorContext implements ReplicaContext {
 
 export class Replica {
   readonly #options: ReplicaOptions;
-  readonly #registers: RecordLoader;
+  readonly #recordLoader: RecordLoader;
   readonly #ballots: BallotLoader;
   readonly #commit: GroupCommit;
-  /** Never decreases (`floor-never-decreases`), and is at least every purged record (`floor-covers-purged-record`). */
+  /**
+   * The ballot floor: the minimum ballot for keys without a record. It never decreases (`floor-never-decreases`), and
+   * is at least the ballot of every purged record (`floor-covers-purged-record`).
+   */
   #floor: Ballot;
   #watcher!: RecordWatcher;
   /** Number of client reads and writes served in batches for other coordinators. */
@@ -143,10 +151,10 @@ export class Replica {
     this.created = new CreatedKeys(options.createdKeysMax);
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     const onDamaged = (key: string): void => this.#watcher.damaged?.(key);
-    this.#registers = new RecordLoader({ ...options, cache, onDamaged }, () => emptyRecord(this.#floor));
-    this.#ballots = new BallotLoader({ ...options, records: this.#registers });
-    const { order, rows } = scanCaches(options.cacheBytesMax);
-    this.ranges = new RangeLoader({ ...options, cache, order, rows, loader: this.#registers });
+    this.#recordLoader = new RecordLoader({ ...options, cache, onDamaged }, () => emptyRecord(this.#floor));
+    this.#ballots = new BallotLoader({ ...options, records: this.#recordLoader });
+    const { order, rows } = createScanCaches(options.cacheBytesMax);
+    this.ranges = new RangeLoader({ ...options, cache, order, rows, loader: this.#recordLoader });
     const onDurable = (batch: StoreBatch): void => {
       order.committed(batch);
       rows.committed(batch);
@@ -162,7 +170,7 @@ export class Replica {
     const ownerWriteApplied = (step: RecordStep): void => this.#watcher.ownerWriteApplied(step);
     this.ownerPath = new OwnerPath({
       ...options,
-      registers: this.#registers,
+      registers: this.#recordLoader,
       commit: this.#commit,
       assertVote: (key, before, after) => this.#assertChange('vote', key, before, after),
       ownerWriteApplied,
@@ -170,7 +178,7 @@ export class Replica {
     this.bulk = new BulkWriter({
       ...options,
       node: options.self.node,
-      loader: this.#registers,
+      loader: this.#recordLoader,
       commit: this.#commit,
       floor: () => this.#floor,
       watcher: () => this.#watcher,
@@ -185,7 +193,7 @@ export class Replica {
 
   stats() {
     const { commits, recordsCommitted } = this.#commit;
-    const { hits, misses, bytes } = this.#registers;
+    const { hits, misses, bytes } = this.#recordLoader;
     return { commits, recordsCommitted, cacheHits: hits, cacheMisses: misses, cachedBytes: bytes };
   }
 
@@ -205,21 +213,23 @@ export class Replica {
 
   /** Handles a prepare, accept or read from a local or remote coordinator. Replies once the result is durable. */
   handle(message: PeerMessage, sink: ReplySink, token: number, from = this.#options.self.node): void {
-    const entry = this.#registers.cached(message.key);
+    const entry = this.#recordLoader.cached(message.key);
     if (entry !== undefined) this.#handle(entry, message, sink, token, from);
-    else if (message.kind === 'read' && !isNone(message.known))
+    else if (message.kind === 'read' && !isNoBallot(message.known))
       this.compare(message, (same, isDurable) => {
         if (same && isDurable) sink.onReply(token, this.#options.self.node, SAME);
-        else this.#registers.load(message.key, (loaded) => this.#handle(loaded, message, sink, token, from));
+        else this.#recordLoader.load(message.key, (loaded) => this.#handle(loaded, message, sink, token, from));
       });
-    else this.#registers.fetch(message.key, (fetched) => this.#handle(fetched, message, sink, token, from));
+    else this.#recordLoader.fetch(message.key, (fetched) => this.#handle(fetched, message, sink, token, from));
   }
 
   #handle(entry: CachedRecord, message: PeerMessage, sink: ReplySink, token: number, from: string): void {
     const reply = this.#apply(message, entry, from);
-    if (reply !== DAMAGED || message.kind !== 'read') return this.#answer(entry, reply, sink, token);
-    this.#afterCopy(message.key, () =>
-      this.#registers.load(message.key, (later) => this.#answer(later, this.#apply(message, later, from), sink, token)),
+    if (reply !== DAMAGED_RECORD_REPLY || message.kind !== 'read') return this.#answer(entry, reply, sink, token);
+    this.#fetchIntactCopy(message.key, () =>
+      this.#recordLoader.load(message.key, (later) =>
+        this.#answer(later, this.#apply(message, later, from), sink, token),
+      ),
     );
   }
 
@@ -229,8 +239,8 @@ export class Replica {
    * durable.
    */
   collect(key: string, accepted: Ballot, olderThan: Micros, done: (removed: boolean) => void): void {
-    this.#registers.load(key, (entry) => {
-      const floor = collect(entry.record, accepted, olderThan);
+    this.#recordLoader.load(key, (entry) => {
+      const floor = floorAfterPurge(entry.record, accepted, olderThan);
       if (floor === undefined) return done(false);
       this.#setFloor(maxBallot(this.#floor, floor));
       this.#change('purge', key, entry, emptyRecord(this.#floor), this.#options.self.node);
@@ -245,7 +255,7 @@ export class Replica {
    * (docs/protocol.md rule 6a).
    */
   newest(key: string, use: (record: ReplicaRecord) => void): void {
-    this.#registers.load(key, (entry) => {
+    this.#recordLoader.load(key, (entry) => {
       use(entry.record);
     });
   }
@@ -260,7 +270,7 @@ export class Replica {
     change: (record: ReplicaRecord, floor: Ballot) => ReplicaRecord,
     done: () => void,
   ): void {
-    this.#registers.load(key, (entry) => {
+    this.#recordLoader.load(key, (entry) => {
       const after = change(entry.record, this.#floor);
       if (after !== entry.record) this.#change(cause, key, entry, after, this.#options.self.node);
       this.#commit.whenDurable(entry.commit, done);
@@ -281,14 +291,14 @@ export class Replica {
 
   #setFloor(floor: Ballot): void {
     const invariant = floorViolation(this.#floor, floor);
-    if (invariant !== undefined) violated(this.#options.onFatal, invariant, { before: this.#floor, after: floor });
+    if (invariant !== undefined) failInvariant(this.#options.onFatal, invariant, { before: this.#floor, after: floor });
     this.#floor = floor;
     this.#commit.addMetadata(floorEntry(floor));
   }
 
   /** Passes the current record to `use` once it is durable. */
   durable(key: string, use: (record: ReplicaRecord) => void): void {
-    this.#registers.load(key, (entry) => {
+    this.#recordLoader.load(key, (entry) => {
       const { record } = entry;
       if (entry.commit === 0) use(record);
       else
@@ -301,18 +311,18 @@ export class Replica {
   /** Like {@link durable}, but waits for one attempt to replace a damaged record. The record may still be damaged. */
   readable(key: string, use: (record: ReplicaRecord) => void): void {
     this.durable(key, (record) =>
-      isDamaged(record) ? this.#afterCopy(key, () => this.durable(key, use)) : use(record),
+      isDamaged(record) ? this.#fetchIntactCopy(key, () => this.durable(key, use)) : use(record),
     );
   }
 
-  #afterCopy(key: string, run: () => void): void {
+  #fetchIntactCopy(key: string, run: () => void): void {
     if (this.#watcher.fetchCopy === undefined) run();
     else this.#watcher.fetchCopy(key, run);
   }
 
   /** Stores the record again unless it is damaged in memory too. Calls `done` once that is durable. */
   rewrite(key: string, done: (wasIntact: boolean) => void): void {
-    this.#registers.load(key, ({ record }) => {
+    this.#recordLoader.load(key, ({ record }) => {
       if (isDamaged(record)) return done(false);
       this.#commit.whenDurable(this.#commit.add({ ...newRecord(key, record, record), keepsValue: true }), () =>
         done(true),
@@ -335,8 +345,8 @@ export class Replica {
    * if the record is not cached or the write is rejected.
    */
   applyLwwWrite(key: string, operation: Operation): Ballot | undefined {
-    const entry = this.#registers.cached(key);
-    if (entry === undefined || compareBallots(highest(entry.record), operation.id) >= 0) return undefined;
+    const entry = this.#recordLoader.cached(key);
+    if (entry === undefined || compareBallots(highestBallotOf(entry.record), operation.id) >= 0) return undefined;
     const { accepted: base } = entry.record;
     const message = { kind: 'write', key, operation, base } as const;
     return this.#write(entry, message, this.#options.self.node) ? base : undefined;
@@ -344,7 +354,7 @@ export class Replica {
 
   /** Applies a last-writer-wins write from another coordinator (docs/protocol.md rule 11). */
   write(message: WriteMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void {
-    this.#registers.load(message.key, (entry) => {
+    this.#recordLoader.load(message.key, (entry) => {
       done(this.#write(entry, message, from), entry.commit === 0);
     });
   }
@@ -352,7 +362,7 @@ export class Replica {
   /** Promises the ballot of a first write that this node coordinates, unless the key is contended (rule 27a). */
   promiseFirst(message: AcceptMessage): boolean {
     const { key, ballot } = message;
-    const entry = this.#registers.cached(key);
+    const entry = this.#recordLoader.cached(key);
     if (entry === undefined || !this.#isUnwritten(entry.record, message)) return false;
     if (compareBallots(entry.record.promised, this.#floor) > 0) return false;
     return this.#prepare(entry, { kind: 'prepare', key, ballot }, this.#options.self.node).kind === 'promised';
@@ -360,7 +370,7 @@ export class Replica {
 
   /** Accepts a first write if a promise from this replica would have led to the same state (rule 27b). */
   create(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void {
-    this.#registers.load(message.key, (entry) => {
+    this.#recordLoader.load(message.key, (entry) => {
       const isDuplicate = sameBallot(entry.record.accepted, message.ballot);
       const mayAccept = isDuplicate || this.#isUnwritten(entry.record, message);
       done(mayAccept && this.#accept(entry, message, from) === ACCEPTED, entry.commit === 0);
@@ -378,13 +388,13 @@ export class Replica {
 
   /** Returns the record if it is cached, durable and intact, decoding only the parts that this read needs. */
   cachedDurable({ key, after, fullState }: GetRequest): ReplicaRecord | undefined {
-    const entry = this.#registers.cached(key, after === undefined && fullState !== true ? 'windowless' : 'full');
+    const entry = this.#recordLoader.cached(key, after === undefined && fullState !== true ? 'windowless' : 'full');
     return entry?.commit === 0 && !isDamaged(entry.record) ? entry.record : undefined;
   }
 
   /** Returns the key's newest record, which may not be durable yet, if it is cached and intact. */
   cachedNewest(key: string): ReplicaRecord | undefined {
-    const record = this.#registers.cached(key, 'full')?.record;
+    const record = this.#recordLoader.cached(key, 'full')?.record;
     return isDamaged(record) ? undefined : record;
   }
 
@@ -395,12 +405,12 @@ export class Replica {
       case 'prepare':
         // A damaged state never leaves the node, so only the local coordinator gets a promise (rule 28a).
         return isDamaged(entry.record) && from !== this.#options.self.node
-          ? DAMAGED
+          ? DAMAGED_RECORD_REPLY
           : this.#prepare(entry, message, from);
       case 'read': {
         const { accepted, state } = entry.record;
         if (sameBallot(accepted, message.known)) return SAME;
-        return isDamaged(entry.record) ? DAMAGED : { kind: 'found', accepted, state };
+        return isDamaged(entry.record) ? DAMAGED_RECORD_REPLY : { kind: 'found', accepted, state };
       }
     }
   }
@@ -417,7 +427,7 @@ export class Replica {
     if (result.kind === 'unchanged') return ACCEPTED;
     // A rejected write can be a conflict only if it was made without reading an earlier value. Other rejected writes
     // are retried by their coordinator, so they are not lost.
-    const isAlone = base !== undefined && (state.blind || isNone(base));
+    const isAlone = base !== undefined && (state.blind || isNoBallot(base));
     if (result.kind === 'nack' && isAlone && compareBallots(result.accepted, ballot) > 0)
       this.#watcher.late(message, entry.record);
     if (result.kind === 'alarm')
@@ -429,7 +439,7 @@ export class Replica {
   }
 
   #prepare(entry: CachedRecord, { key, ballot, skewEvidence }: PrepareMessage, from: string): PeerReply {
-    const before = atFloor(entry.record, this.#floor);
+    const before = raiseToFloor(entry.record, this.#floor);
     const result = prepare(before, ballot, this.#context, skewEvidence);
     if (result.kind !== 'changed') return result;
     if (this.#options.space?.mayPromise(key, before.state) === false) return NO_SPACE;
@@ -458,14 +468,20 @@ export class Replica {
     const floor = this.#floor;
     const invariant = recordViolation(cause, before, after, floor);
     if (invariant !== undefined)
-      violated(this.#options.onFatal, invariant, { cause, key, before: factsOf(before), after: factsOf(after), floor });
+      failInvariant(this.#options.onFatal, invariant, {
+        cause,
+        key,
+        before: recordLogFields(before),
+        after: recordLogFields(after),
+        floor,
+      });
   }
 
   #answer(entry: CachedRecord, reply: PeerReply, sink: ReplySink, token: number): void {
     const { node } = this.#options.self;
     // A rejection for a key without a record may reveal the minimum ballot for such keys (the floor). That ballot may
     // not be on disk yet, so wait for all pending writes.
-    const mayReportFloor = reply.kind === 'nack' && isNone(reply.accepted);
+    const mayReportFloor = reply.kind === 'nack' && isNoBallot(reply.accepted);
     if (entry.commit === 0 && !mayReportFloor) return sink.onReply(token, node, reply);
     const answer = (): void => {
       sink.onReply(token, node, reply);

@@ -8,8 +8,11 @@ import type { StoreBatch } from '../../ports/store.js';
 
 /** Approximate memory per row, without its key and value. */
 const ROW_BYTES = 512;
-/** A full cache starts again after it has refused this multiple of its size, so that large scans seldom pay for it. */
-const REFUSED_FACTOR = 16;
+/**
+ * A full cache is cleared once the rows that did not fit add up to this multiple of its size. The factor is high so
+ * that large scans seldom pay for refilling the cache.
+ */
+const RESET_OVERFLOW_FACTOR = 16;
 
 interface CachedRow extends StoredRow {
   isCurrent: boolean;
@@ -38,7 +41,7 @@ export class RowCache {
   offer({ key, accepted, status, content, expiresAt, bytes }: StoredRow): void {
     if (bytes > SHARED_STATE_BYTES_MAX) return;
     this.#offeredBytes += ROW_BYTES + key.length + bytes;
-    if (this.#offeredBytes > this.bytesMax * (1 + REFUSED_FACTOR)) return this.#reset();
+    if (this.#offeredBytes > this.bytesMax * (1 + RESET_OVERFLOW_FACTOR)) return this.#reset();
     if (this.#offeredBytes > this.bytesMax) return;
     this.#forget(key);
     // Copy every object. If the decoder's objects survived, V8 would allocate all later ones in the old generation.

@@ -3,7 +3,7 @@
  * refusal is the same as a lost message.
  */
 import { isFull, REPLACEMENT_BYTES_MAX } from '../../core/storage/disk-space.js';
-import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { majority } from '../../core/level.js';
 import { pendingBytes } from '../../core/register/intent.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
@@ -22,8 +22,11 @@ interface SpacePolicyDeps {
   readonly links: Pick<PeerLinks, 'reachable' | 'isUp' | 'isVoter' | 'isFull' | 'announce'>;
 }
 
-/** Replicas fill at the same rate. Each waits this long for news of the others before it leaves a write to them. */
-const ANNOUNCE_MS = 250;
+/**
+ * How long a replica whose disk has just filled waits before it leaves writes to the other replicas. Replicas fill at
+ * the same rate, so the others may be about to report full disks too.
+ */
+const PEER_STATUS_WAIT_MS = 250;
 /** What a `critical` replica still takes, so that writes that were in flight can be completed by read repair. */
 const CRITICAL_ALLOWANCE_BYTES = 2 * 1024 * 1024;
 
@@ -31,7 +34,7 @@ export const NO_SPACE: PeerReply = Object.freeze({ kind: 'refused', code: 'OVERL
 
 export class SpacePolicy {
   #fullSinceMs: number | undefined;
-  #takenWhileCritical = 0;
+  #usedAllowanceBytes = 0;
 
   constructor(private readonly deps: SpacePolicyDeps) {}
 
@@ -41,7 +44,7 @@ export class SpacePolicy {
     const isNow = isFull(disk.level);
     if (isNow !== (this.#fullSinceMs !== undefined)) {
       this.#fullSinceMs = isNow ? clock.monotonicMs() : undefined;
-      this.#takenWhileCritical = 0;
+      this.#usedAllowanceBytes = 0;
       links.announce();
     }
     return isNow;
@@ -60,7 +63,7 @@ export class SpacePolicy {
   isBypassed(key: string): boolean {
     if (!this.isFull) return false;
     const { self, disk, clock, ring, links } = this.deps;
-    if (disk.level === 'full' && clock.monotonicMs() < this.#fullSinceMs! + ANNOUNCE_MS) return false;
+    if (disk.level === 'full' && clock.monotonicMs() < this.#fullSinceMs! + PEER_STATUS_WAIT_MS) return false;
     const replicas = ring.replicasOf(key);
     const others = replicas.filter((id) => id !== self && links.reachable(id) && !links.isFull(id));
     return others.length >= majority(replicas.length);
@@ -84,9 +87,9 @@ export class SpacePolicy {
   /** Whether the replica may use its reserve for a state that it cannot leave to the other replicas. */
   mayLearn(key: string, before: State | null, after: State | null): boolean {
     if (!this.isFull || this.deps.disk.level === 'full') return true;
-    if (after === null || isReserved(key) || !addsData(before, after)) return true;
-    if (this.#takenWhileCritical >= CRITICAL_ALLOWANCE_BYTES) return false;
-    this.#takenWhileCritical += key.length + after.size;
+    if (after === null || isReservedKey(key) || !addsData(before, after)) return true;
+    if (this.#usedAllowanceBytes >= CRITICAL_ALLOWANCE_BYTES) return false;
+    this.#usedAllowanceBytes += key.length + after.size;
     return true;
   }
 
@@ -95,7 +98,10 @@ export class SpacePolicy {
     return !this.isFull || after === null || isClusterMetadata(key) || !addsData(before, after);
   }
 
-  /** A learner needs each of its sources to take part in a round on the key. */
+  /**
+   * Whether a rebalance is running or a connected node is not yet a voter. A full replica must then keep making
+   * promises, because a learner needs each replica that it copies from to take part in consensus rounds.
+   */
   get #isMembershipChanging(): boolean {
     const { ring, links } = this.deps;
     return ring.isMoving || ring.nodes.some((id) => links.isUp(id) && !links.isVoter(id));
@@ -118,7 +124,10 @@ function dataBytes({ valueLength, intent }: State): number {
   return valueLength + (intent === null ? 0 : pendingBytes(intent));
 }
 
-/** The membership, the users and the transaction slots, whose number of keys is fixed. */
+/**
+ * Whether the key stores the membership configuration, the user list or a transaction slot. The number of such keys is
+ * fixed.
+ */
 export function isClusterMetadata(key: string): boolean {
-  return isReserved(key) && !isIdempotencyRecordKey(key);
+  return isReservedKey(key) && !isIdempotencyRecordKey(key);
 }

@@ -3,9 +3,9 @@ import type { Ballot, Micros, ProcessId } from '../../core/register/ballot.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
 import type { AcceptMessage, PeerMessage } from '../../core/register/peer-message.js';
 import { skewEvidenceOf } from '../../core/register/register.js';
-import { isReserved } from '../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { countBits, majority } from '../../core/level.js';
-import type { ReceiptShapes } from '../../core/receipt.js';
+import type { ReceiptShapeCache } from '../../core/receipt.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import type { State } from '../../core/register/state.js';
 import type { Ring } from '../../core/placement/ring.js';
@@ -26,7 +26,7 @@ import type { RecordStep } from '../replica/record-watcher.js';
 import type { RetentionPolicy } from '../../core/register/owner-path.js';
 import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 import type { Policy } from '../../core/policy.js';
-import type { Decided } from '../../core/register/mutation.js';
+import type { DecidedOutcome } from '../../core/register/mutation.js';
 
 export interface CoordinatorContext {
   readonly self: ProcessId;
@@ -41,7 +41,7 @@ export interface CoordinatorContext {
   readonly prepareQuorums: PrepareQuorums;
   readonly queue: KeyQueue;
   readonly mint: BallotGenerator;
-  readonly shapes: ReceiptShapes;
+  readonly shapes: ReceiptShapeCache;
   readonly log: Log;
   readonly calls: CallsInProgress;
   /** Chooses the path of each write (writes/write-paths.ts). */
@@ -60,7 +60,7 @@ export interface CoordinatorContext {
   /** Manages the outcomes that keys retain for writes with an idempotency key (docs/protocol.md rule 20). */
   readonly retention: RetentionPolicy & {
     /** Must be called before such a write runs. */
-    begin(opTime: Micros): Recording;
+    begin(opTime: Micros): OutcomeRecording;
     /** Returns the retained outcomes that a state derived from `base` starts from. */
     carriedOver(key: string, base: State): RetainedOutcomes | null;
     /** Stores a chosen state's outcomes in their records. `done` receives true if the key may forget them. */
@@ -98,11 +98,11 @@ export interface QueuedWrite {
   /** Whether an earlier attempt on this node may have applied the write. */
   readonly mayHaveApplied: boolean;
   /** The outcome that the owner path computed, if the write failed to get a majority there. */
-  readonly ownerOutcome?: Decided;
+  readonly ownerOutcome?: DecidedOutcome;
 }
 
 /** One execution of a write whose outcome its key retains. */
-export interface Recording {
+export interface OutcomeRecording {
   readonly recorder: string;
   /** Lets the key drop the outcome. Must be called at most once. */
   end(): void;
@@ -123,23 +123,23 @@ export interface IntentWaiter {
 const TICK_MS = 20;
 
 /** An in-flight call that checks its deadlines periodically. */
-export interface Ticking {
+export interface TickListener {
   tick(nowMs: number): void;
 }
 
 /** Drives the deadline checks of all in-flight calls from a single timer. */
 export class CallsInProgress {
-  #calls = new Set<Ticking>();
+  #calls = new Set<TickListener>();
   #ticking = false;
 
   constructor(private readonly clock: Clock) {}
 
-  begins(call: Ticking): void {
+  begins(call: TickListener): void {
     this.#calls.add(call);
     if (!this.#ticking) this.#tick();
   }
 
-  ends(call: Ticking): void {
+  ends(call: TickListener): void {
     this.#calls.delete(call);
   }
 
@@ -157,7 +157,7 @@ export class CallsInProgress {
 }
 
 /** Returns the bitmask, in ring order, of a key's unreachable replicas. */
-export function unreachableOf({ links, self }: CoordinatorContext, replicas: readonly string[]): number {
+export function unreachableMaskOf({ links, self }: CoordinatorContext, replicas: readonly string[]): number {
   let mask = 0;
   for (let i = 0; i < replicas.length; i += 1)
     if (replicas[i] !== self.node && !links.reachable(replicas[i]!)) mask |= 1 << i;
@@ -166,11 +166,11 @@ export function unreachableOf({ links, self }: CoordinatorContext, replicas: rea
 
 /** Whether docs/protocol.md rule 24 applies to the key. Reserved keys are written only by consensus. */
 export function isOrderedByTime({ shapes }: CoordinatorContext, key: string): boolean {
-  return shapes.ordersByTime && !isReserved(key);
+  return shapes.ordersByTime && !isReservedKey(key);
 }
 
 export function reachesMajority(context: CoordinatorContext, replicas: readonly string[]): boolean {
-  return replicas.length - countBits(unreachableOf(context, replicas)) >= majority(replicas.length);
+  return replicas.length - countBits(unreachableMaskOf(context, replicas)) >= majority(replicas.length);
 }
 
 /**
@@ -199,7 +199,7 @@ export function sendToReplicas(
  * Builds the Paxos accept message that copies an existing record to a replica (docs/protocol.md rule 16).
  * `skewEvidence` shows that the ballot already exists, so a future-dated record is not rejected for clock skew.
  */
-export function repairAccept(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
+export function buildRepairAccept(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
   return { kind: 'accept', key, ballot, state, skewEvidence: skewEvidenceOf(ballot, clock.physicalMicros()) };
 }
 

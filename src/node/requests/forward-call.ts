@@ -1,15 +1,15 @@
 /** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
 import { withoutReservation } from '../../core/requests/reservation.js';
-import { withoutNestedClaim } from '../../core/requests/nested-failure.js';
+import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
 import { withoutValidation, type Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { Ticking, CoordinatorContext } from './coordinator-context.js';
+import type { TickListener, CoordinatorContext } from './coordinator-context.js';
 import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
 
-export class ForwardCall implements ReplySink, Ticking {
+export class ForwardCall implements ReplySink, TickListener {
   readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest;
   readonly #routeAgain: () => void;
@@ -46,7 +46,8 @@ export class ForwardCall implements ReplySink, Ticking {
     if (reply.kind !== 'forwarded')
       return this.#fail(`the request was forwarded to ${from}, but the link to it was lost`);
     const isRefused = reply.reply.kind === 'error' && reply.reply.error.reason === 'stopping';
-    if (!isRefused || this.#isLastResort || this.#pending.isAnswered) return this.#end(corrected(reply.reply));
+    if (!isRefused || this.#isLastResort || this.#pending.isAnswered)
+      return this.#end(withCorrectedErrorMessage(reply.reply));
     this.#context.calls.ends(this);
     this.#context.links.refusedAsStopping(from);
     this.#routeAgain();
@@ -76,7 +77,7 @@ export class ForwardCall implements ReplySink, Ticking {
 }
 
 /** Removes the misleading "nothing was done" clause that an older release may put in an OUTCOME_UNKNOWN message. */
-function corrected(reply: Reply): Reply {
+function withCorrectedErrorMessage(reply: Reply): Reply {
   if (reply.kind !== 'error' || reply.error.code !== 'OUTCOME_UNKNOWN') return reply;
-  return { ...reply, error: { ...reply.error, message: withoutNestedClaim(reply.error.message) } };
+  return { ...reply, error: { ...reply.error, message: removeNoEffectClaim(reply.error.message) } };
 }

@@ -7,7 +7,7 @@ import type { CoordinatorContext } from './coordinator-context.js';
 import type { PendingRequest } from './pending-request.js';
 
 /** Returns the feature that a node needs to compute the request's writes, if there is one. */
-export function featureToCompute(request: Request): WireFeature | undefined {
+export function requiredWireFeature(request: Request): WireFeature | undefined {
   if (request.kind !== 'mutate') return undefined;
   if (isIncrement(request)) return 'increments';
   return hasComputedWrite(request.operation.mutation) ? 'computedWrites' : undefined;
@@ -15,7 +15,7 @@ export function featureToCompute(request: Request): WireFeature | undefined {
 
 /** Whether the peer can decode the request. */
 export function canForwardTo({ links }: CoordinatorContext, peer: string, request: Request): boolean {
-  const feature = featureToCompute(request);
+  const feature = requiredWireFeature(request);
   return feature === undefined || links.supports(peer, feature);
 }
 

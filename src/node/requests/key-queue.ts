@@ -18,12 +18,12 @@ export interface QueuedCall {
   absorb(other: QueuedCall): boolean;
 }
 
-interface Waiting {
+interface WaitingCalls {
   waiting: QueuedCall[];
 }
 
 export class KeyQueue {
-  readonly #queues = new TransientMap<string, Waiting>();
+  readonly #queues = new TransientMap<string, WaitingCalls>();
 
   isBusy(key: string): boolean {
     return this.#queues.has(key);

@@ -1,7 +1,7 @@
 /**
  * Sends a prepare to a majority only, and to the remaining replicas as soon as one of that majority refuses or is late.
  */
-import { PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import type { PrepareMessage } from '../../core/register/peer-message.js';
 import type { Epochs } from '../../ports/peers.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
@@ -11,10 +11,10 @@ const STALE_EPOCH = Object.freeze({ kind: 'refused', code: 'STALE_EPOCH' } as co
 
 export class MajorityPrepare implements ReplySink {
   readonly #epochs: Epochs;
-  readonly #spreadAtMs: number;
+  readonly #askAllReplicasAtMs: number;
   /** Bitmask, in the order of `quorum`, of the replicas that have replied. */
-  #heard = 0;
-  #hasSpread = false;
+  #repliedMask = 0;
+  #hasAskedAllReplicas = false;
   #isOver = false;
 
   constructor(
@@ -26,7 +26,7 @@ export class MajorityPrepare implements ReplySink {
     private readonly token: number,
   ) {
     this.#epochs = context.links.epochs;
-    this.#spreadAtMs = context.clock.monotonicMs() + PREPARE_SPREAD_AFTER_MS;
+    this.#askAllReplicasAtMs = context.clock.monotonicMs() + PREPARE_FAN_OUT_AFTER_MS;
   }
 
   start(): void {
@@ -40,18 +40,18 @@ export class MajorityPrepare implements ReplySink {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     const index = this.quorum.indexOf(from);
-    if (index >= 0) this.#heard |= 1 << index;
+    if (index >= 0) this.#repliedMask |= 1 << index;
     // The remaining replicas are asked later, and replies from two epochs never count together (rule 18a).
     const isStale = index < 0 && !this.#isSameEpoch;
     this.sink.onReply(token, from, isStale ? STALE_EPOCH : reply);
-    if (reply.kind !== 'promised') this.#spread();
+    if (reply.kind !== 'promised') this.#askRemainingReplicas();
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#spreadAtMs || this.#hasSpread || this.#isOver) return;
+    if (nowMs < this.#askAllReplicasAtMs || this.#hasAskedAllReplicas || this.#isOver) return;
     for (const [index, id] of this.quorum.entries())
-      if ((this.#heard & (1 << index)) === 0) this.context.prepareQuorums.wasLate(id);
-    this.#spread();
+      if ((this.#repliedMask & (1 << index)) === 0) this.context.prepareQuorums.wasLate(id);
+    this.#askRemainingReplicas();
   }
 
   get #isSameEpoch(): boolean {
@@ -59,9 +59,9 @@ export class MajorityPrepare implements ReplySink {
     return policy === this.#epochs.policy && config === this.#epochs.config;
   }
 
-  #spread(): void {
-    if (this.#hasSpread || this.#isOver) return;
-    this.#hasSpread = true;
+  #askRemainingReplicas(): void {
+    if (this.#hasAskedAllReplicas || this.#isOver) return;
+    this.#hasAskedAllReplicas = true;
     const rest = this.replicas.filter((id) => !this.quorum.includes(id));
     sendToReplicas(this.context, this.replicas, this.message, this, this.token, rest);
   }

@@ -21,7 +21,7 @@ export function requestFromReplica(
   message: PeerMessage,
   use: (reply: PeerAnswer | undefined) => void,
 ): void {
-  links.request([peer], message, once({ links, clock }, peer, use), 0);
+  links.request([peer], message, createSingleReplySink({ links, clock }, peer, use), 0);
 }
 
 /** Sends a background request. Any reply that is not of the expected `kind` is reported as undefined. */
@@ -32,14 +32,18 @@ export function requestFromPeer<K extends RepairReply['kind']>(
   kind: K,
   use: (reply: ReplyOf<K> | undefined) => void,
 ): void {
-  const sink = once({ links, clock }, peer, (answer) => {
+  const sink = createSingleReplySink({ links, clock }, peer, (answer) => {
     const reply = answer?.kind === 'repaired' ? answer.reply : undefined;
     use(reply?.kind === kind ? (reply as ReplyOf<K>) : undefined);
   });
   links.repair(peer, request, sink);
 }
 
-function once({ links, clock }: RequestDeps, peer: string, use: (reply: PeerAnswer | undefined) => void): ReplySink {
+function createSingleReplySink(
+  { links, clock }: RequestDeps,
+  peer: string,
+  use: (reply: PeerAnswer | undefined) => void,
+): ReplySink {
   let isAnswered = false;
   const answer = (reply: PeerAnswer | undefined): void => {
     if (isAnswered) return;

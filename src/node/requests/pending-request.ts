@@ -1,8 +1,8 @@
 /** The state of one in-flight request, which is answered exactly once. */
 import { requiredReplicas, type Level } from '../../core/level.js';
-import type { OperationKind, ReceiptFacts, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
+import type { OperationKind, ReceiptFacts, ReceiptShape, ReceiptShapeCache } from '../../core/receipt.js';
 import type { GetRequest, MutateRequest, Reply } from '../../core/requests/request.js';
-import { SELF, type Source } from './request-check.js';
+import { INTERNAL_SOURCE, type RequestSource } from './request-check.js';
 import { receiptOperation } from '../../core/register/operation.js';
 
 /** The node that admitted a request. */
@@ -16,7 +16,7 @@ export interface RequestOwner {
 export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
   /** Bitmask, in ring order, of the replicas that were unreachable when the request started. */
   unreachable = 0;
-  source: Source = SELF;
+  source: RequestSource = INTERNAL_SOURCE;
   /** Bytes that this request counts against the node's limit on in-flight data. */
   heldBytes = 0;
   /** When the request times out, in milliseconds on the monotonic clock. */
@@ -56,7 +56,7 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
 
   /** Builds the receipt: the part of the reply that reports the consistency guarantee and which replicas answered. */
   receipt(
-    shapes: ReceiptShapes,
+    shapes: ReceiptShapeCache,
     end: Omit<ReceiptFacts, 'operation' | 'level' | 'required' | 'unreachable'>,
   ): ReceiptShape {
     const { operation, level, replicas, unreachable } = this;

@@ -2,13 +2,13 @@
  * Chooses the replicas that receive the first prepare for a new key. A majority is enough (docs/protocol.md rule 7a),
  * and every replica left out saves a message and a log write.
  */
-import { CLOCK_BOUND_MS, PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { CLOCK_BOUND_MS, PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import { majority } from '../../core/level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 
 /** How long a choice is reused. */
-const CHOICE_MS = 100;
+const QUORUM_CACHE_TTL_MS = 100;
 /** How long a replica that answered late is not relied on. */
 const AVOID_MS = 1_000;
 /** A peer counts as near if its round trip takes at most twice that of the nearest peer, plus this margin. */
@@ -17,8 +17,8 @@ const NEAR_MARGIN_MS = 10;
 type Links = Pick<PeerLinks, 'reachable' | 'isCold'> & { readonly clocks: Pick<PeerLinks['clocks'], 'measured'> };
 
 export class PrepareQuorums {
-  readonly #chosen = new Map<readonly string[], readonly string[]>();
-  #chosenUntilMs = 0;
+  readonly #cachedQuorums = new Map<readonly string[], readonly string[]>();
+  #cacheExpiresAtMs = 0;
   readonly #avoidedUntilMs = new Map<string, number>();
 
   constructor(
@@ -34,19 +34,19 @@ export class PrepareQuorums {
    */
   of(replicas: readonly string[]): readonly string[] {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs >= this.#chosenUntilMs) {
-      this.#chosen.clear();
-      this.#chosenUntilMs = nowMs + CHOICE_MS;
+    if (nowMs >= this.#cacheExpiresAtMs) {
+      this.#cachedQuorums.clear();
+      this.#cacheExpiresAtMs = nowMs + QUORUM_CACHE_TTL_MS;
     }
-    let quorum = this.#chosen.get(replicas);
-    if (quorum === undefined) this.#chosen.set(replicas, (quorum = this.#choose(replicas)));
+    let quorum = this.#cachedQuorums.get(replicas);
+    if (quorum === undefined) this.#cachedQuorums.set(replicas, (quorum = this.#choose(replicas)));
     return quorum;
   }
 
   /** Notes that a replica, which may be this node, did not answer a prepare in time. */
   wasLate(replica: string): void {
     this.#avoidedUntilMs.set(replica, this.clock.monotonicMs() + AVOID_MS);
-    this.#chosenUntilMs = 0;
+    this.#cacheExpiresAtMs = 0;
   }
 
   isAvoided(replica: string): boolean {
@@ -63,7 +63,7 @@ export class PrepareQuorums {
       .filter((id) => id !== self && links.reachable(id) && !links.isCold(id))
       // A peer whose clock is too far behind would reject the ballot.
       .filter((id) => (links.clocks.measured(id)?.clockOffsetMs ?? 0) > -CLOCK_BOUND_MS)
-      .filter((id) => roundTripMs(id) < PREPARE_SPREAD_AFTER_MS)
+      .filter((id) => roundTripMs(id) < PREPARE_FAN_OUT_AFTER_MS)
       .sort((a, b) => roundTripMs(a) - roundTripMs(b));
     if (peers.length < size - 1) return replicas;
     const nearMs = 2 * roundTripMs(peers[0]!) + NEAR_MARGIN_MS;

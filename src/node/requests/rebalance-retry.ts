@@ -7,7 +7,7 @@ import type { ErrorDetails } from '../../core/errors.js';
 import { majority, requiredReplicas } from '../../core/level.js';
 import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { PendingRequest } from './pending-request.js';
-import { reachesMajority, type Ticking, type CoordinatorContext } from './coordinator-context.js';
+import { reachesMajority, type TickListener, type CoordinatorContext } from './coordinator-context.js';
 
 /**
  * Fraction of a request's timeout that it may spend waiting for a rebalance to move its key. The rest is left for the
@@ -42,7 +42,7 @@ export function whenMoved(
   { key, replicas, startedMs, request }: PendingRequest,
   done: () => void,
 ): void {
-  const waiting: Ticking = {
+  const waiting: TickListener = {
     tick: (nowMs) => {
       if (ring.isAt(key, replicas) && nowMs < startedMs + request.timeoutMs * WAITING_SHARE) return;
       calls.ends(waiting);

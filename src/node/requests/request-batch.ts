@@ -12,10 +12,10 @@ import type { FrameSink } from '../peers/pending-replies.js';
 import type { FrameFactory } from '../peers/peer-links.js';
 import type { PendingRequest } from './pending-request.js';
 import type { SampledWrite } from './sampled-write.js';
-import type { Ticking, CoordinatorContext } from './coordinator-context.js';
+import type { TickListener, CoordinatorContext } from './coordinator-context.js';
 
 /** One request in a batch. Replica sets are bitmasks in ring order. */
-export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
+export interface BatchedRequest<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
   readonly pending: PendingRequest<R>;
   /** Number of replicas that must acknowledge the request. */
   readonly required: number;
@@ -38,18 +38,18 @@ export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateR
  */
 const RECEIPTS_KEPT = 8;
 
-export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking {
+export abstract class RequestBatch<R extends BatchedRequest> implements FrameSink, TickListener {
   /** True until the batch is sent. */
   isOpen = true;
   protected readonly rows: R[] = [];
   /** The write that was sampled for latency statistics. A batch has at most one. */
   protected timed: SampledWrite | undefined;
   /** The requests sent to each peer, in the order sent. */
-  readonly #asked = new Map<string, readonly R[]>();
+  readonly #requestsByPeer = new Map<string, readonly R[]>();
   #bytes = 0;
   #unanswered = 0;
   readonly #ringVersion: number;
-  #endsMs = Infinity;
+  #attemptDeadlineMs = Infinity;
   /** Receipts built for the replies being sent, cached so that requests with the same outcome share one object. */
   #receipts: { readonly row: R; readonly receipt: ReceiptShape }[] = [];
 
@@ -80,14 +80,14 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     const excepted = exceptions.length === 0 ? undefined : new Set(exceptions);
     for (let index = 0; index < rows.length; index += 1) {
       if (excepted?.has(index) === true) this.except(rows[index]!, from, index);
-      else rows[index]!.holding |= bitOf(rows[index]!, from);
+      else rows[index]!.holding |= replicaBitOf(rows[index]!, from);
     }
     this.sample(from);
     this.decide();
   }
 
   onSilence(from: string): void {
-    this.#lose(from, this.rowsSentTo(from));
+    this.#markPeerUnavailable(from, this.rowsSentTo(from));
     this.decide();
   }
 
@@ -95,7 +95,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     for (const row of this.rows) {
       if (row.isAnswered) continue;
       if (nowMs >= row.pending.deadlineMs) this.late(row);
-      else if (nowMs >= this.#endsMs) this.slow(row);
+      else if (nowMs >= this.#attemptDeadlineMs) this.slow(row);
     }
     this.#endIfDone();
   }
@@ -113,7 +113,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     this.isOpen = false;
     if (this.rows.length === 0) return;
     this.#unanswered = this.rows.length;
-    this.#endsMs = this.context.clock.monotonicMs() + this.attemptTimeoutMs;
+    this.#attemptDeadlineMs = this.context.clock.monotonicMs() + this.attemptTimeoutMs;
     this.context.calls.begins(this);
     this.send();
   }
@@ -124,7 +124,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   /** Returns the requests of this batch that were sent to a peer, in the order sent. */
   protected rowsSentTo(peer: string): readonly R[] {
-    return this.#asked.get(peer) ?? [];
+    return this.#requestsByPeer.get(peer) ?? [];
   }
 
   /**
@@ -136,8 +136,8 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     const isCurrent = this.#ringVersion === ring.version;
     const forAll: string[] = [];
     for (const [peer, rows] of asked) {
-      this.#asked.set(peer, rows);
-      if (!isCurrent || !this.canSend(peer, rows)) this.#lose(peer, rows);
+      this.#requestsByPeer.set(peer, rows);
+      if (!isCurrent || !this.canSend(peer, rows)) this.#markPeerUnavailable(peer, rows);
       else if (rows.length === this.rows.length) forAll.push(peer);
       else links.ask([peer], frameOf(rows), this);
     }
@@ -168,7 +168,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     const { replica, self } = this.context;
     this.ask(this.byPeer(this.rows), frameOf);
     replica.whenWritten(() => {
-      for (const row of this.rows) row.holding |= bitOf(row, self.node);
+      for (const row of this.rows) row.holding |= replicaBitOf(row, self.node);
       this.sample(self.node);
       this.decide();
     });
@@ -192,7 +192,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   /** Handles a replica's rejection of one request in the batch. */
   protected except(row: R, from: string, _index: number): void {
-    row.lost |= bitOf(row, from);
+    row.lost |= replicaBitOf(row, from);
   }
 
   /** Handles a request whose replicas have not replied within the attempt timeout. */
@@ -223,14 +223,14 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
    * Returns the receipt (the consistency report) for a request, reusing an earlier request's if it would be identical.
    */
   protected receipt(row: R): ReceiptShape {
-    for (const made of this.#receipts) if (isAlike(made.row, row)) return made.receipt;
+    for (const made of this.#receipts) if (haveSameReceipt(made.row, row)) return made.receipt;
     const receipt = this.receiptOf(row);
     if (this.#receipts.length < RECEIPTS_KEPT) this.#receipts.push({ row, receipt });
     return receipt;
   }
 
-  #lose(peer: string, rows: readonly R[]): void {
-    for (const row of rows) row.lost |= bitOf(row, peer);
+  #markPeerUnavailable(peer: string, rows: readonly R[]): void {
+    for (const row of rows) row.lost |= replicaBitOf(row, peer);
   }
 
   /** Records a replica's acknowledgement for the latency statistics. */
@@ -247,13 +247,13 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
  * Returns the bit that represents the node in the request's replica bitmasks, or 0 if the node does not replicate the
  * key.
  */
-export function bitOf({ pending: { replicas } }: Row, replica: string): number {
+export function replicaBitOf({ pending: { replicas } }: BatchedRequest, replica: string): number {
   const index = replicas.indexOf(replica);
   return index < 0 ? 0 : 1 << index;
 }
 
 /** Whether two requests in a batch would get identical receipts, so that they can share one object. */
-function isAlike(a: Row, b: Row): boolean {
+function haveSameReceipt(a: BatchedRequest, b: BatchedRequest): boolean {
   return (
     a.holding === b.holding &&
     a.pending.replicas === b.pending.replicas &&
@@ -269,9 +269,9 @@ function isAlike(a: Row, b: Row): boolean {
  * Groups requests of one kind into batches. A batch never mixes replica counts, or large and small values. Only one
  * batch is open at a time, so that writes reach the WAL in the order in which they were applied.
  */
-export class RequestBatcher<R extends Row> {
-  #round: RequestBatch<R> | undefined;
-  #replicas = 0;
+export class RequestBatcher<R extends BatchedRequest> {
+  #currentBatch: RequestBatch<R> | undefined;
+  #replicaCount = 0;
 
   constructor(private readonly begin: (replicas: number, bulk: boolean) => RequestBatch<R>) {}
 
@@ -280,12 +280,12 @@ export class RequestBatcher<R extends Row> {
     const bulk = sizeOf(pending.request) > LARGE_VALUE_BYTES;
     const replicas = pending.replicas.length;
     // Loop, because closing a batch can trigger retries that open another one.
-    while (this.#round?.isOpen === true) {
-      if (this.#round.bulk === bulk && this.#replicas === replicas) return this.#round.take(pending);
-      this.#round.close();
+    while (this.#currentBatch?.isOpen === true) {
+      if (this.#currentBatch.bulk === bulk && this.#replicaCount === replicas) return this.#currentBatch.take(pending);
+      this.#currentBatch.close();
     }
-    this.#round = this.begin(replicas, bulk);
-    this.#replicas = replicas;
-    return this.#round.take(pending);
+    this.#currentBatch = this.begin(replicas, bulk);
+    this.#replicaCount = replicas;
+    return this.#currentBatch.take(pending);
   }
 }

@@ -1,14 +1,14 @@
 /** Validates an untrusted request before it runs. Its key and value were already checked during decoding. */
-import { isWellFormed, type Micros } from '../../core/register/ballot.js';
-import { isReserved, idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
+import { isWellFormedBallot, type Micros } from '../../core/register/ballot.js';
+import { isReservedKey, idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { isTtl } from '../../core/limits/key-value-limits.js';
 import {
-  isStep,
+  isLockOrRelease,
   isTentative,
   isTransactional,
   KEEP_EXPIRY,
-  type Form,
+  type ReplicationForm,
   type Mutation,
 } from '../../core/register/operation.js';
 import { isTransaction, type GetRequest, type MutateRequest, type Reply } from '../../core/requests/request.js';
@@ -26,20 +26,20 @@ export interface NodeClock {
   readonly now: () => Micros;
 }
 
-export interface Source {
+export interface RequestSource {
   readonly origin: Origin;
   /** The client connection or peer ID whose in-flight limit the request counts against. */
   readonly connection: string;
 }
 
-export const SELF: Source = { origin: 'self', connection: '' };
+export const INTERNAL_SOURCE: RequestSource = { origin: 'self', connection: '' };
 
 /** Returns an error reply if the request is invalid, and otherwise undefined. */
 export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, clock: NodeClock): Reply | undefined {
   if (isTransaction(request)) {
     if (slotNumber(request.key) === undefined) return refusals.invalid('a transaction must be addressed to a slot');
   } else if (origin === 'client') {
-    if (isReserved(request.key)) return refusals.reservedKey();
+    if (isReservedKey(request.key)) return refusals.reservedKey();
     if (isTransactionStep(request)) return refusals.invalid('only nodes may send the steps of a transaction');
   }
   if (!(request.timeoutMs > 0)) return refusals.timeout('the request arrived with no time left and nothing was done');
@@ -48,11 +48,11 @@ export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, c
 
 function isTransactionStep(request: GetRequest | MutateRequest): boolean {
   if (request.kind === 'get') return request.validation !== undefined;
-  return isStep(request.operation.mutation) || isTentative(request.operation.mutation);
+  return isLockOrRelease(request.operation.mutation) || isTentative(request.operation.mutation);
 }
 
 /** Whether a valid request releases a lock or accesses a slot. It is never shed, because other requests wait for it. */
-export function helpsToUnlock(request: GetRequest | MutateRequest): boolean {
+export function isExemptFromShedding(request: GetRequest | MutateRequest): boolean {
   if (request.kind === 'mutate' && request.operation.mutation.kind === 'release') return true;
   return slotNumber(request.key) !== undefined && !isTransaction(request);
 }
@@ -65,12 +65,12 @@ function operationProblem(
   const problem =
     (idempotencyKey === null ? undefined : idempotencyKeyProblem(idempotencyKey)) ?? mutationProblem(mutation, form);
   if (problem !== undefined) return refusals.invalid(problem);
-  if (!isWellFormed(id) || id.sub !== 0) return refusals.invalid('the operation id is malformed');
+  if (!isWellFormedBallot(id) || id.sub !== 0) return refusals.invalid('the operation id is malformed');
   const ahead = id.time - now();
   return ahead > CLOCK_BOUND_MS * 1_000 ? refusals.clockSkew(id.node, { replica: node, ahead }) : undefined;
 }
 
-function mutationProblem(mutation: Mutation, form: Form): string | undefined {
+function mutationProblem(mutation: Mutation, form: ReplicationForm): string | undefined {
   if (mutation.expect !== null && form !== 'consensus') return 'a conditional write needs consensus';
   if (mutation.kind === 'delete') return undefined;
   if (isTransactional(mutation)) return mutation.kind === 'transaction' ? transactionProblem(mutation) : undefined;

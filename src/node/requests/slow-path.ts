@@ -12,7 +12,7 @@ import {
   SLOW_PATH_BACKOFF_MIN_MS,
 } from '../../core/defaults.js';
 import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
-import { isNone, type Ballot } from '../../core/register/ballot.js';
+import { isNoBallot, type Ballot } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { PeerMessage, PrepareMessage } from '../../core/register/peer-message.js';
@@ -24,11 +24,11 @@ import { UNREACHABLE, type PeerAnswer, type ReplySink } from '../peers/pending-r
 import type { QueuedCall } from './key-queue.js';
 import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
-import { isOrderedByTime, sendToReplicas, type Ticking, type CoordinatorContext } from './coordinator-context.js';
+import { isOrderedByTime, sendToReplicas, type TickListener, type CoordinatorContext } from './coordinator-context.js';
 
-type Proposed = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'requiredReplica' | 'promises';
+type ProposerOptionName = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'requiredReplica' | 'promises';
 
-interface SlowPathPlan extends Pick<ProposerOptions, Proposed> {
+interface SlowPathPlan extends Pick<ProposerOptions, ProposerOptionName> {
   readonly key: string;
   readonly replicas: readonly string[];
   /** When the consensus round times out, in milliseconds on the monotonic clock. */
@@ -39,19 +39,19 @@ interface SlowPathPlan extends Pick<ProposerOptions, Proposed> {
   readonly startedMs?: number;
 }
 
-export class SlowPath implements QueuedCall, ReplySink, Ticking {
+export class SlowPath implements QueuedCall, ReplySink, TickListener {
   /** The Paxos proposer for this round. Created by `enter`, when the round starts. */
   proposer!: Proposer;
   hasEnded = false;
   readonly #context: CoordinatorContext;
   readonly #plan: SlowPathPlan;
   readonly #onEnd: (proposer: Proposer | undefined) => void;
-  #hasTurn = false;
+  #isAtQueueHead = false;
   #operations: readonly Operation[] = [];
   #attemptEndsMs = Infinity;
   #failures = 0;
   #wasSkewed = false;
-  #pause: Timer | undefined;
+  #backoffTimer: Timer | undefined;
   /** The replicas that the next prepare goes to first. */
   #quorum: readonly string[];
   /** Set while a prepare that went to a majority only awaits its replies. */
@@ -59,7 +59,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   /** Set if the round is expected to write no value, and must not make the current value look newer (rule 24b). */
   #backdated: BackdatedTimes | undefined;
   /** Measures replica latencies for the statistics. Null if this write was not selected for sampling. */
-  #timed: SampledWrite | null | undefined;
+  #latencySample: SampledWrite | null | undefined;
 
   /** `onEnd` receives the finished proposer, or undefined if the round timed out in the key's queue. */
   constructor(context: CoordinatorContext, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
@@ -77,7 +77,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   enter(): void {
     const { calls, links, replica, self } = this.#context;
     const { key, replicas, operations, mayHaveApplied, waitForAll, seed, requiredReplica, promises } = this.#plan;
-    this.#hasTurn = true;
+    this.#isAtQueueHead = true;
     this.#operations = operations?.() ?? [];
     const proposer = new Proposer({
       self,
@@ -129,11 +129,14 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   /** Ends the round as timed out. */
   stop(): void {
-    if (this.#hasTurn) this.#perform(this.proposer.onDeadline());
+    if (this.#isAtQueueHead) this.#perform(this.proposer.onDeadline());
     else this.#end(undefined);
   }
 
-  /** A committed write at ALL has no round to repeat, so it waits unless another call needs the key (rule 10). */
+  /**
+   * Whether to keep waiting past the attempt timeout. A write at ALL that a majority has committed needs no retry, so
+   * it waits for the remaining replicas unless another call needs the key (rule 10).
+   */
   get #awaitsSlowReplica(): boolean {
     return this.proposer.isChosen && this.#operations.length > 0 && !this.#context.queue.hasWaiting(this.#plan.key);
   }
@@ -160,10 +163,10 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #end(proposer: Proposer | undefined): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
-    this.#pause?.cancel();
+    this.#backoffTimer?.cancel();
     this.#context.calls.ends(this);
     this.#onEnd(proposer);
-    if (this.#hasTurn) this.#leaveQueue();
+    if (this.#isAtQueueHead) this.#leaveQueue();
   }
 
   #leaveQueue(): void {
@@ -187,17 +190,17 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     switch (step.do) {
       case 'accept': {
         const { ballot, state, above } = step;
-        const base = isNone(step.base) ? undefined : step.base;
+        const base = isNoBallot(step.base) ? undefined : step.base;
         const message = { kind: 'accept', key, ballot, state, skewEvidence: this.#skewEvidence(above), base } as const;
-        return this.#ask(message, this.#timing(step));
+        return this.#ask(message, this.#createTimedSink(step));
       }
       case 'prepare':
         this.#context.counters.slowRounds += 1;
-        this.#askPromises({ kind: 'prepare', key, ballot: step.ballot, skewEvidence: this.#skewEvidence(step.above) });
+        this.#sendPrepare({ kind: 'prepare', key, ballot: step.ballot, skewEvidence: this.#skewEvidence(step.above) });
         return;
       case 'retry':
         this.#attemptEndsMs = Infinity;
-        this.#afterPause(() => {
+        this.#runAfterBackoff(() => {
           this.#prepare();
         });
         return;
@@ -210,12 +213,12 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     return skewEvidenceOf(above, this.#context.clock.physicalMicros());
   }
 
-  #timing({ ballot }: { readonly ballot: Ballot }): ReplySink {
+  #createTimedSink({ ballot }: { readonly ballot: Ballot }): ReplySink {
     const { replicas, startedMs, waitForAll } = this.#plan;
     if (startedMs === undefined) return this;
     const required = waitForAll ? replicas.length : majority(replicas.length);
-    this.#timed ??= this.#context.timed({ replicas, required, startedMs }) ?? null;
-    return this.#timed?.around(this, this.proposer.attempt, ballot) ?? this;
+    this.#latencySample ??= this.#context.timed({ replicas, required, startedMs }) ?? null;
+    return this.#latencySample?.around(this, this.proposer.attempt, ballot) ?? this;
   }
 
   #ask(message: PeerMessage, sink: ReplySink = this): void {
@@ -223,7 +226,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     sendToReplicas(this.#context, this.#plan.replicas, message, sink, this.proposer.attempt);
   }
 
-  #askPromises(message: PrepareMessage): void {
+  #sendPrepare(message: PrepareMessage): void {
     const context = this.#context;
     const { replicas } = this.#plan;
     const quorum = this.#quorum;
@@ -251,10 +254,10 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   }
 
   /** Waits using exponential backoff with full jitter (docs/protocol.md rule 7e). */
-  #afterPause(run: () => void): void {
+  #runAfterBackoff(run: () => void): void {
     const bound = exponentialBackoffMs(this.#failures, SLOW_PATH_BACKOFF_MIN_MS, SLOW_PATH_BACKOFF_MAX_MS);
     this.#failures += 1;
-    this.#pause = this.#context.clock.setTimer(bound * this.#context.random.unit(), run);
+    this.#backoffTimer = this.#context.clock.setTimer(bound * this.#context.random.unit(), run);
   }
 }
 

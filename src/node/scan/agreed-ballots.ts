@@ -10,7 +10,10 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PageCallDeps } from './page-call.js';
 import { RangeReader, type RangeReaderDeps } from './range-reader.js';
 
-/** With long keys, the rows of many nodes could exceed one message. A character takes up to three bytes. */
+/**
+ * Limits the total length of a page's keys, because long keys from many nodes could otherwise exceed the message size
+ * limit. A character takes up to three bytes.
+ */
 const KEY_CHARACTERS_MAX = 1024 * 1024;
 /** The time for a majority to reply. */
 const TIMEOUT_MS = 4_000;

@@ -5,7 +5,7 @@ import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
 import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
-import { NO_ROWS, type RowPage, type ValueChoice } from '../replica/range-loader.js';
+import { NO_ROWS, type RowPage, type ValueKeyFilter } from '../replica/range-loader.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface LocalRangeDeps {
@@ -42,7 +42,7 @@ function checkCreations(
   return { isChecked, created: isChecked ? replica.created.since(check.since.position, check) : null };
 }
 
-function valueChoiceOf({ self, ring }: CoordinatorContext, { valuesFrom, digestOnly }: RangeMessage): ValueChoice {
+function valueChoiceOf({ self, ring }: CoordinatorContext, { valuesFrom, digestOnly }: RangeMessage): ValueKeyFilter {
   if (valuesFrom.length === 0) return undefined;
   if (digestOnly || !valuesFrom.includes(self.node)) return noKey;
   const ahead = valuesFrom.slice(0, valuesFrom.indexOf(self.node));
@@ -58,7 +58,7 @@ function rowsOf(
   { links }: CoordinatorContext,
   page: RowPage,
   { digestOnly }: RangeMessage,
-  sends: ValueChoice,
+  sends: ValueKeyFilter,
 ): Pick<RangeReply, 'rows' | 'through'> {
   const now = links.now();
   const rows: RangeRow[] = [];

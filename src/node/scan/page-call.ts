@@ -8,10 +8,10 @@ import { utf8Length } from '../../core/limits/key-value-limits.js';
 import { isConsensus, servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { ErrorReply, Reply, ScanRequest, ValueReply } from '../../core/requests/request.js';
 import { SPAN_TOMBSTONES_MIN } from '../../core/scan/deleted-spans.js';
-import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';
 import type { Kv } from '../../ports/kv.js';
-import { AgreedItems } from './agreed-items.js';
+import { ScanItemBuilder } from './scan-item-builder.js';
 import { RangeReader, type RangeRead, type RangeReaderDeps } from './range-reader.js';
 
 /** Once a page has made progress, it ends after this long or half of its timeout, and the caller asks for the rest. */
@@ -20,8 +20,11 @@ const PAGE_TIME_MS = 200;
 const READ_CONCURRENCY = 32;
 /** Reads of expired keys rarely return a value, so each further batch of them doubles in size, up to this limit. */
 const EXPIRED_READ_CONCURRENCY_MAX = 256;
-/** How much more each further read of a page examines, because the range then has many deleted keys. */
-const GROWTH = 4;
+/**
+ * If a range read does not fill the page, the range has many deleted keys, so the next read examines this many times
+ * more keys.
+ */
+const READ_SIZE_GROWTH_FACTOR = 4;
 
 export interface PageCallDeps extends RangeReaderDeps {
   readonly policy: () => Policy;
@@ -42,7 +45,7 @@ export class PageCall {
   readonly #reader: RangeReader;
   readonly #limit: number;
   /** False if the caller wants every key that may have a value, even if the replicas differ. */
-  readonly #confirms: boolean;
+  readonly #needsReplicaAgreement: boolean;
   /** Whether an expired value needs a committed tombstone before the page omits it (rule 22c). */
   readonly #commitsExpiry: boolean;
   readonly #deadlineMs: number;
@@ -53,7 +56,7 @@ export class PageCall {
   #bytes = 0;
   #concurrency = READ_CONCURRENCY;
   /** The number of keys that the next range read covers. */
-  #readKeys: number;
+  #nextReadKeyCount: number;
   /** The last key that was returned or skipped. */
   #position: string | undefined;
 
@@ -64,33 +67,33 @@ export class PageCall {
   ) {
     const { request, level, startedMs } = plan;
     const { returns, timeoutMs } = request;
-    this.#readKeys = this.#limit = Math.min(Math.max(1, request.limit), PAGE_ITEMS_MAX);
-    this.#confirms = returns === 'values' || returns === 'keys';
+    this.#nextReadKeyCount = this.#limit = Math.min(Math.max(1, request.limit), PAGE_ITEMS_MAX);
+    this.#needsReplicaAgreement = returns === 'values' || returns === 'keys';
     this.#commitsExpiry = returns !== 'records' && isConsensus(deps.policy(), level);
     this.#deadlineMs = startedMs + timeoutMs;
     this.#softDeadlineMs = startedMs + Math.min(PAGE_TIME_MS, timeoutMs / 2);
     this.#reader = new RangeReader(deps, {
       level,
-      asksAll: !this.#confirms,
+      asksAll: !this.#needsReplicaAgreement,
       skipsDeleted: returns !== 'records',
       withValues: returns === 'values',
-      graceMs: this.#confirms ? 0 : (request.graceMs ?? 0),
+      graceMs: this.#needsReplicaAgreement ? 0 : (request.graceMs ?? 0),
       deadlineMs: this.#deadlineMs,
     });
   }
 
   start(): void {
     const { range } = this.plan;
-    const rest = this.#position === undefined ? range : restAfter(range, this.#position);
-    this.#reader.read(rest, this.#readKeys, (read) => {
+    const rest = this.#position === undefined ? range : rangeAfterKey(range, this.#position);
+    this.#reader.read(rest, this.#nextReadKeyCount, (read) => {
       if ('error' in read) return this.#fail(read);
       for (const node of read.missing) this.#missing.add(node);
-      this.#take(read, new AgreedItems(this.deps, this.plan), 0, new Map());
+      this.#addRowsToPage(read, new ScanItemBuilder(this.deps, this.plan), 0, new Map());
     });
   }
 
   /** Adds the rows from index `from` on to the page. `single` holds the replies to reads of single keys. */
-  #take(read: RangeRead, agreed: AgreedItems, from: number, single: ReadonlyMap<MergedRow, Reply>): void {
+  #addRowsToPage(read: RangeRead, agreed: ScanItemBuilder, from: number, single: ReadonlyMap<MergedRow, Reply>): void {
     const { rows, through } = read;
     for (let at = from; at < rows.length; at += 1) {
       const merged = rows[at]!;
@@ -112,7 +115,10 @@ export class PageCall {
     if (through === null) return this.#finish(null);
     this.#position = through;
     if (this.#isFull || this.#isLate) return this.#finish();
-    this.#readKeys = Math.min(Math.max(this.#readKeys * GROWTH, SPAN_TOMBSTONES_MIN * 2), LIST_BATCH_MAX);
+    this.#nextReadKeyCount = Math.min(
+      Math.max(this.#nextReadKeyCount * READ_SIZE_GROWTH_FACTOR, SPAN_TOMBSTONES_MIN * 2),
+      LIST_BATCH_MAX,
+    );
     this.start();
   }
 
@@ -123,14 +129,14 @@ export class PageCall {
 
   #needsRead({ status, content, replicas }: MergedRow, { choice }: RangeRead): boolean {
     if (status === 'expired') return this.#commitsExpiry;
-    if (!this.#confirms) return false;
+    if (!this.#needsReplicaAgreement) return false;
     if (status === 'differs' || (content === null && this.plan.request.returns === 'values')) return true;
     // A policy that prefers consistency refuses even a read at ONE without a majority. The read of the key does that.
     return choice.withoutMajority.has(replicas) && !servesWithoutMajority(this.deps.policy());
   }
 
   /** Reads the next few keys that the range read could not answer, then continues with the row at index `from`. */
-  #readSingly(read: RangeRead, agreed: AgreedItems, from: number): void {
+  #readSingly(read: RangeRead, agreed: ScanItemBuilder, from: number): void {
     if (this.#position !== undefined && this.#isLate) return this.#finish();
     const { level } = this.plan;
     const wanted: MergedRow[] = [];
@@ -145,7 +151,7 @@ export class PageCall {
     const timeoutMs = this.#deadlineMs - this.deps.context.clock.monotonicMs();
     for (const merged of wanted) {
       this.deps.execute({ kind: 'get', key: merged.row.key, level, allowStale: false, timeoutMs }, (reply) => {
-        if (replies.set(merged, reply).size === wanted.length) this.#take(read, agreed, from, replies);
+        if (replies.set(merged, reply).size === wanted.length) this.#addRowsToPage(read, agreed, from, replies);
       });
     }
   }

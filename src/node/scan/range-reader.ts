@@ -10,7 +10,7 @@ import type { KeyRange } from '../../core/scan/key-range.js';
 import { mergeListings, type MergedRange } from '../../core/scan/range-merge.js';
 import type { Epochs } from '../../ports/peers.js';
 import type { LocalRangeDeps } from './local-range.js';
-import { RangeRound, type RoundPlan, type RoundResult } from './range-round.js';
+import { RangeRound, type RoundPlan, type RoundResult } from './parallel-range-read.js';
 import type { ReplicaChoice, ReplicaChooser } from './replica-choice.js';
 
 /** How long to wait for a policy or membership change to reach the other nodes before reading again. */
@@ -50,7 +50,7 @@ interface RangeAttempt {
 }
 
 export class RangeReader {
-  #skips: boolean;
+  #skipsDeletedSpans: boolean;
   /** The span that reached the end of the previous read. */
   #previous: DeletedSpan | undefined;
 
@@ -58,7 +58,7 @@ export class RangeReader {
     private readonly deps: RangeReaderDeps,
     private readonly options: RangeReaderOptions,
   ) {
-    this.#skips = options.skipsDeleted;
+    this.#skipsDeletedSpans = options.skipsDeleted;
   }
 
   /** Reads about `keys` keys from the start of the range. Each call must continue where the previous one ended. */
@@ -73,13 +73,13 @@ export class RangeReader {
     if (!usable.slice(1).every((peer) => context.links.supports(peer, 'rangeReads')))
       return done(refusals.scanUnsupported());
     const choice = chooser.choose(usable, level, asksAll);
-    if (choice.short !== undefined) return done(this.#incomplete(choice.short, usable));
+    if (choice.short !== undefined) return done(this.#incompleteScanError(choice.short, usable));
     const signature = `${epochs.policy} ${epochs.config} ${level} ${choice.asked.join(' ')}`;
-    const skipped = this.#skips ? spans.at(range, signature) : undefined;
+    const skipped = this.#skipsDeletedSpans ? spans.at(range, signature) : undefined;
     const rest = skipped === undefined ? range : afterSpan(range, skipped);
     const plan = { choice, range: rest, limit: this.#limitFor(keys), withValues, skipped, graceMs, deadlineMs };
     const attempt = { range, keys, epochs, signature, plan, done };
-    new RangeRound(this.deps, plan, (result) => this.#ended(attempt, result)).start();
+    new RangeRound(this.deps, plan, (result) => this.#onRoundEnded(attempt, result)).start();
   }
 
   /** Returns this node and its usable peers. Each node prefers its zone, then its successors to spread the load. */
@@ -100,7 +100,7 @@ export class RangeReader {
     return Math.min(keys, Math.ceil((1.25 * keys * replicas) / nodes.length) + 4);
   }
 
-  #ended(attempt: RangeAttempt, result: RoundResult | Error): void {
+  #onRoundEnded(attempt: RangeAttempt, result: RoundResult | Error): void {
     const { range, keys, epochs, plan, done } = attempt;
     if (result instanceof Error) return done(refusals.unreadable(result.message));
     const { clock, self } = this.deps.context;
@@ -113,7 +113,7 @@ export class RangeReader {
     if (!nodes.includes(self.node)) return done(refusals.timeout('this node did not read the range from its disk'));
     if (short !== undefined) {
       const mayRetry = result.wasDeclined && clock.monotonicMs() + EPOCH_RETRY_MS < plan.deadlineMs;
-      return mayRetry ? void clock.setTimer(EPOCH_RETRY_MS, again) : done(this.#incomplete(short, nodes));
+      return mayRetry ? void clock.setTimer(EPOCH_RETRY_MS, again) : done(this.#incompleteScanError(short, nodes));
     }
     if (plan.skipped !== undefined && !this.#confirm(plan.skipped, result)) return again();
     done(this.#merge(attempt, result, isComplete));
@@ -124,7 +124,7 @@ export class RangeReader {
     const { spans } = this.deps;
     for (const node of span.marks.keys()) {
       const reply = replies.get(node);
-      if (reply === undefined) this.#skips = false;
+      if (reply === undefined) this.#skipsDeletedSpans = false;
       else if (!reply.isChecked) spans.forget(span);
       else if (reply.created === null) continue;
       else spans.split(span, reply.created);
@@ -142,7 +142,7 @@ export class RangeReader {
     const { rows, through } = mergeListings(listings, { range, level: this.options.level, replicasOf });
     const previous = this.#previous;
     this.#previous = undefined;
-    if (isComplete && this.#skips) {
+    if (isComplete && this.#skipsDeletedSpans) {
       const marks = new Map(used.map((node) => [node, replies.get(node)!.mark]));
       this.#previous = this.deps.spans.learn({ signature, marks, range, rows, skipped, previous });
     }
@@ -150,7 +150,7 @@ export class RangeReader {
     return { rows, through, choice, missing: [...choice.missing, ...silent] };
   }
 
-  #incomplete(replicas: readonly string[], answered: readonly string[]): ErrorReply {
+  #incompleteScanError(replicas: readonly string[], answered: readonly string[]): ErrorReply {
     const { level } = this.options;
     const missing = replicas.filter((node) => !answered.includes(node));
     const required = requiredReplicas(level, replicas.length);

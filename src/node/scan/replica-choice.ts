@@ -1,7 +1,7 @@
 /** Chooses the nodes that a range read asks: as few as cover every replica set at the requested level. */
 import { majority, type Level } from '../../core/level.js';
 import type { Ring } from '../../core/placement/ring.js';
-import { uncovered } from '../../core/scan/scan-merge.js';
+import { findUncoveredReplicaSet } from '../../core/scan/scan-merge.js';
 
 /** Choices are cached per combination of usable nodes and level. The cache is cleared at this size. */
 const CHOICES_MAX = 64;
@@ -48,7 +48,7 @@ function choiceOf(ring: Ring, usable: readonly string[], level: Level, asksAll: 
   const sets = ring.userReplicaSets;
   const replicas = [...new Set(sets.flat())];
   const findUncovered: ReplicaChoice['findUncovered'] = (nodes) =>
-    uncovered(sets, new Set(replicas.filter((node) => !nodes.includes(node))), level);
+    findUncoveredReplicaSet(sets, new Set(replicas.filter((node) => !nodes.includes(node))), level);
   const countIn = (replicas: readonly string[], nodes: readonly string[]): number =>
     replicas.filter((node) => nodes.includes(node)).length;
   let asked = usable;

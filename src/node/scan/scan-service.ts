@@ -8,20 +8,23 @@ import type { RangeMessage } from '../../core/scan/range-rows.js';
 import type { BallotPage, RecordsRequest } from '../../ports/admin.js';
 import type { Epochs } from '../../ports/peers.js';
 import { listBallots } from './agreed-ballots.js';
-import { AgreedRecordsCall, type AgreedRecords, type AgreedRecordsDeps } from './agreed-records.js';
+import { BackupRangeRead, type BackupRangeResult, type BackupRangeReadDeps } from './backup-range-read.js';
 import { readLocalRange } from './local-range.js';
 import { PageCall, type PageCallDeps, type PagePlan } from './page-call.js';
 import { ReplicaChooser } from './replica-choice.js';
 
-/** Further pages wait in order. Each running page may hold a few MiB, on this node and on its peers. */
+/**
+ * The most scan pages that are read concurrently; further requests are queued. Each running page may hold a few MiB, on
+ * this node and on its peers.
+ */
 const RUNNING_PAGES_MAX = 32;
 
 export class ScanService {
-  readonly #deps: PageCallDeps & AgreedRecordsDeps;
+  readonly #deps: PageCallDeps & BackupRangeReadDeps;
   readonly #waiting: (() => void)[] = [];
   #running = 0;
 
-  constructor(deps: Omit<PageCallDeps & AgreedRecordsDeps, 'chooser' | 'spans'>) {
+  constructor(deps: Omit<PageCallDeps & BackupRangeReadDeps, 'chooser' | 'spans'>) {
     this.#deps = { ...deps, chooser: new ReplicaChooser(deps.context.ring), spans: new DeletedSpans() };
   }
 
@@ -32,20 +35,20 @@ export class ScanService {
     if (range === undefined) return done(NO_PAGE);
     const level = request.level ?? defaultLevel(policy());
     const plan = { request, range, level, startedMs: context.clock.monotonicMs() };
-    this.#inTurn((finish) => this.#run(plan, finish), done);
+    this.#runOrQueue((finish) => this.#run(plan, finish), done);
   }
 
   /** Lists a page of the cluster's keys and their ballots, for a backup. */
   ballots(from: string, done: (page: BallotPage | Error) => void): void {
-    this.#inTurn((finish) => listBallots(this.#deps, from, finish), done);
+    this.#runOrQueue((finish) => listBallots(this.#deps, from, finish), done);
   }
 
   /** Finds the full records of those keys on which the replicas agree, for a backup. */
-  agreedRecords(request: RecordsRequest, bytesMax: number, done: (agreed: AgreedRecords) => void): void {
-    new AgreedRecordsCall(this.#deps, request, bytesMax, done).start();
+  agreedRecords(request: RecordsRequest, bytesMax: number, done: (agreed: BackupRangeResult) => void): void {
+    new BackupRangeRead(this.#deps, request, bytesMax, done).start();
   }
 
-  #inTurn<Page>(run: (finish: (page: Page) => void) => void, done: (page: Page) => void): void {
+  #runOrQueue<Page>(run: (finish: (page: Page) => void) => void, done: (page: Page) => void): void {
     const finish = (page: Page): void => {
       const next = this.#waiting.shift();
       if (next === undefined) this.#running -= 1;
@@ -75,15 +78,15 @@ export class ScanService {
       const own = this.#deps.epochs();
       return own?.policy === theirs.policy && own.config === theirs.config;
     };
-    if (!isCurrent()) return done(OTHER_EPOCH);
+    if (!isCurrent()) return done(EPOCH_MISMATCH_REPLY);
     readLocalRange(this.#deps, message, (reply) => {
       if (reply instanceof Error) done({ kind: 'declined', reason: reply.message });
-      else done(isCurrent() ? reply : OTHER_EPOCH);
+      else done(isCurrent() ? reply : EPOCH_MISMATCH_REPLY);
     });
   }
 }
 
-const OTHER_EPOCH: RepairReply = {
+const EPOCH_MISMATCH_REPLY: RepairReply = {
   kind: 'declined',
   reason: 'the node does not vote, or has a different policy or membership epoch',
 };

@@ -10,10 +10,10 @@ import { farthestMs } from '../requests/replica-distance.js';
 import { commitReserveMs, slotRefusal } from './commit-conditions.js';
 import type { InternalCalls } from './internal-calls.js';
 import { hasPassedCheck, lockKeys, type LockItem, type LockReplies } from './lock-round.js';
-import type { Releases } from './releases.js';
-import type { Decision, Slots, SlotView } from './slots.js';
-import { inSequence, type Steps } from './transaction-receipt.js';
-import { Validation, type Division, type Verdict } from './validation.js';
+import type { IntentReleaser } from './releases.js';
+import type { SlotOperation, SlotStore, SlotView } from './slots.js';
+import { concatStepReplies, type StepReplies } from './transaction-receipt.js';
+import { Validation, type ItemsToLockOrCheck, type Verdict } from './validation.js';
 
 /** After this many failed steps, the client gets the error and can try another node. */
 const FAILURES_MAX = 4;
@@ -22,21 +22,21 @@ const PAUSE_POLL_MS = 25;
 export interface TransactionDeps {
   readonly context: CoordinatorContext;
   readonly calls: InternalCalls;
-  readonly slots: Slots;
-  readonly releases: Releases;
+  readonly slots: SlotStore;
+  readonly releases: IntentReleaser;
 }
 
 /** An attempt that holds all its locks, and has validated its other keys. */
-interface Locked {
+interface LockedAttempt {
   readonly attempt: TransactionAttempt;
   readonly keys: readonly string[];
   readonly entry: CommitEntry;
-  readonly decision: Decision;
-  readonly steps: Steps;
+  readonly decision: SlotOperation;
+  readonly steps: StepReplies;
   isSent: boolean;
 }
 
-export abstract class Attempts {
+export abstract class TransactionCallBase {
   /** Whether a commit may have reached the slot, so that no later failure is definite (rule 7f). */
   protected mayHaveCommitted = false;
   readonly #validation: Validation;
@@ -48,7 +48,7 @@ export abstract class Attempts {
   #attempts = 0;
   #failures = 0;
   /** Whether the local copy of the slot has proved unreliable. */
-  #readsSlot = false;
+  #needsQuorumSlotRead = false;
 
   /**
    * @param items - in key order
@@ -67,16 +67,19 @@ export abstract class Attempts {
   }
 
   /** Returns the operation under which the next attempt commits. */
-  protected abstract decision(): Decision;
+  protected abstract decision(): SlotOperation;
 
   /** Called when the check of an item has failed. The attempt's locks are already being released. */
-  protected abstract onMismatch(item: number, found: refusals.Found): void;
+  protected abstract onMismatch(item: number, found: refusals.ObservedKeyState): void;
 
   /** Called with the slot's outcome: a commit, or a failure that an earlier attempt recorded. */
-  protected abstract onDecided(reply: MutateReply | (ErrorReply & refusals.Found), earlier: Steps): void;
+  protected abstract onDecided(
+    reply: MutateReply | (ErrorReply & refusals.ObservedKeyState),
+    earlier: StepReplies,
+  ): void;
 
   /** Called when a read-only request has validated all its keys without a lock. */
-  protected abstract onValidated(reads: Steps): void;
+  protected abstract onValidated(reads: StepReplies): void;
 
   /** Called while all locks are held. Passing an error to `proceed` cancels the attempt. */
   protected onLocked(
@@ -92,12 +95,12 @@ export abstract class Attempts {
   }
 
   protected attempt(): void {
-    if (this.#isLate) return this.fail(this.#timeout());
+    if (this.#isLate) return this.fail(this.#timeoutError());
     const division = this.#validation.divide(this.items);
     if (this.isReadOnly && division.locked.length === 0 && this.items.length > 0) return this.#readTwice(division);
     const refusal = slotRefusal(this.deps.context, this.pending);
     if (refusal !== undefined) return this.fail(refusal);
-    this.#view((view) => {
+    this.#loadSlot((view) => {
       if (view.kind === 'error') return this.retry(view);
       if (!this.#isPaused(view)) return this.#lock(division, view.slot.generation);
       this.#wasDelayed = true;
@@ -122,7 +125,7 @@ export abstract class Attempts {
     // An unanswered lock changes no value.
     else
       this.pending.answer(
-        definite && !(code === 'TIMEOUT' && this.#wasDelayed && this.#isLate) ? failure : this.#timeout(),
+        definite && !(code === 'TIMEOUT' && this.#wasDelayed && this.#isLate) ? failure : this.#timeoutError(),
       );
   }
 
@@ -130,7 +133,7 @@ export abstract class Attempts {
     return this.deps.calls.timeLeft(this.#lockDeadlineMs) === 0;
   }
 
-  #timeout(): ErrorReply {
+  #timeoutError(): ErrorReply {
     return refusals.timeout(
       this.#wasDelayed
         ? 'other transactions or a backup did not release the keys'
@@ -138,8 +141,8 @@ export abstract class Attempts {
     );
   }
 
-  #view(use: (view: SlotView | ErrorReply) => void): void {
-    if (this.#readsSlot) this.deps.slots.read(this.slot, this.pending.deadlineMs, use);
+  #loadSlot(use: (view: SlotView | ErrorReply) => void): void {
+    if (this.#needsQuorumSlotRead) this.deps.slots.read(this.slot, this.pending.deadlineMs, use);
     else this.deps.slots.local(this.slot, use);
   }
 
@@ -149,18 +152,18 @@ export abstract class Attempts {
   }
 
   /** Rule T11. */
-  #readTwice(division: Division): void {
+  #readTwice(division: ItemsToLockOrCheck): void {
     this.#attempts += 1;
     this.#validation.readFirst(division, (first) => {
       if (first.kind !== 'valid') return this.#onInvalid(first);
       this.#validation.validate(division, (second) => {
         if (second.kind !== 'valid') return this.#onInvalid(second);
-        this.onValidated(inSequence(first.reads, second.reads));
+        this.onValidated(concatStepReplies(first.reads, second.reads));
       });
     });
   }
 
-  #lock(division: Division, generation: number): void {
+  #lock(division: ItemsToLockOrCheck, generation: number): void {
     const { calls, context, releases, slots } = this.deps;
     const { slot, pending } = this;
     const retries = this.#attempts++;
@@ -202,15 +205,15 @@ export abstract class Attempts {
   }
 
   /** A refused increment is reported only if all checks hold, because its amount may come from stale reads. */
-  #validate(attempt: TransactionAttempt, division: Division, locks: LockReplies, first: Verdict): void {
+  #validate(attempt: TransactionAttempt, division: ItemsToLockOrCheck, locks: LockReplies, first: Verdict): void {
     const { locked } = division;
     const conclude = (verdict: Verdict): void => {
       if (verdict.kind === 'valid' && locks.every((lock) => lock?.kind === 'mutated'))
-        return this.#onLocked(attempt, locked, locks, inSequence(locks, verdict.reads));
+        return this.#onLocked(attempt, locked, locks, concatStepReplies(locks, verdict.reads));
       this.deps.releases.abort(attempt, heldKeys(locked, locks));
       if (verdict.kind !== 'valid') return this.#onInvalid(verdict);
       const at = locks.findIndex((lock) => lock?.kind === 'error');
-      this.onMismatch(this.items.indexOf(locked[at]!), locks[at] as refusals.Found);
+      this.onMismatch(this.items.indexOf(locked[at]!), locks[at] as refusals.ObservedKeyState);
     };
     if (first.kind === 'valid') this.#validation.validate(division, conclude);
     else conclude(first);
@@ -231,7 +234,7 @@ export abstract class Attempts {
     attempt: TransactionAttempt,
     items: readonly LockItem[],
     locks: readonly MutateReply[],
-    steps: Steps,
+    steps: StepReplies,
   ): void {
     const keys = items.map(({ key }) => key);
     const writes: StampedKey[] = [];
@@ -245,11 +248,11 @@ export abstract class Attempts {
     });
   }
 
-  #commit(locked: Locked): void {
+  #commit(locked: LockedAttempt): void {
     const { slots, releases, context } = this.deps;
     const { attempt, entry, decision } = locked;
     const { deadlineMs } = this.pending;
-    this.#view((view) => {
+    this.#loadSlot((view) => {
       if (view.kind === 'error') return this.#giveUp(locked, view);
       if (locked.isSent && commitOf(view.slot, attempt) !== undefined) {
         this.mayHaveCommitted = true;
@@ -277,8 +280,8 @@ export abstract class Attempts {
   }
 
   /** Handles every result but a new commit. A replayed commit may be that of another attempt. */
-  #onCommitReply(locked: Locked, reply: Reply): void {
-    this.#readsSlot = true;
+  #onCommitReply(locked: LockedAttempt, reply: Reply): void {
+    this.#needsQuorumSlotRead = true;
     if (isBlocked(reply)) return this.#commit(locked);
     if (reply.kind === 'mutated' || isMismatch(reply)) {
       this.deps.releases.recover(locked.attempt, locked.keys);
@@ -293,14 +296,18 @@ export abstract class Attempts {
     else this.#giveUp(locked, failure);
   }
 
-  /** Validations at older replicas always wait, so two attempts can keep cancelling each other until they lock. */
-  #onCancelled(locked: Locked): void {
+  /**
+   * Retries an attempt that was cancelled. This counts as a failed validation, so that later attempts lock their
+   * checked keys. Otherwise two attempts could keep cancelling each other, because validation reads always wait on
+   * replicas of an older release.
+   */
+  #onCancelled(locked: LockedAttempt): void {
     this.#wasDelayed = true;
     this.#validation.failed();
     this.#giveUp(locked);
   }
 
-  #giveUp({ attempt, keys, isSent }: Locked, failure?: ErrorReply): void {
+  #giveUp({ attempt, keys, isSent }: LockedAttempt, failure?: ErrorReply): void {
     if (isSent) this.deps.releases.recover(attempt, keys);
     else this.deps.releases.abort(attempt, keys);
     if (failure === undefined) this.attempt();

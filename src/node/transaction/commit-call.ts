@@ -18,16 +18,19 @@ import type { LockWrite } from '../../core/register/intent.js';
 import { KEEP_EXPIRY, makeOperation, type Operation } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/requests/request.js';
-import { checkFailed, isMismatch, withSums } from '../../core/transaction/transaction-replies.js';
+import { failedCheckReply, isMismatch, withSums } from '../../core/transaction/transaction-replies.js';
 import type { ItemWrite, Transaction } from '../../core/register/transaction.js';
 import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import { Attempts, type TransactionDeps } from './attempts.js';
+import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
-import type { Decision } from './slots.js';
-import { transactionReceipt, withoutDecision, type Steps } from './transaction-receipt.js';
+import type { SlotOperation } from './slots.js';
+import { transactionReceipt, readOnlyFinalReceipt, type StepReplies } from './transaction-receipt.js';
 
-/** The record is written before the locks are answered, so a replay cannot claim more than `quorum`. */
+/**
+ * The outcome that a committed transaction stores in its idempotency record. The record is written before the lock
+ * replies show which guarantee was met, so a replay can claim only `quorum`.
+ */
 const APPLIED: RecordedOutcome = {
   applied: true,
   existed: null,
@@ -37,7 +40,7 @@ const APPLIED: RecordedOutcome = {
 };
 const NOT_APPLIED: RecordedOutcome = { ...APPLIED, applied: false };
 
-export class CommitCall extends Attempts {
+export class CommitCall extends TransactionCallBase {
   readonly #transaction: Transaction;
 
   constructor(deps: TransactionDeps, pending: PendingRequest<MutateRequest>, slot: number, transaction: Transaction) {
@@ -50,11 +53,11 @@ export class CommitCall extends Attempts {
     else this.attempt();
   }
 
-  protected decision(): Decision {
+  protected decision(): SlotOperation {
     return this.#isDecidedByRecord ? this.deps.slots.newDecision(this.slot) : this.pending.request.operation;
   }
 
-  protected onMismatch(index: number, found: refusals.Found & Steps[number]): void {
+  protected onMismatch(index: number, found: refusals.ObservedKeyState & StepReplies[number]): void {
     const item = this.pending.request.idempotencyKey === null ? index : index - 1;
     if (item < 0) return this.#replayRecord();
     const { existed, version, counter } = found;
@@ -62,7 +65,7 @@ export class CommitCall extends Attempts {
     this.#recordFailure({ ...NOT_APPLIED, existed, version, failedItem: item, incrementFailure }, [found]);
   }
 
-  protected onDecided(reply: MutateReply | (ErrorReply & refusals.Found), locks: Steps): void {
+  protected onDecided(reply: MutateReply | (ErrorReply & refusals.ObservedKeyState), locks: StepReplies): void {
     // The client dates its next writes after this ballot, so that an LWW write does not lose to its own transaction.
     const accepted = locks.reduce((highest, lock) => maxBallot(highest, lock.accepted), reply.accepted);
     this.#answer(
@@ -73,8 +76,8 @@ export class CommitCall extends Attempts {
     );
   }
 
-  protected onValidated(reads: Steps): void {
-    this.#answer(APPLIED, withoutDecision(reads), reads, false);
+  protected onValidated(reads: StepReplies): void {
+    this.#answer(APPLIED, readOnlyFinalReceipt(reads), reads, false);
   }
 
   /** Whether the idempotency record stores every outcome, so that the slot need not deduplicate the operation. */
@@ -91,8 +94,8 @@ export class CommitCall extends Attempts {
   }
 
   /** Keeps every other attempt from committing, or finds that one already has. */
-  #recordFailure(outcome: RecordedOutcome, earlier: Steps): void {
-    if (this.isReadOnly) return this.#answer(outcome, withoutDecision(earlier), earlier, false);
+  #recordFailure(outcome: RecordedOutcome, earlier: StepReplies): void {
+    if (this.isReadOnly) return this.#answer(outcome, readOnlyFinalReceipt(earlier), earlier, false);
     const { slots, calls } = this.deps;
     const { request, deadlineMs } = this.pending;
     const { operation, idempotencyKey } = request;
@@ -136,7 +139,7 @@ export class CommitCall extends Attempts {
     });
   }
 
-  #answer(outcome: RecordedOutcome, last: ReceiptShape, earlier: Steps, replayed: boolean): void {
+  #answer(outcome: RecordedOutcome, last: ReceiptShape, earlier: StepReplies, replayed: boolean): void {
     const { context } = this.deps;
     const { pending } = this;
     const { applied, version, existed, accepted, failedItem, incrementFailure } = outcome;
@@ -148,7 +151,7 @@ export class CommitCall extends Attempts {
       return pending.answer(last.replayed && !this.#isDecidedByRecord ? reply : withSums(reply, earlier));
     }
     const found = { version, existed: existed === true, accepted, receipt, serverMicros: micros };
-    pending.answer(checkFailed(this.#transaction, failedItem, found, incrementFailure));
+    pending.answer(failedCheckReply(this.#transaction, failedItem, found, incrementFailure));
   }
 }
 

@@ -5,7 +5,7 @@ import { shortfallOf } from '../writes/consensus-reply.js';
 import { reachesMajority, type CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
-import type { Slots } from './slots.js';
+import type { SlotStore } from './slots.js';
 
 /** Covers a commit that is slower than usual. */
 const RESERVE_MS = 500;
@@ -15,12 +15,13 @@ const COMMIT_ROUND_TRIPS = 2;
 
 /** Returns how much of a transaction's timeout is kept for its commit, and for the reply to a forwarding node. */
 export function commitReserveMs(
-  { context, slots }: { readonly context: CoordinatorContext; readonly slots: Slots },
+  { context, slots }: { readonly context: CoordinatorContext; readonly slots: SlotStore },
   { request, replicas, source }: PendingRequest,
 ): number {
   const roundsMs = COMMIT_ROUND_TRIPS * quorumDistanceMs(context, replicas, majority(replicas.length));
   const hopMs = source.origin === 'peer' ? distanceMs(context, source.connection) : 0;
-  // Only a commit corrects the average, so a high one must not prevent all commits.
+  // Cap the estimate from recent commit times. Only a commit updates that average, so a high value could otherwise use
+  // up the whole timeout and prevent all further commits.
   const recentMs = Math.min(2 * slots.writeMs, RESERVE_SHARE * request.timeoutMs);
   return Math.max(roundsMs, recentMs) + hopMs + Math.min(RESERVE_MS, RESERVE_SHARE * request.timeoutMs);
 }

@@ -2,7 +2,7 @@
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
 import { sameIntent, type Intent } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
-import type { CoordinatorContext, IntentWaiter, Ticking } from '../requests/coordinator-context.js';
+import type { CoordinatorContext, IntentWaiter, TickListener } from '../requests/coordinator-context.js';
 
 interface LockedKey {
   intent: Intent;
@@ -13,7 +13,7 @@ interface LockedKey {
   waiters: IntentWaiter[];
 }
 
-export class IntentWaits implements Ticking {
+export class IntentWaits implements TickListener {
   readonly #keys = new Map<string, LockedKey>();
 
   /** @param recover - runs rule T6, and calls `done` whether or not that succeeded */

@@ -8,9 +8,15 @@ const HOLD_MIN_MS = 250;
 const HOLD_MAX_MS = 2_000;
 /** The round trips from a lock to its release, if the keys and the slot are all new. */
 const HOLD_ROUND_TRIPS = 6;
-/** How many keys an attempt may wait for in turn. After a conflict, a transaction with no more waits for all of them. */
+/**
+ * The most keys that an attempt locks one at a time, waiting for each. After a conflict, a transaction with at most
+ * this many keys locks all of them that way.
+ */
 const ORDERED_KEYS_MAX = 4;
-/** After this many attempts, a transaction with more keys has priority. */
+/**
+ * After this many attempts, a transaction with more than `ORDERED_KEYS_MAX` keys gets priority, which lets it cancel
+ * younger attempts.
+ */
 const ATTEMPTS_BEFORE_PRIORITY = 2;
 
 export interface LockItem extends Pick<Lock, 'expect' | 'write'> {

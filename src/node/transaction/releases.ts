@@ -5,15 +5,18 @@ import { commitOf, type CommitEntry } from '../../core/transaction/slot.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { InternalCalls } from './internal-calls.js';
-import type { Slots, SlotView } from './slots.js';
+import type { SlotStore, SlotView } from './slots.js';
 
 /** After this many tries, a release or recovery is left to the next waiter or to the sweeper. */
 const TRIES_MAX = 4;
-/** A forgotten attempt is only released again. */
-const RELEASED_KEPT = 1_024;
+/**
+ * The number of released attempts remembered per slot. Forgetting one is harmless: its keys are just released a second
+ * time.
+ */
+const RELEASED_ATTEMPTS_MAX = 1_024;
 
 /** What this process knows about the commit entries of one slot. */
-interface Entries {
+interface SlotCommitTracking {
   /** The attempts that this process is committing or releasing. */
   active: AttemptId[];
   /** The committed attempts whose releases were all acknowledged. */
@@ -21,13 +24,13 @@ interface Entries {
   isCleaning: boolean;
 }
 
-export class Releases {
-  readonly #entries = new Map<number, Entries>();
+export class IntentReleaser {
+  readonly #entries = new Map<number, SlotCommitTracking>();
 
   constructor(
     private readonly context: CoordinatorContext,
     private readonly calls: InternalCalls,
-    private readonly slots: Slots,
+    private readonly slots: SlotStore,
   ) {}
 
   /** Releases an attempt that can never commit. */
@@ -48,7 +51,7 @@ export class Releases {
       const entries = this.#entriesOf(slot);
       entries.active = without(entries.active, [attempt]);
       if (writes.length > 0 && writes.every(({ key }) => acknowledged.includes(key)))
-        entries.released = [...entries.released.slice(1 - RELEASED_KEPT), attempt];
+        entries.released = [...entries.released.slice(1 - RELEASED_ATTEMPTS_MAX), attempt];
       done();
     });
   }
@@ -74,7 +77,7 @@ export class Releases {
   /** Returns the attempts whose entries the next commit may drop, and starts to release any abandoned ones. */
   droppable(view: SlotView): readonly AttemptId[] {
     const entries = this.#entriesOf(view.number);
-    if (!entries.isCleaning && this.#abandoned(view).length > 0) this.#cleanUp(view.number, entries);
+    if (!entries.isCleaning && this.#findAbandonedCommits(view).length > 0) this.#cleanUp(view.number, entries);
     return entries.released;
   }
 
@@ -83,13 +86,13 @@ export class Releases {
     entries.released = entries.released === attempts ? [] : without(entries.released, attempts);
   }
 
-  #abandoned({ number, slot }: SlotView): CommitEntry[] {
+  #findAbandonedCommits({ number, slot }: SlotView): CommitEntry[] {
     const { active, released } = this.#entriesOf(number);
     return slot.commits.filter(({ attempt }) => !includes(released, attempt) && !includes(active, attempt));
   }
 
   /** The local copy may list a commit that is never chosen, so only the entries of a consistent read are released. */
-  #cleanUp(slot: number, entries: Entries): void {
+  #cleanUp(slot: number, entries: SlotCommitTracking): void {
     entries.isCleaning = true;
     this.slots.read(slot, this.#deadlineMs, (chosen) => {
       const release = (entry: CommitEntry, done: () => void): void =>
@@ -99,7 +102,7 @@ export class Releases {
           entry.writes.map(({ key }) => key),
           done,
         );
-      forEachLimited(chosen.kind === 'error' ? [] : this.#abandoned(chosen), 4, release, () => {
+      forEachLimited(chosen.kind === 'error' ? [] : this.#findAbandonedCommits(chosen), 4, release, () => {
         entries.isCleaning = false;
       });
     });
@@ -134,7 +137,7 @@ export class Releases {
     entries.active = without(entries.active, [attempt]);
   }
 
-  #entriesOf(slot: number): Entries {
+  #entriesOf(slot: number): SlotCommitTracking {
     let entries = this.#entries.get(slot);
     if (entries === undefined) this.#entries.set(slot, (entries = { active: [], released: [], isCleaning: false }));
     return entries;

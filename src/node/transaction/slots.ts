@@ -2,7 +2,7 @@
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { LOOK_UP, type Expectation, type Mutation } from '../../core/register/operation.js';
+import { OUTCOME_LOOKUP, type Expectation, type Mutation } from '../../core/register/operation.js';
 import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/version.js';
 import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { decodeSlot, encodeSlot } from '../../core/transaction/slot-codec.js';
@@ -23,14 +23,14 @@ export interface SlotView {
 }
 
 /** The operation under which a write to a slot is deduplicated. */
-export interface Decision {
+export interface SlotOperation {
   readonly id: Ballot;
   readonly fingerprint: number;
 }
 
 type Done = (reply: Reply) => void;
 
-export class Slots {
+export class SlotStore {
   /** A moving average of the time to replace a slot. Unlike a round-trip time, it includes disks and load. */
   writeMs = 0;
 
@@ -52,12 +52,12 @@ export class Slots {
     );
   }
 
-  newDecision(number: number): Decision {
+  newDecision(number: number): SlotOperation {
     return { id: this.calls.newId(slotKey(number)), fingerprint: 0 };
   }
 
   /** Replaces the viewed value. A conflict records nothing, so the same decision can be tried on a newer value. */
-  replace({ number, expect }: SlotView, next: Slot, decision: Decision, deadlineMs: number, done: Done): void {
+  replace({ number, expect }: SlotView, next: Slot, decision: SlotOperation, deadlineMs: number, done: Done): void {
     const value = encodeSlot(next);
     if (next.commits.length > COMMITS_MAX || value.length > VALUE_BYTES_MAX)
       return done(refusals.overloaded('too many committed transactions are waiting for a replica or a backup'));
@@ -71,17 +71,17 @@ export class Slots {
   }
 
   /** Records the decision as a failed condition, unless it already has an outcome. */
-  fail(number: number, decision: Decision, deadlineMs: number, done: Done): void {
+  fail(number: number, decision: SlotOperation, deadlineMs: number, done: Done): void {
     const neverHolds = versionOf(decision.id, VERSION_INDEX_MAX);
     this.#write(number, { kind: 'delete', expect: neverHolds }, decision, deadlineMs, done);
   }
 
   /** Like {@link fail}, but does not compare fingerprints (rule 21). */
-  lookUp(number: number, decision: Decision, deadlineMs: number, done: Done): void {
-    this.#write(number, LOOK_UP, decision, deadlineMs, done);
+  lookUp(number: number, decision: SlotOperation, deadlineMs: number, done: Done): void {
+    this.#write(number, OUTCOME_LOOKUP, decision, deadlineMs, done);
   }
 
-  #write(number: number, mutation: Mutation, { id, fingerprint }: Decision, deadlineMs: number, done: Done): void {
+  #write(number: number, mutation: Mutation, { id, fingerprint }: SlotOperation, deadlineMs: number, done: Done): void {
     this.calls.write(slotKey(number), { id, form: 'consensus', mutation, fingerprint }, deadlineMs, done);
   }
 }

@@ -10,13 +10,13 @@ import type { Transaction } from '../../core/register/transaction.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import { Attempts, type TransactionDeps } from './attempts.js';
+import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
-import type { Decision } from './slots.js';
-import { transactionReceipt, withoutDecision, type Steps } from './transaction-receipt.js';
+import type { SlotOperation } from './slots.js';
+import { transactionReceipt, readOnlyFinalReceipt, type StepReplies } from './transaction-receipt.js';
 import { READS_IN_FLIGHT_MAX } from './validation.js';
 
-export class SnapshotCall extends Attempts {
+export class SnapshotCall extends TransactionCallBase {
   /** The latest read of each key. */
   readonly #reads = new Map<string, ValueReply>();
   #bytes = 0;
@@ -31,7 +31,7 @@ export class SnapshotCall extends Attempts {
   }
 
   /** Each attempt is a new operation, so that only its own commit can confirm its locks. */
-  protected decision(): Decision {
+  protected decision(): SlotOperation {
     return this.deps.slots.newDecision(this.slot);
   }
 
@@ -72,17 +72,17 @@ export class SnapshotCall extends Attempts {
     });
   }
 
-  protected onMismatch(_item: number, found: refusals.Found): void {
+  protected onMismatch(_item: number, found: refusals.ObservedKeyState): void {
     this.fail(refusals.conditionFailed(found));
   }
 
-  protected onDecided(reply: MutateReply | ErrorReply, earlier: Steps): void {
+  protected onDecided(reply: MutateReply | ErrorReply, earlier: StepReplies): void {
     if (reply.kind === 'mutated') this.#answer(reply.receipt, earlier);
     else this.attempt();
   }
 
-  protected onValidated(reads: Steps): void {
-    this.#answer(withoutDecision(reads), reads);
+  protected onValidated(reads: StepReplies): void {
+    this.#answer(readOnlyFinalReceipt(reads), reads);
   }
 
   #forget(key: string): void {
@@ -91,7 +91,7 @@ export class SnapshotCall extends Attempts {
     this.#reads.delete(key);
   }
 
-  #answer(last: ReceiptShape, earlier: Steps): void {
+  #answer(last: ReceiptShape, earlier: StepReplies): void {
     const { context } = this.deps;
     const { pending } = this;
     const values = new Map([...this.#reads].filter(([, { value }]) => value !== null));

@@ -4,7 +4,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 /** The replies to a transaction's locks and reads. */
-export type Steps = readonly Pick<MutateReply, 'receipt' | 'accepted' | 'counter'>[];
+export type StepReplies = readonly Pick<MutateReply, 'receipt' | 'accepted' | 'counter'>[];
 
 interface ReceiptParts {
   readonly operation: OperationKind;
@@ -16,7 +16,7 @@ interface ReceiptParts {
 }
 
 /** Joins two groups of parallel steps. The rounds of the later steps then include those of the earlier ones. */
-export function inSequence(earlier: Steps, later: Steps): Steps {
+export function concatStepReplies(earlier: StepReplies, later: StepReplies): StepReplies {
   if (later.length === 0) return earlier;
   const before = Math.max(0, ...earlier.map(({ receipt }) => receipt.rounds));
   return [
@@ -26,7 +26,7 @@ export function inSequence(earlier: Steps, later: Steps): Steps {
 }
 
 /** Returns the last step of a request that ends without a decision. It supplies the replicas, and adds no round. */
-export function withoutDecision(reads: Steps): ReceiptShape {
+export function readOnlyFinalReceipt(reads: StepReplies): ReceiptShape {
   return { ...reads.at(-1)!.receipt, rounds: 0 };
 }
 

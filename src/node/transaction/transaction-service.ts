@@ -1,6 +1,6 @@
 /** A node's entry point for transactions (docs/protocol.md). */
 import type { MutateRequest } from '../../core/requests/request.js';
-import { SlotChoice, type ChooseSlot } from '../../core/transaction/slot-choice.js';
+import { SlotChooser, type ChooseSlot } from '../../core/transaction/slot-choice.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 import type { Transaction } from '../../core/register/transaction.js';
 import type { Kv } from '../../ports/kv.js';
@@ -9,15 +9,15 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import type { TransactionDeps } from './attempts.js';
 import { CommitCall } from './commit-call.js';
 import { InternalCalls } from './internal-calls.js';
-import { Releases } from './releases.js';
-import { Slots } from './slots.js';
+import { IntentReleaser } from './releases.js';
+import { SlotStore } from './slots.js';
 import { SnapshotCall } from './snapshot-call.js';
 
 export class TransactionService implements TransactionDeps {
   readonly calls: InternalCalls;
-  readonly slots: Slots;
-  readonly releases: Releases;
-  /** For callers that do not know the ring. */
+  readonly slots: SlotStore;
+  readonly releases: IntentReleaser;
+  /** Chooses a transaction's slot on behalf of callers that do not know the hash ring. */
   readonly chooseSlot: ChooseSlot;
 
   /** @param execute - executes an internal request */
@@ -26,10 +26,10 @@ export class TransactionService implements TransactionDeps {
     execute: Kv['execute'],
   ) {
     this.calls = new InternalCalls(context, execute);
-    this.slots = new Slots(context, this.calls);
-    this.releases = new Releases(context, this.calls, this.slots);
+    this.slots = new SlotStore(context, this.calls);
+    this.releases = new IntentReleaser(context, this.calls, this.slots);
     const { self, links, random, ring } = context;
-    const choice = new SlotChoice(
+    const choice = new SlotChooser(
       (id) => id === self.node || links.reachable(id),
       () => random.unit(),
     );

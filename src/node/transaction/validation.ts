@@ -1,7 +1,7 @@
 /** Confirms by reading that the keys which a transaction does not write held at one instant (rules T14 and T15). */
 import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
-import type { Found } from '../../core/requests/refusals.js';
-import { compareBallots, isNone, sameBallot } from '../../core/register/ballot.js';
+import type { ObservedKeyState } from '../../core/requests/refusals.js';
+import { compareBallots, isNoBallot, sameBallot } from '../../core/register/ballot.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 import { isFound, type ErrorReply, type ValueReply } from '../../core/requests/request.js';
 import { isBlocked } from '../../core/transaction/transaction-replies.js';
@@ -12,24 +12,27 @@ import type { LockItem } from './lock-round.js';
 export const READS_IN_FLIGHT_MAX = 34;
 /** After this many failed validations, keys are locked. Transactions that write each other's checks could livelock. */
 const FAILURES_BEFORE_LOCKS = 2;
-/** The same for a key that has had no state so far, because its lock leaves a tombstone. */
+/**
+ * After this many failed validations, even keys without a stored state are locked. They are locked last, because
+ * locking such a key leaves a tombstone.
+ */
 const FAILURES_BEFORE_ALL_LOCKS = 4;
 
 /** Reads a key by rule 9. Unless it `waits`, the read is answered as blocked by a pending write. */
-type Read = (item: LockItem, waits: boolean, done: (reply: ValueReply | ErrorReply) => void) => void;
+type ReadKey = (item: LockItem, waits: boolean, done: (reply: ValueReply | ErrorReply) => void) => void;
 
 /** What rule T15 compares. */
-type Seen = Pick<ValueReply, 'version' | 'accepted' | 'floor'>;
+type ObservedVersion = Pick<ValueReply, 'version' | 'accepted' | 'floor'>;
 
 export type Verdict =
   | { readonly kind: 'valid'; readonly reads: readonly Pick<ValueReply, 'receipt' | 'accepted'>[] }
-  | { readonly kind: 'mismatch'; readonly item: LockItem; readonly found: Found }
+  | { readonly kind: 'mismatch'; readonly item: LockItem; readonly found: ObservedKeyState }
   /** A key has changed, or has a pending write for which the attempt may not wait. */
   | { readonly kind: 'changed'; readonly blocked: readonly LockItem[] }
   | ErrorReply;
 
 /** How one attempt divides a transaction's items. Both lists are in key order. */
-export interface Division {
+export interface ItemsToLockOrCheck {
   readonly locked: readonly LockItem[];
   readonly checked: readonly LockItem[];
 }
@@ -38,17 +41,17 @@ const NOTHING_READ: Verdict = { kind: 'valid', reads: [] };
 
 /** One validation serves all attempts of a request, so a failed second read is the first read of the next attempt. */
 export class Validation {
-  readonly #seen = new Map<string, Seen>();
+  readonly #seen = new Map<string, ObservedVersion>();
   readonly #changed = new Set<string>();
   #failures = 0;
 
   /** @param hasFirstReads - whether the caller got the checked versions from linearizable reads */
   constructor(
-    private readonly read: Read,
+    private readonly read: ReadKey,
     private readonly hasFirstReads: boolean,
   ) {}
 
-  divide(items: readonly LockItem[]): Division {
+  divide(items: readonly LockItem[]): ItemsToLockOrCheck {
     const checked = items.filter((item) => !this.#needsLock(item));
     return { locked: checked.length === 0 ? items : items.filter((item) => this.#needsLock(item)), checked };
   }
@@ -59,18 +62,26 @@ export class Validation {
   }
 
   /** Makes the first reads. A single key needs none, because its validation is itself one instant. */
-  readFirst({ locked, checked }: Division, done: (verdict: Verdict) => void): void {
-    this.#round(checked.length > 1 ? checked.filter((item) => this.#needsFirstRead(item)) : [], locked, false, done);
+  readFirst({ locked, checked }: ItemsToLockOrCheck, done: (verdict: Verdict) => void): void {
+    this.#readAndCheckItems(
+      checked.length > 1 ? checked.filter((item) => this.#needsFirstRead(item)) : [],
+      locked,
+      false,
+      done,
+    );
   }
 
-  /** Call after all locks and first reads. */
-  validate({ locked, checked }: Division, done: (verdict: Verdict) => void): void {
-    this.#round(checked, locked, checked.length > 1, done);
+  /**
+   * Reads the keys that are not locked, and checks that they are unchanged and meet their conditions. Call after all
+   * locks and first reads have finished.
+   */
+  validate({ locked, checked }: ItemsToLockOrCheck, done: (verdict: Verdict) => void): void {
+    this.#readAndCheckItems(checked, locked, checked.length > 1, done);
   }
 
   /** Waits for the pending writes that blocked an attempt. Call after releasing its locks. */
   waitFor(blocked: readonly LockItem[], done: (verdict: Verdict) => void): void {
-    this.#round(blocked, [], false, done);
+    this.#readAndCheckItems(blocked, [], false, done);
   }
 
   #needsLock({ key, write }: LockItem): boolean {
@@ -84,7 +95,7 @@ export class Validation {
     return !this.hasFirstReads || expect === null || expect === 'absent';
   }
 
-  #round(
+  #readAndCheckItems(
     items: readonly LockItem[],
     locked: readonly LockItem[],
     compares: boolean,
@@ -98,7 +109,7 @@ export class Validation {
     const read = (item: LockItem, ended: () => void): void => {
       if (isOver) return ended();
       this.read(item, item.key > highestLocked, (reply) => {
-        const verdict = this.#judge(item, reply, compares);
+        const verdict = this.#checkRead(item, reply, compares);
         verdicts.set(item, verdict);
         if (verdict.kind === 'changed') this.#changed.add(item.key);
         else isOver ||= verdict.kind !== 'valid';
@@ -106,15 +117,15 @@ export class Validation {
       });
     };
     forEachLimited(items, READS_IN_FLIGHT_MAX, read, () =>
-      done(combined(items.flatMap((item) => verdicts.get(item) ?? []))),
+      done(combineVerdicts(items.flatMap((item) => verdicts.get(item) ?? []))),
     );
   }
 
-  #judge(item: LockItem, reply: ValueReply | ErrorReply, compares: boolean): Verdict {
+  #checkRead(item: LockItem, reply: ValueReply | ErrorReply, compares: boolean): Verdict {
     if (reply.kind === 'error') return isBlocked(reply) ? { kind: 'changed', blocked: [item] } : reply;
     if (!isConsistent(reply)) return { kind: 'changed', blocked: [] };
     const { version, accepted, floor, receipt, serverMicros } = reply;
-    if (!holds(item, reply))
+    if (!meetsExpectation(item, reply))
       return { kind: 'mismatch', item, found: { version, existed: isFound(reply), accepted, receipt, serverMicros } };
     const first = this.#seen.get(item.key);
     this.#seen.set(item.key, { version, accepted, floor });
@@ -123,7 +134,7 @@ export class Validation {
   }
 }
 
-function combined(verdicts: readonly Verdict[]): Verdict {
+function combineVerdicts(verdicts: readonly Verdict[]): Verdict {
   if (verdicts.every((one) => one.kind === 'valid'))
     return { kind: 'valid', reads: verdicts.flatMap(({ reads }) => reads) };
   const final = verdicts.find(({ kind }) => kind === 'mismatch') ?? verdicts.find(({ kind }) => kind === 'error');
@@ -135,17 +146,17 @@ function isConsistent({ receipt: { guarantee, afterLatencyWrite } }: ValueReply)
   return guarantee === 'linearizable' || (guarantee === 'quorum' && afterLatencyWrite);
 }
 
-function holds({ expect }: LockItem, read: ValueReply): boolean {
+function meetsExpectation({ expect }: LockItem, read: ValueReply): boolean {
   if (expect === null) return true;
   return expect === 'absent' ? !isFound(read) : isFound(read) && sameVersion(read.version, expect);
 }
 
 /** Rule T15. A key without a version may have been created, deleted and collected between the reads. */
-function isUnchanged(first: Seen, second: Seen): boolean {
+function isUnchanged(first: ObservedVersion, second: ObservedVersion): boolean {
   if (!sameVersion(first.version, second.version)) return false;
   if (!sameVersion(first.version, NO_VERSION)) return true;
   if (!sameBallot(first.accepted, second.accepted)) return false;
-  if (!isNone(first.accepted)) return true;
+  if (!isNoBallot(first.accepted)) return true;
   if (first.floor === undefined || first.floor.epoch !== second.floor?.epoch) return false;
   return compareBallots(second.floor.ballot, first.floor.ballot) <= 0;
 }

@@ -1,8 +1,8 @@
 /** Errors for authentication, authorization and user management. */
 import type { ErrorDetails } from '../../core/errors.js';
-import { may, RIGHTS, type Grants, type Right } from '../../core/access/permissions.js';
+import { hasPermission, RIGHTS, type Grants, type Right } from '../../core/access/permissions.js';
 
-function definite(code: ErrorDetails['code'], message: string, retryable = false): ErrorDetails {
+function definiteError(code: ErrorDetails['code'], message: string, retryable = false): ErrorDetails {
   return { code, message, definite: true, retryable };
 }
 
@@ -11,7 +11,7 @@ export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
   const who =
     name === '' ? 'this cluster requires authentication, and no user was identified' : `no user ${name} is known`;
   const what = hasToken ? `${who} by the supplied token` : who;
-  return definite(
+  return definiteError(
     'UNAUTHENTICATED',
     `${what}. Nothing was done. Use the token that \`fulcrum user add\` printed, or a certificate with the user's name.`,
   );
@@ -28,33 +28,33 @@ export function permissionError(
   key: string,
   since: string | undefined,
 ): ErrorDetails | undefined {
-  if (may(grants, right, key)) return undefined;
+  if (hasPermission(grants, right, key)) return undefined;
   const prefix = key.slice(0, key.lastIndexOf('/') + 1);
-  const has = RIGHTS.flatMap((one) => grants[one].map((on) => `${one} on ${quoted(on)}`)).join(', ');
+  const has = RIGHTS.flatMap((one) => grants[one].map((on) => `${one} on ${describePrefix(on)}`)).join(', ');
   const isOld =
     since === undefined ? '' : ` This node cannot reach a majority, so its user list has been unconfirmed ${since}.`;
-  return definite(
+  return definiteError(
     'PERMISSION_DENIED',
-    `user ${name} has no ${right} permission on ${quoted(prefix)} (it has ${has || 'none'}). Nothing was done.${isOld}`,
+    `user ${name} has no ${right} permission on ${describePrefix(prefix)} (it has ${has || 'none'}). Nothing was done.${isOld}`,
   );
 }
 
 export function usersNotLoaded(): ErrorDetails {
   const message =
     'This node has just been started and does not know yet whether the cluster has users. Nothing was done.';
-  return definite('UNAVAILABLE', message, true);
+  return definiteError('UNAVAILABLE', message, true);
 }
 
-function quoted(prefix: string): string {
+function describePrefix(prefix: string): string {
   return prefix === '' ? 'every key' : JSON.stringify(prefix);
 }
 
-export function noChange(why: string): ErrorDetails {
-  return definite('INVALID_ARGUMENT', `${why}. Nothing was changed.`);
+export function invalidUserChange(why: string): ErrorDetails {
+  return definiteError('INVALID_ARGUMENT', `${why}. Nothing was changed.`);
 }
 
-export function undecided(): ErrorDetails {
-  return definite(
+export function userListUnavailable(): ErrorDetails {
+  return definiteError(
     'UNAVAILABLE',
     'The user list needs a majority of its replicas, which cannot be reached. Nothing was changed.',
     true,

@@ -1,5 +1,10 @@
 /** Enforces user permissions. Only the node that receives a request checks it; peers trust forwarded requests. */
-import { pageOfPart, prefixFor, readableParts, type Grants } from '../../core/access/permissions.js';
+import {
+  continueAtNextSubrange,
+  findGrantingPrefix,
+  readableSubranges,
+  type Grants,
+} from '../../core/access/permissions.js';
 import { NO_KEYS } from '../../core/scan/key-range.js';
 import {
   isRangeRequest,
@@ -23,7 +28,7 @@ import {
 } from '../../core/access/required-rights.js';
 
 /** The grants and key prefix that authorized the last request. */
-interface Passed {
+interface AuthorizedPrefix {
   readonly grants: Grants;
   readonly prefix: string;
 }
@@ -35,7 +40,7 @@ export class AuthorizedKv implements Kv {
    * Caches the key prefix that authorized the last read and the last write, because consecutive requests usually share
    * a prefix.
    */
-  readonly #passed: Partial<Record<KeyRight, Passed>> = {};
+  readonly #lastAuthorizedPrefix: Partial<Record<KeyRight, AuthorizedPrefix>> = {};
 
   constructor(
     private readonly kv: Kv,
@@ -49,7 +54,8 @@ export class AuthorizedKv implements Kv {
     if (isRangeRequest(request)) return this.#list(request, grants, done, caller);
     const missing = this.#missingRight(grants, request);
     if (missing !== undefined) return this.#refuse(who, ...missing, done);
-    const isWriteOnly = request.kind === 'mutate' && !isTransaction(request) && !this.#may(grants, 'read', request.key);
+    const isWriteOnly =
+      request.kind === 'mutate' && !isTransaction(request) && !this.#hasRight(grants, 'read', request.key);
     this.kv.execute(request, isWriteOnly ? (reply) => done(withoutCounter(reply)) : done, caller);
   }
 
@@ -62,19 +68,19 @@ export class AuthorizedKv implements Kv {
   /** Returns the first right that the request needs and the user lacks, and its key. */
   #missingRight(grants: Grants, request: GetRequest | MutateRequest): [KeyRight, string] | undefined {
     const missing = findInKeyUses(request, (use, key): [KeyRight, string] | undefined => {
-      for (const right of REQUIRED_RIGHTS[use]) if (!this.#may(grants, right, key)) return [right, key];
+      for (const right of REQUIRED_RIGHTS[use]) if (!this.#hasRight(grants, right, key)) return [right, key];
       return undefined;
     });
     if (missing !== undefined || grants.write.length + grants.admin.length > 0) return missing;
     return needsAnyWriteRight(request) ? ['write', findInKeyUses(request, (_, key) => key) ?? ''] : undefined;
   }
 
-  #may(grants: Grants, right: KeyRight, key: string): boolean {
-    const passed = this.#passed[right];
+  #hasRight(grants: Grants, right: KeyRight, key: string): boolean {
+    const passed = this.#lastAuthorizedPrefix[right];
     if (passed?.grants === grants && key.startsWith(passed.prefix)) return true;
-    const prefix = prefixFor(grants, right, key);
+    const prefix = findGrantingPrefix(grants, right, key);
     if (prefix === undefined) return false;
-    this.#passed[right] = { grants, prefix };
+    this.#lastAuthorizedPrefix[right] = { grants, prefix };
     return true;
   }
 
@@ -86,16 +92,23 @@ export class AuthorizedKv implements Kv {
    * Restricts a request to list keys to the ranges that the user may read. Other keys are neither scanned nor revealed.
    */
   #list(request: ListRequest | ScanRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
-    const [part, ...others] = readableParts(grants, request);
+    const [part, ...others] = readableSubranges(grants, request);
     if (part === undefined) return done(request.kind === 'scan' ? NO_PAGE : { kind: 'keys', ...NO_KEYS });
     const answered = (reply: Reply): void => {
-      done(reply.kind === 'keys' || reply.kind === 'page' ? pageOfPart(reply, part, others.length === 0) : reply);
+      done(
+        reply.kind === 'keys' || reply.kind === 'page'
+          ? continueAtNextSubrange(reply, part, others.length === 0)
+          : reply,
+      );
     };
     this.kv.execute({ ...request, ...part }, answered, caller);
   }
 }
 
-/** A write or a look-up that has the operation ID or idempotency key of an increment replays that increment's result. */
+/**
+ * Removes an increment's result from a reply to a user without read permission. That user could otherwise get the
+ * result by reusing the increment's operation ID or idempotency key in a write or look-up.
+ */
 function withoutCounter(reply: Reply): Reply {
   return 'counter' in reply ? { ...reply, counter: undefined } : reply;
 }

@@ -39,12 +39,12 @@ import * as refusals from './auth-errors.js';
 /** Retry interval for the first load of the user list. Ordinary clients are rejected until it succeeds. */
 const FIRST_LOAD_RETRY_MS = 50;
 /** How often the node checks its copy of the user list with a quorum read. */
-const CONFIRM_MS = 2_000;
+const RELOAD_PERIOD_MS = 2_000;
 /**
  * How often the user list is reloaded while authentication is off. Polling is still needed, because the node that adds
  * the first user may crash before announcing it.
  */
-const OPEN_CONFIRM_MS = 30_000;
+const NO_AUTH_RELOAD_PERIOD_MS = 30_000;
 const TIMEOUT_MS = 1_000;
 const TRIES_MAX = 5;
 
@@ -133,7 +133,8 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   }
 
   refusal({ name, grants }: Identity, right: Right, prefix: string): ErrorDetails | undefined {
-    if (grants !== undefined) return refusals.permissionError(grants, name, right, prefix, this.#since);
+    if (grants !== undefined)
+      return refusals.permissionError(grants, name, right, prefix, this.#unconfirmedDurationText);
     return this.isKnown ? refusals.unknownUser(name, false) : refusals.usersNotLoaded();
   }
 
@@ -155,7 +156,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   }
 
   /** How long the user list has been unconfirmed, as text for an error. Undefined if it is confirmed. */
-  get #since(): string | undefined {
+  get #unconfirmedDurationText(): string | undefined {
     if (!this.#isUnconfirmed) return undefined;
     if (this.confirmedAtMs === 0) return 'since before the node started';
     return `for ${Math.round((this.#nowMs - this.confirmedAtMs) / 1_000)} s`;
@@ -165,9 +166,9 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     return this.#deps.clock.physicalMicros() / 1_000;
   }
 
-  get #pauseMs(): number {
+  get #reloadDelayMs(): number {
     if (this.#snapshot === undefined) return FIRST_LOAD_RETRY_MS;
-    return this.#snapshot.users === undefined ? OPEN_CONFIRM_MS : CONFIRM_MS;
+    return this.#snapshot.users === undefined ? NO_AUTH_RELOAD_PERIOD_MS : RELOAD_PERIOD_MS;
   }
 
   /** Reloads the user list, unless a reload is in flight, and schedules the next reload. */
@@ -178,7 +179,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     this.#read(this.#version, (error) => {
       this.#isReloading = false;
       this.#isUnconfirmed = error !== null;
-      if (!this.#isStopped) this.#timer = this.#deps.clock.setTimer(this.#pauseMs, () => this.#reload());
+      if (!this.#isStopped) this.#timer = this.#deps.clock.setTimer(this.#reloadDelayMs, () => this.#reload());
     });
   }
 
@@ -190,26 +191,26 @@ export class UserRegistry implements Access, UserService, UserListVersion {
       if (reply.kind === 'error') return done(reply.error);
       // A policy that favours availability lets a minority of replicas serve the read. Reject such a result, because it
       // may be stale.
-      if (reply.kind !== 'value' || reply.receipt.degraded) return done(refusals.undecided());
+      if (reply.kind !== 'value' || reply.receipt.degraded) return done(refusals.userListUnavailable());
       this.confirmedAtMs = this.#nowMs;
       // Ignore the reply if the local user list changed during the read, because the local list may be newer.
-      if (before === this.#snapshot) this.#found(reply);
+      if (before === this.#snapshot) this.#applyReadReply(reply);
       done(null);
     });
   }
 
-  #found({ value, version, unchanged }: ValueReply): void {
+  #applyReadReply({ value, version, unchanged }: ValueReply): void {
     if (unchanged !== undefined) return;
     if (value === null) {
-      if (this.#snapshot === undefined) this.#use(INITIAL_USER_SNAPSHOT, version);
+      if (this.#snapshot === undefined) this.#adoptSnapshot(INITIAL_USER_SNAPSHOT, version);
       return;
     }
     const snapshot = parseUserSnapshot(new TextDecoder().decode(value));
     if (snapshot === undefined) this.#deps.log.error({}, 'The stored user list cannot be parsed');
-    else if (!sameVersion(version, this.#version)) this.#use(snapshot, version);
+    else if (!sameVersion(version, this.#version)) this.#adoptSnapshot(snapshot, version);
   }
 
-  #use(snapshot: UserSnapshot, version: Version): void {
+  #adoptSnapshot(snapshot: UserSnapshot, version: Version): void {
     this.#snapshot = snapshot;
     this.#version = version;
     this.#deps.keep(formatUserSnapshot(snapshot));
@@ -224,17 +225,17 @@ export class UserRegistry implements Access, UserService, UserListVersion {
       const token = isNew ? `${change.name}:${this.#deps.tokens.make()}` : undefined;
       const { epoch, users: before } = this.#snapshot ?? INITIAL_USER_SNAPSHOT;
       const users = applyUserChange(before, change, token === undefined ? '' : this.#deps.tokens.hash(token));
-      if (typeof users === 'string') return done(refusals.noChange(users));
+      if (typeof users === 'string') return done(refusals.invalidUserChange(users));
       const snapshot = { epoch: epoch + 1, users };
       this.#write(snapshot, (reply) => {
         const lostRace = reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && triesLeft > 1;
         if (lostRace) return this.#change(change, done, triesLeft - 1);
         // Use the written user list, unless a newer one was loaded during the write.
-        if (reply.kind === 'mutated' && snapshot.epoch > this.epoch) this.#use(snapshot, reply.version);
+        if (reply.kind === 'mutated' && snapshot.epoch > this.epoch) this.#adoptSnapshot(snapshot, reply.version);
         // Reload even after an error, because the write may still have been committed.
         this.#reload();
         if (reply.kind === 'mutated') done(null, token);
-        else done(reply.kind === 'error' ? reply.error : refusals.undecided());
+        else done(reply.kind === 'error' ? reply.error : refusals.userListUnavailable());
       });
     });
   }

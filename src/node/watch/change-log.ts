@@ -2,17 +2,23 @@
  * Streams this node's committed key changes to watchers. History is recorded from the first subscription on. A watcher
  * that applies backpressure keeps only a position in the shared history, so it needs no buffer.
  */
-import { CHANGED_KEYS_MAX, CHANGE_BATCH_MAX, WATCH_BEAT_MS, WATCH_PAUSE_MS } from '../../core/defaults.js';
-import { isNone, type ProcessId } from '../../core/register/ballot.js';
+import { CHANGED_KEYS_MAX, CHANGE_BATCH_MAX, WATCH_HEARTBEAT_MS, WATCH_BATCH_DELAY_MS } from '../../core/defaults.js';
+import { isNoBallot, type ProcessId } from '../../core/register/ballot.js';
 import { compareKeys, publicRange } from '../../core/scan/key-range.js';
 import { ChangeHistory, type ChangesAfter } from '../../core/watch/change-history.js';
-import { logOf } from '../../core/watch/gap-detection.js';
-import type { ChangedRange, ChangePage, ChangeSource, Follower, Following } from '../../ports/changes.js';
+import { changeLogId } from '../../core/watch/gap-detection.js';
+import type {
+  ChangedRange,
+  ChangePage,
+  ChangeSource,
+  ChangeSubscriber,
+  ChangeSubscription,
+} from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { StoreBatch, StoreChange } from '../../ports/store.js';
 
 /** Up-to-date watchers of the same key ranges. New changes are read once per group. */
-interface Group {
+interface WatcherGroup {
   readonly isAsked: (key: string) => boolean;
   readonly followed: Set<Subscription>;
   /** The position in the change history that this group of watchers has reached. */
@@ -22,7 +28,7 @@ interface Group {
 }
 
 interface Subscription {
-  readonly follower: Follower;
+  readonly follower: ChangeSubscriber;
   readonly name: string;
   position: number;
   isOver: boolean;
@@ -31,58 +37,58 @@ interface Subscription {
 const FELL_BEHIND = 'this watcher fell behind the retained change history: start a new watch';
 
 export class ChangeLog implements ChangeSource {
-  readonly #log: string;
+  readonly #logId: string;
   readonly #clock: Clock;
   readonly #history = new ChangeHistory(CHANGED_KEYS_MAX);
-  readonly #followed = new Set<Subscription>();
-  readonly #groups = new Map<string, Group>();
-  #isFollowed = false;
-  #wake: Timer | undefined;
-  #beat: Timer | undefined;
+  readonly #subscriptions = new Set<Subscription>();
+  readonly #groups = new Map<string, WatcherGroup>();
+  #isRecordingHistory = false;
+  #notifyTimer: Timer | undefined;
+  #heartbeatTimer: Timer | undefined;
 
   constructor({ node, incarnation }: ProcessId, clock: Clock) {
-    this.#log = logOf(node, incarnation);
+    this.#logId = changeLogId(node, incarnation);
     this.#clock = clock;
   }
 
   /** Records the changes of a batch that has become durable in the WAL. */
   readonly took = ({ frames = [], records }: StoreBatch): void => {
-    if (!this.#isFollowed) return;
+    if (!this.#isRecordingHistory) return;
     const before = this.#history.end;
     for (const { changes } of frames) for (const change of changes) this.#add(change);
     for (const change of records) this.#add(change);
     if (this.#history.end > before && this.#groups.size > 0)
-      this.#wake ??= this.#clock.setTimer(WATCH_PAUSE_MS, () => this.#notifyAll());
+      this.#notifyTimer ??= this.#clock.setTimer(WATCH_BATCH_DELAY_MS, () => this.#notifyAll());
   };
 
-  follow(follower: Follower): Following {
-    this.#isFollowed = true;
-    this.#beat ??= this.#clock.setTimer(WATCH_BEAT_MS, () => this.#sendHeartbeats());
+  follow(follower: ChangeSubscriber): ChangeSubscription {
+    this.#isRecordingHistory = true;
+    this.#heartbeatTimer ??= this.#clock.setTimer(WATCH_HEARTBEAT_MS, () => this.#sendHeartbeats());
     const { since } = follower;
-    const reaches = since?.log === this.#log && this.#history.reaches(since.position);
+    const reaches = since?.log === this.#logId && this.#history.reaches(since.position);
     const position = reaches ? since.position : this.#history.end;
     const name = JSON.stringify(follower.ranges);
     const followed: Subscription = { follower, name, position, isOver: false };
-    this.#followed.add(followed);
+    this.#subscriptions.add(followed);
     if (this.#send(followed, { changes: [], position })) this.#catchUp(followed);
     return {
       resume: () => this.#catchUp(followed),
       stop: () => {
         followed.isOver = true;
-        this.#followed.delete(followed);
+        this.#subscriptions.delete(followed);
         this.#leave(followed);
       },
     };
   }
 
   stop(): void {
-    this.#wake?.cancel();
-    this.#beat?.cancel();
-    for (const { follower } of [...this.#followed]) follower.end('the node is stopping');
+    this.#notifyTimer?.cancel();
+    this.#heartbeatTimer?.cancel();
+    for (const { follower } of [...this.#subscriptions]) follower.end('the node is stopping');
   }
 
   #add({ key, record, keepsValue }: StoreChange): void {
-    if (record === null || keepsValue === true || isNone(record.accepted)) return;
+    if (record === null || keepsValue === true || isNoBallot(record.accepted)) return;
     this.#history.add(key, record.accepted, record.state?.hasValue !== true);
   }
 
@@ -119,11 +125,11 @@ export class ChangeLog implements ChangeSource {
   }
 
   #notifyAll(): void {
-    this.#wake = undefined;
+    this.#notifyTimer = undefined;
     for (const group of [...this.#groups.values()]) this.#notify(group);
   }
 
-  #notify(group: Group): void {
+  #notify(group: WatcherGroup): void {
     const { isAsked } = group;
     while (group.position < this.#history.end) {
       const page = this.#history.after(group.position, CHANGE_BATCH_MAX, isAsked);
@@ -132,7 +138,7 @@ export class ChangeLog implements ChangeSource {
     }
   }
 
-  #sendToGroup(group: Group, page: ChangesAfter): void {
+  #sendToGroup(group: WatcherGroup, page: ChangesAfter): void {
     group.isTold = true;
     const fullPage = this.#pageOf(page);
     for (const followed of [...group.followed]) {
@@ -143,7 +149,7 @@ export class ChangeLog implements ChangeSource {
 
   /** Sends idle watchers the current position, so that their resume point stays within the retained history. */
   #sendHeartbeats(): void {
-    this.#beat = this.#clock.setTimer(WATCH_BEAT_MS, () => this.#sendHeartbeats());
+    this.#heartbeatTimer = this.#clock.setTimer(WATCH_HEARTBEAT_MS, () => this.#sendHeartbeats());
     for (const group of [...this.#groups.values()]) {
       this.#notify(group);
       if (!group.isTold) this.#sendToGroup(group, { changes: [], position: group.position });
@@ -157,7 +163,7 @@ export class ChangeLog implements ChangeSource {
   }
 
   #pageOf({ changes, position }: ChangesAfter): ChangePage {
-    return { log: this.#log, position, changes, end: this.#history.end };
+    return { log: this.#logId, position, changes, end: this.#history.end };
   }
 }
 

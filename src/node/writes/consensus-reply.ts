@@ -1,18 +1,18 @@
 /** Builds the reply and receipt for a write that went through consensus. */
 import type { Ballot } from '../../core/register/ballot.js';
-import { countBits, majority, replicasIn, requiredReplicas } from '../../core/level.js';
-import type { Decided } from '../../core/register/mutation.js';
+import { countBits, majority, replicasInMask, requiredReplicas } from '../../core/level.js';
+import type { DecidedOutcome } from '../../core/register/mutation.js';
 import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
 import { withCounter, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import { conditionFailed, type Found, type Shortfall } from '../../core/requests/refusals.js';
-import { serverMicros, unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { conditionFailed, type ObservedKeyState, type ReplicaShortfall } from '../../core/requests/refusals.js';
+import { serverMicros, unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { readsState } from '../../core/register/operation.js';
 import type { State } from '../../core/register/state.js';
 import type { RecordedOutcome } from '../../core/idempotency/idempotency-record.js';
 
 /** Replication status of a committed write. Replica sets are bitmasks in ring order. */
-interface Holders {
+interface ReplicationStatus {
   /** Bitmask of the replicas that accepted exactly this write. */
   readonly accepted: number;
   /** Bitmask of the replicas that have this write or a later one. */
@@ -24,8 +24,8 @@ interface Holders {
 export function receiptOf(
   { shapes }: CoordinatorContext,
   pending: PendingRequest<MutateRequest>,
-  { afterLww, replayed, superseded }: Pick<Decided, 'afterLww' | 'replayed' | 'superseded'>,
-  { accepted, acknowledged, rounds, degraded }: Holders,
+  { afterLww, replayed, superseded }: Pick<DecidedOutcome, 'afterLww' | 'replayed' | 'superseded'>,
+  { accepted, acknowledged, rounds, degraded }: ReplicationStatus,
 ): ReceiptShape {
   const { operation, idempotencyKey } = pending.request;
   // A last-writer-wins write, or a write that follows one, is not linearizable even if it went through consensus
@@ -45,13 +45,13 @@ export function receiptOf(
 }
 
 /** Builds the result of a write: the version that it created or, if its condition failed, the version it found. */
-export function writeResult(
+export function buildWriteReply(
   { clock }: CoordinatorContext,
   { startedMs, request: { operation } }: PendingRequest<MutateRequest>,
-  { version, existed, counter, replayed }: Decided,
+  { version, existed, counter, replayed }: DecidedOutcome,
   { ballot: accepted, state }: { readonly ballot: Ballot; readonly state: State },
   receipt: ReceiptShape,
-): MutateReply & Found {
+): MutateReply & ObservedKeyState {
   const micros = serverMicros(clock, startedMs);
   if (operation.retention !== undefined && !replayed && state.retained?.has(operation.id) === true)
     return withCounter(
@@ -68,7 +68,7 @@ export function recordedReply(
   { applied, existed, version, accepted, guarantee, counter }: RecordedOutcome,
 ): Reply {
   const { replicas, startedMs } = pending;
-  pending.unreachable = unreachableOf(context, replicas);
+  pending.unreachable = unreachableMaskOf(context, replicas);
   const receipt = pending.receipt(context.shapes, {
     guarantee,
     answered: 0,
@@ -91,8 +91,8 @@ export function shortfallOf(
   context: CoordinatorContext,
   { replicas, level }: PendingRequest,
   acknowledged: number,
-): Shortfall {
+): ReplicaShortfall {
   const required = requiredReplicas(level, replicas.length);
-  const missing = replicasIn(replicas, acknowledged === 0 ? unreachableOf(context, replicas) : ~acknowledged);
+  const missing = replicasInMask(replicas, acknowledged === 0 ? unreachableMaskOf(context, replicas) : ~acknowledged);
   return { level, required, received: replicas.length - missing.length, missing };
 }

@@ -2,36 +2,39 @@
  * Creates a batch of keys in one round trip (docs/protocol.md rule 27). With three replicas, this node's promise and
  * one peer's complete the prepare round, so a peer that has no state for a key can accept immediately.
  */
-import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS, PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
-import { majority, replicasIn } from '../../core/level.js';
+import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS, PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
+import { majority, replicasInMask } from '../../core/level.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import * as refusals from '../../core/requests/refusals.js';
-import { applyOperations, type Decided } from '../../core/register/mutation.js';
+import { applyOperations, type DecidedOutcome } from '../../core/register/mutation.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import { State } from '../../core/register/state.js';
 import type { MutateRequest, Reply } from '../../core/requests/request.js';
 import type { ReplySink } from '../peers/pending-replies.js';
-import { receiptOf, shortfallOf, writeResult } from './consensus-reply.js';
+import { receiptOf, shortfallOf, buildWriteReply } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import { bitOf, RequestBatch, type Row } from '../requests/request-batch.js';
+import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
 import { readsState } from '../../core/register/operation.js';
 
-interface FirstRow extends Row<MutateRequest> {
+interface BatchedFirstWrite extends BatchedRequest<MutateRequest> {
   readonly message: AcceptMessage;
-  readonly outcome: Decided;
+  readonly outcome: DecidedOutcome;
   /** Whether a peer has accepted the state, after which any replica may. */
   isPrepared: boolean;
   /** Bitmask of the peers that refused the write, and have not been sent an ordinary accept yet. */
   refused: number;
 }
 
-/** A sync takes a few event loop iterations, so one long iteration does not show that the disk is slow. */
-const LATE_TICKS = 4;
+/**
+ * The timer ticks that must pass before the local disk counts as slow. A sync takes a few event loop iterations, so
+ * elapsed time alone would blame the disk for one long iteration.
+ */
+const SLOW_DISK_TICKS_MIN = 4;
 
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
-export class FirstWriteBatch extends RequestBatch<FirstRow> {
+export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite> {
   readonly #epochs = this.context.links.epochs;
   readonly #now = this.context.links.now();
   readonly #openedMs = this.context.clock.monotonicMs();
@@ -74,7 +77,7 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
   override tick(nowMs: number): void {
     this.#ticks += 1;
     // The slow path can reach a majority without the local disk.
-    if (!this.#isSent && this.#ticks >= LATE_TICKS && nowMs >= this.#openedMs + PREPARE_SPREAD_AFTER_MS) {
+    if (!this.#isSent && this.#ticks >= SLOW_DISK_TICKS_MIN && nowMs >= this.#openedMs + PREPARE_FAN_OUT_AFTER_MS) {
       this.context.prepareQuorums.wasLate(this.context.self.node);
       this.#abandon();
     }
@@ -106,8 +109,8 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     for (const row of this.rows) if (!row.isAnswered) this.fallBack(row);
   }
 
-  protected override except(row: FirstRow, from: string, index: number): void {
-    row.refused |= bitOf(row, from);
+  protected override except(row: BatchedFirstWrite, from: string, index: number): void {
+    row.refused |= replicaBitOf(row, from);
     super.except(row, from, index);
   }
 
@@ -116,49 +119,49 @@ export class FirstWriteBatch extends RequestBatch<FirstRow> {
     this.#acceptLocally(this.rows.filter((row) => row.holding !== 0 && !row.isPrepared));
     for (const row of this.rows) {
       if (!row.isPrepared || row.refused === 0) continue;
-      this.context.links.request(replicasIn(row.pending.replicas, row.refused), row.message, IGNORE_REPLY, 0);
+      this.context.links.request(replicasInMask(row.pending.replicas, row.refused), row.message, IGNORE_REPLY, 0);
       row.refused = 0;
     }
     super.decide();
   }
 
-  #acceptLocally(rows: readonly FirstRow[]): void {
+  #acceptLocally(rows: readonly BatchedFirstWrite[]): void {
     const { replica, self } = this.context;
     let left = rows.length;
     const countVotes = (): void => {
-      for (const row of rows) row.holding |= bitOf(row, self.node) & ~row.lost;
+      for (const row of rows) row.holding |= replicaBitOf(row, self.node) & ~row.lost;
       this.sample(self.node);
       this.decide();
     };
     for (const row of rows) {
       row.isPrepared = true;
       replica.create(row.message, self.node, (taken) => {
-        if (!taken) row.lost |= bitOf(row, self.node);
+        if (!taken) row.lost |= replicaBitOf(row, self.node);
         left -= 1;
         if (left === 0) replica.whenWritten(countVotes);
       });
     }
   }
 
-  protected override answer(row: FirstRow, reply: Reply): void {
+  protected override answer(row: BatchedFirstWrite, reply: Reply): void {
     super.answer(row, reply);
     this.context.queue.leave(row.pending.key);
   }
 
-  protected override late(row: FirstRow): void {
-    this.answer(row, refusals.late(this.#isSent, shortfallOf(this.context, row.pending, row.holding)));
+  protected override late(row: BatchedFirstWrite): void {
+    this.answer(row, refusals.deadlineMissed(this.#isSent, shortfallOf(this.context, row.pending, row.holding)));
   }
 
-  protected reply(row: FirstRow): Reply {
-    return writeResult(this.context, row.pending, row.outcome, row.message, this.receipt(row));
+  protected reply(row: BatchedFirstWrite): Reply {
+    return buildWriteReply(this.context, row.pending, row.outcome, row.message, this.receipt(row));
   }
 
-  protected receiptOf({ pending, outcome, holding }: FirstRow): ReceiptShape {
+  protected receiptOf({ pending, outcome, holding }: BatchedFirstWrite): ReceiptShape {
     const holders = { accepted: holding, acknowledged: holding, rounds: 1, degraded: false };
     return receiptOf(this.context, pending, outcome, holders);
   }
 
-  protected runIndividually({ pending }: FirstRow): void {
+  protected runIndividually({ pending }: BatchedFirstWrite): void {
     new MutationCall(this.context, { pending, degraded: false, mayHaveApplied: this.#isSent }).resume();
   }
 }

@@ -7,7 +7,7 @@ import * as refusals from '../../core/requests/refusals.js';
 import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import type { CoordinatorContext, Ticking } from '../requests/coordinator-context.js';
+import type { CoordinatorContext, TickListener } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs } from '../requests/replica-distance.js';
 
@@ -23,22 +23,25 @@ export interface ForwardingNode {
 const STALL_SHARE = 0.5;
 /** Keeps callers with very short timeouts from making this node compete with a healthy target. */
 const STALL_MIN_MS = 100;
-/** The hop, and the five rounds of a first write with an idempotency key. */
+/** The round trips of a forwarded first write with an idempotency key: one to forward it, and five on the target. */
 const IDEMPOTENT_ROUND_TRIPS = 6;
-/** The hop, and the owner's round. */
+/** The round trips of an ordinary forwarded write: one to forward it, and one for the key's owner to replicate it. */
 const ROUND_TRIPS = 2;
-/** One more than a healthy target needs for a burst on an idle key. */
+/**
+ * The fewest round trips to wait before the target counts as stalled: one more than a healthy target needs for a burst
+ * of writes to an idle key.
+ */
 const STALL_MIN_ROUND_TRIPS = 5;
 
 /** Refusals that are specific to the target, so that another coordinator may succeed. */
 const TARGET_FAULTS: readonly ErrorCode[] = ['UNAVAILABLE', 'CLOCK_SKEW', 'STALE_EPOCH'];
 
-export class ForwardedWrite implements ReplySink, Ticking {
+export class ForwardedWrite implements ReplySink, TickListener {
   #hasStalled = false;
   /** Extra time for a target that waits for a transaction's lock, and may then answer late (rule T7). */
   #extensionMs = 0;
   #remoteFailure: ErrorReply | undefined;
-  #local: 'idle' | 'running' | ErrorReply = 'idle';
+  #localAttempt: 'idle' | 'running' | ErrorReply = 'idle';
 
   constructor(
     private readonly context: CoordinatorContext,
@@ -53,10 +56,10 @@ export class ForwardedWrite implements ReplySink, Ticking {
   }
 
   onReply(_token: number, _from: string, answer: PeerAnswer): void {
-    if (answer.kind !== 'forwarded') return this.#targetFailed(this.#noReply());
+    if (answer.kind !== 'forwarded') return this.#onTargetFailed(this.#noReplyError());
     const { reply } = answer;
     if (isInconclusive(reply)) {
-      if (TARGET_FAULTS.includes(reply.error.code)) return this.#targetFailed(reply);
+      if (TARGET_FAULTS.includes(reply.error.code)) return this.#onTargetFailed(reply);
       this.#remoteFailure = reply;
       if (!reply.error.definite) this.#takeOver();
       return this.#failIfDone();
@@ -71,13 +74,16 @@ export class ForwardedWrite implements ReplySink, Ticking {
     if (this.#remoteFailure !== undefined) return;
     if (nowMs >= this.pending.deadlineMs + this.#extensionMs) {
       if (nowMs - this.pending.startedMs >= STALL_SHARE * this.context.attemptTimeoutMs()) this.node.avoid(this.target);
-      this.#remoteFailure = this.#noReply();
+      this.#remoteFailure = this.#noReplyError();
       this.#failIfDone();
-    } else if (!this.context.links.reachable(this.target)) this.#targetFailed(this.#noReply());
+    } else if (!this.context.links.reachable(this.target)) this.#onTargetFailed(this.#noReplyError());
     else if (!this.#hasStalled && nowMs >= this.#stalledAtMs) this.#onStalled();
   }
 
-  /** If the key is locked, this node would wait too, and then compete with the target for the key. */
+  /**
+   * Takes the write over from a stalled target. If a transaction has locked the key, gives the target more time
+   * instead, because this node would wait for the same lock and then compete with the target.
+   */
   #onStalled(): void {
     const { context, pending } = this;
     this.#hasStalled = true;
@@ -95,7 +101,7 @@ export class ForwardedWrite implements ReplySink, Ticking {
     return startedMs + Math.max(waitMs + roundTrips * roundTripMs, STALL_MIN_ROUND_TRIPS * roundTripMs);
   }
 
-  #targetFailed(failure: ErrorReply): void {
+  #onTargetFailed(failure: ErrorReply): void {
     this.#remoteFailure = failure;
     if (failure.error.definite) this.node.avoid(this.target);
     this.#takeOver();
@@ -104,14 +110,15 @@ export class ForwardedWrite implements ReplySink, Ticking {
 
   #takeOver(): void {
     const { pending, context } = this;
-    if (this.#local !== 'idle' || pending.isAnswered || context.clock.monotonicMs() >= pending.deadlineMs) return;
+    if (this.#localAttempt !== 'idle' || pending.isAnswered || context.clock.monotonicMs() >= pending.deadlineMs)
+      return;
     if (!context.ring.isAt(pending.key, pending.replicas)) return;
     // The two nodes would assign different ids, and apply the write twice.
     if (hasUnassignedId(pending.request.operation) && this.#remoteFailure?.error.definite !== true) return;
-    this.#local = 'running';
+    this.#localAttempt = 'running';
     const attempt = pending.attempt(pending.request, (reply) => {
       if (!isInconclusive(reply)) return this.#end(reply);
-      this.#local = reply;
+      this.#localAttempt = reply;
       this.#failIfDone();
     });
     this.node.coordinate(attempt);
@@ -120,12 +127,12 @@ export class ForwardedWrite implements ReplySink, Ticking {
   /** Fails the write once no attempt is running. The failure is definite only if every attempt's is (rule 21). */
   #failIfDone(): void {
     const remote = this.#remoteFailure;
-    const local = this.#local;
+    const local = this.#localAttempt;
     if (remote === undefined || local === 'running') return;
     this.#end(local === 'idle' || !remote.error.definite ? remote : local);
   }
 
-  #noReply(): ErrorReply {
+  #noReplyError(): ErrorReply {
     return refusals.outcomeUnknown(`the write was forwarded to ${this.target}, which did not answer`);
   }
 

@@ -9,15 +9,15 @@ import type { ReceiptShape } from '../../core/receipt.js';
 import type { MutateReply, MutateRequest } from '../../core/requests/request.js';
 import { LwwCall, lwwReceipt, lwwReply, type HintSender } from './lww-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import { RequestBatch, type Row } from '../requests/request-batch.js';
+import { RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
-interface LwwRow extends Row<MutateRequest> {
+interface BatchedLwwWrite extends BatchedRequest<MutateRequest> {
   /** The ballot of the local record that this write replaced. */
   readonly base: Ballot;
 }
 
-export class LwwBatch extends RequestBatch<LwwRow> {
+export class LwwBatch extends RequestBatch<BatchedLwwWrite> {
   constructor(
     context: CoordinatorContext,
     bulk: boolean,
@@ -49,16 +49,16 @@ export class LwwBatch extends RequestBatch<LwwRow> {
     });
   }
 
-  protected reply(row: LwwRow): MutateReply {
+  protected reply(row: BatchedLwwWrite): MutateReply {
     return lwwReply(this.context, row.pending, this.receipt(row));
   }
 
-  protected receiptOf({ pending, required, holding }: LwwRow): ReceiptShape {
+  protected receiptOf({ pending, required, holding }: BatchedLwwWrite): ReceiptShape {
     const copies = { accepted: holding, acknowledged: holding, superseded: false, hinted: 0 };
     return lwwReceipt(this.context, pending, { required, degraded: false }, copies);
   }
 
-  protected runIndividually({ pending, required }: LwwRow): void {
+  protected runIndividually({ pending, required }: BatchedLwwWrite): void {
     new LwwCall(this.context, pending, { required, degraded: false }, this.hintSender).start();
   }
 }

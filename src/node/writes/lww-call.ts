@@ -4,7 +4,7 @@
  */
 import type { Ballot } from '../../core/register/ballot.js';
 import { CLOCK_BOUND_MS, HINT_WAIT_MS } from '../../core/defaults.js';
-import { countBits, majority, replicasIn } from '../../core/level.js';
+import { countBits, majority, replicasInMask } from '../../core/level.js';
 import { LwwWrite, type LwwStep } from '../../core/register/lww-write.js';
 import { lwwState } from '../../core/register/mutation.js';
 import type { State } from '../../core/register/state.js';
@@ -20,7 +20,7 @@ import {
   sendToReplicas,
   reachesMajority,
   serverMicros,
-  type Ticking,
+  type TickListener,
   type CoordinatorContext,
 } from '../requests/coordinator-context.js';
 
@@ -44,7 +44,7 @@ interface LwwPlan {
   readonly degraded: boolean;
 }
 
-export class LwwCall implements ReplySink, Ticking {
+export class LwwCall implements ReplySink, TickListener {
   readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #plan: LwwPlan;
@@ -83,10 +83,10 @@ export class LwwCall implements ReplySink, Ticking {
     this.#context.replica.newest(key, ({ accepted: base }) => {
       if (this.#pending.isAnswered) return;
       const ballot = operation.id;
-      const sink = this.#timed()?.around(this, 0, ballot) ?? this;
+      const sink = this.#startLatencySample()?.around(this, 0, ballot) ?? this;
       sendToReplicas(this.#context, replicas, { kind: 'accept', key, ballot, state, base }, sink, 0);
     });
-    if (this.#plan.degraded) this.#hint(state);
+    if (this.#plan.degraded) this.#sendHints(state);
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {
@@ -94,7 +94,7 @@ export class LwwCall implements ReplySink, Ticking {
       return;
     if (reply.kind === 'skew') {
       const { id } = this.#pending.request.operation;
-      this.#refusal = refusals.skewed(id.node, { replica: from, ahead: id.time - reply.clock });
+      this.#refusal = refusals.describeClockSkew(id.node, { replica: from, ahead: id.time - reply.clock });
     }
     this.#perform(this.#lostToFutureRecord(reply) ? { do: 'prepare' } : this.#write.onReply(from, reply));
   }
@@ -113,7 +113,7 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.#finishByMs) this.#end(this.#answer());
+    if (nowMs >= this.#finishByMs) this.#end(this.#buildReply());
     if (nowMs >= this.#pending.deadlineMs) this.#end(this.#shortfallError('not enough replicas answered in time'));
   }
 
@@ -127,7 +127,7 @@ export class LwwCall implements ReplySink, Ticking {
         return;
       case 'prepare':
         if (reachesMajority(this.#context, this.#pending.replicas)) {
-          this.#prepareInstead();
+          this.#retryWithConsensus();
         } else
           this.#end(
             this.#shortfallError('an unfinished consensus round blocks the key and no majority can be reached'),
@@ -139,22 +139,22 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   /** Retries the write with two-phase consensus, which needs a majority of replicas. */
-  #prepareInstead(): void {
+  #retryWithConsensus(): void {
     this.#isOnSlowPath = true;
     this.#context.calls.ends(this);
     const { mayHaveApplied } = this.#write;
     new MutationCall(this.#context, { pending: this.#pending, degraded: false, mayHaveApplied }).start();
   }
 
-  #timed(): SampledWrite | undefined {
+  #startLatencySample(): SampledWrite | undefined {
     const { replicas, startedMs } = this.#pending;
     return this.#context.timed({ replicas, required: this.#plan.required, startedMs });
   }
 
-  #hint(state: State): void {
+  #sendHints(state: State): void {
     const { key, replicas, request, unreachable } = this.#pending;
     // A replica that is being removed needs no hint.
-    const targets = replicasIn(replicas, unreachable).filter((replica) => this.#context.ring.isMember(replica));
+    const targets = replicasInMask(replicas, unreachable).filter((replica) => this.#context.ring.isMember(replica));
     const fallbacks = this.#hintSender.fallbacks(key, targets.length);
     if (fallbacks.length === 0) return;
     this.#hintsAwaited = targets.length;
@@ -168,10 +168,11 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   #finishIfHinted(): void {
-    if (this.#finishByMs < Infinity && this.#hintsAwaited === 0 && !this.#pending.isAnswered) this.#end(this.#answer());
+    if (this.#finishByMs < Infinity && this.#hintsAwaited === 0 && !this.#pending.isAnswered)
+      this.#end(this.#buildReply());
   }
 
-  #answer(): Reply {
+  #buildReply(): Reply {
     const { shapes } = this.#context;
     if (this.#plan.degraded && !shapes.mayDegrade)
       return this.#shortfallError('the cluster policy changed during the write');
@@ -186,7 +187,7 @@ export class LwwCall implements ReplySink, Ticking {
     const { replicas, level } = this.#pending;
     const acknowledged = this.#write.acknowledgedMask;
     const received = countBits(acknowledged);
-    const missing = replicasIn(replicas, ~acknowledged);
+    const missing = replicasInMask(replicas, ~acknowledged);
     const shortfall = { level, required: this.#plan.required, received, missing };
     if (this.#write.acceptedMask !== 0)
       return refusals.levelNotMet(shortfall, versionOf(this.#pending.request.operation.id, 0), why);
@@ -201,7 +202,7 @@ export class LwwCall implements ReplySink, Ticking {
 }
 
 /** Replication status of a last-writer-wins write. Replica sets are bitmasks in ring order. */
-interface Copies {
+interface LwwReplicationStatus {
   /** Replicas that accepted the write. */
   readonly accepted: number;
   /** Replicas that have this write or a newer one. */
@@ -216,7 +217,7 @@ export function lwwReceipt(
   { shapes, self }: CoordinatorContext,
   pending: PendingRequest,
   { required, degraded }: LwwPlan,
-  { accepted, acknowledged, superseded, hinted }: Copies,
+  { accepted, acknowledged, superseded, hinted }: LwwReplicationStatus,
 ): ReceiptShape {
   const { replicas } = pending;
   return pending.receipt(shapes, {

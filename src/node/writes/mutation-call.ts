@@ -1,48 +1,48 @@
 /** Holds writes in their key's queue, and runs those that need the slow path (docs/protocol.md rules 7, 10 and 13). */
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
-import { blockingIntent, type Decided, type Outcome } from '../../core/register/mutation.js';
+import { blockingIntent, type DecidedOutcome, type Outcome } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
 import { withCounter, type Reply } from '../../core/requests/request.js';
-import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
+import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { QueuedCall } from '../requests/key-queue.js';
 import { catchUp, SlowPath } from '../requests/slow-path.js';
-import type { Ticking, CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
+import type { TickListener, CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { isStep, readsState } from '../../core/register/operation.js';
+import { isLockOrRelease, readsState } from '../../core/register/operation.js';
 import type { Intent } from '../../core/register/intent.js';
-import { BLOCKED } from '../../core/transaction/transaction-replies.js';
+import { BLOCKED_REPLY } from '../../core/transaction/transaction-replies.js';
 import { queuePosition, waitDeadlineMs, withTimeToFinish } from './waiting-write.js';
 
 /** One of the write requests that are combined into a single consensus round. */
-interface Member extends QueuedWrite {
+interface RoundWrite extends QueuedWrite {
   /** Whether an intent in the local record may be out of date, so that only a prepare round can tell. */
   readonly mayBeStale?: boolean;
   /** Set once the write has waited for a transaction: when it stops waiting, for this one or any later one. */
   readonly waitUntilMs?: number;
 }
 
-export class MutationCall implements QueuedCall, Ticking {
+export class MutationCall implements QueuedCall, TickListener {
   readonly isRetry: boolean;
   readonly #context: CoordinatorContext;
   readonly #key: string;
   readonly #replicas: readonly string[];
-  #members: readonly Member[];
+  #writes: readonly RoundWrite[];
   /** The running consensus round. Undefined while this call waits behind other operations on the key. */
-  #path: SlowPath | undefined;
+  #slowPath: SlowPath | undefined;
 
-  constructor(context: CoordinatorContext, member: Member) {
+  constructor(context: CoordinatorContext, member: RoundWrite) {
     this.#context = context;
     this.#key = member.pending.key;
     this.#replicas = member.pending.replicas;
-    this.#members = [member];
+    this.#writes = [member];
     this.isRetry = member.ownerOutcome !== undefined;
   }
 
   get hasEnded(): boolean {
-    return this.#members.length === 0;
+    return this.#writes.length === 0;
   }
 
   /** Queues this call behind other consensus rounds on the same key. */
@@ -60,16 +60,16 @@ export class MutationCall implements QueuedCall, Ticking {
   enter(): void {
     const { calls, queue, replica, writePaths } = this.#context;
     replica.newest(this.#key, ({ state }) => {
-      const isOnlyWriteOfNewKey = state === null && this.#members.length === 1;
-      const slow: Member[] = [];
+      const isOnlyWriteOfNewKey = state === null && this.#writes.length === 1;
+      const slow: RoundWrite[] = [];
       let path: ConsensusPath | undefined;
-      for (const member of this.#members) {
+      for (const member of this.#writes) {
         if (member.pending.isAnswered) continue;
         path = writePaths.startQueued(member, isOnlyWriteOfNewKey);
         if (path === 'slow') slow.push(member);
       }
-      this.#members = slow;
-      if (state !== null) this.#members = this.#members.filter((member) => !this.#tryWait(member));
+      this.#writes = slow;
+      if (state !== null) this.#writes = this.#writes.filter((member) => !this.#tryWait(member));
       if (!this.hasEnded) return this.#propose();
       calls.ends(this);
       // A first write keeps the head of the queue until it ends.
@@ -81,9 +81,9 @@ export class MutationCall implements QueuedCall, Ticking {
     // A rebalance may have moved the key between the two calls, and replica bitmasks depend on the replica list.
     if (!(other instanceof MutationCall) || other.#replicas !== this.#replicas) return false;
     if (other.isRetry !== this.isRetry) return false;
-    if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
-    this.#members = [...this.#members, ...other.#members];
-    other.#members = [];
+    if (this.#writes.length + other.#writes.length > COMBINED_OPERATIONS_MAX) return false;
+    this.#writes = [...this.#writes, ...other.#writes];
+    other.#writes = [];
     this.#context.calls.ends(other);
     return true;
   }
@@ -91,28 +91,28 @@ export class MutationCall implements QueuedCall, Ticking {
   /** Answers the writes that the chosen state includes. A write at ALL runs its own round, to reach every replica. */
   onChosen(replicas: readonly string[], proposer: Proposer): void {
     if (replicas !== this.#replicas) return;
-    for (const member of this.#members) {
+    for (const member of this.#writes) {
       const outcome = member.pending.level === 'ALL' ? undefined : includedOutcome(member, proposer);
       if (outcome !== undefined)
-        member.pending.answer(this.#applied(proposer, member, outcome, proposer.acknowledgedMask));
+        member.pending.answer(this.#buildAppliedReply(proposer, member, outcome, proposer.acknowledgedMask));
     }
     this.#dropAnswered();
   }
 
   tick(nowMs: number): void {
-    const late = this.#members.filter(({ pending }) => nowMs >= pending.deadlineMs && !pending.isAnswered);
+    const late = this.#writes.filter(({ pending }) => nowMs >= pending.deadlineMs && !pending.isAnswered);
     if (late.length === 0) return;
-    const everyone = this.#members.every(({ pending }) => pending.isAnswered || nowMs >= pending.deadlineMs);
-    if (this.#path === undefined) this.#failExpired(late);
+    const everyone = this.#writes.every(({ pending }) => pending.isAnswered || nowMs >= pending.deadlineMs);
+    if (this.#slowPath === undefined) this.#failExpired(late);
     // Stop the round if all its requests have timed out, or if a majority has committed it. A committed write at level
     // ALL is then reported as applied on too few replicas.
-    else if (everyone || this.#path.proposer.isChosen) this.#path.stop();
+    else if (everyone || this.#slowPath.proposer.isChosen) this.#slowPath.stop();
     // The round continues for the other requests, so the timed-out operations may still be applied.
-    else for (const { pending } of late) pending.answer(refusals.late(true));
+    else for (const { pending } of late) pending.answer(refusals.deadlineMissed(true));
   }
 
   /** Makes the write wait if the local record is locked. A prepare round would interrupt the key's owner (rule T7). */
-  #tryWait(member: Member): boolean {
+  #tryWait(member: RoundWrite): boolean {
     if (member.mayBeStale === true || member.mayHaveApplied) return false;
     const record = this.#context.replica.cachedNewest(this.#key);
     if (record?.state == null) return false;
@@ -121,13 +121,13 @@ export class MutationCall implements QueuedCall, Ticking {
     return intent !== undefined;
   }
 
-  #wait(member: Member, intent: Intent, seenAt: Ballot): void {
+  #wait(member: RoundWrite, intent: Intent, seenAt: Ballot): void {
     const context = this.#context;
     const { pending, mayHaveApplied } = member;
     const { key, request } = pending;
     const { mutation } = request.operation;
     // The caller reacts with further writes to this key, which must not start inside this call.
-    if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED));
+    if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED_REPLY));
     const waitUntilMs = member.waitUntilMs ?? waitDeadlineMs(context, pending);
     context.intents.add(key, intent, seenAt, {
       ...queuePosition(context, pending),
@@ -148,18 +148,18 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   /** Fails timed-out requests and removes them, so that their operations are not proposed. */
-  #failExpired(late: readonly Member[]): void {
-    for (const { pending, mayHaveApplied } of late) pending.answer(refusals.late(mayHaveApplied));
+  #failExpired(late: readonly RoundWrite[]): void {
+    for (const { pending, mayHaveApplied } of late) pending.answer(refusals.deadlineMissed(mayHaveApplied));
     this.#dropAnswered();
   }
 
   #dropAnswered(): void {
-    this.#members = this.#members.filter(({ pending }) => !pending.isAnswered);
+    this.#writes = this.#writes.filter(({ pending }) => !pending.isAnswered);
     if (this.hasEnded) this.#context.calls.ends(this);
   }
 
   #propose(): void {
-    const members = this.#members;
+    const members = this.#writes;
     const plan = {
       key: this.#key,
       replicas: this.#replicas,
@@ -169,13 +169,13 @@ export class MutationCall implements QueuedCall, Ticking {
       waitForAll: members.some(({ pending, degraded }) => pending.level === 'ALL' && !degraded),
       deadlineMs: Infinity,
     };
-    this.#path = new SlowPath(this.#context, plan, (proposer) => this.#onEnd(proposer!));
-    this.#path.enter();
+    this.#slowPath = new SlowPath(this.#context, plan, (proposer) => this.#onEnd(proposer!));
+    this.#slowPath.enter();
   }
 
   #onEnd(proposer: Proposer): void {
     this.#context.calls.ends(this);
-    const waiting = this.#members.filter(({ pending }) => !pending.isAnswered);
+    const waiting = this.#writes.filter(({ pending }) => !pending.isAnswered);
     if (!proposer.isBlocked || waiting.length === 0) return this.#answerAll(proposer, proposer.acknowledgedMask);
     const deadlineMs = Math.min(...waiting.map(({ pending }) => pending.deadlineMs));
     catchUp(this.#context, { key: this.#key, replicas: this.#replicas, deadlineMs }, (caughtUp) => {
@@ -185,41 +185,41 @@ export class MutationCall implements QueuedCall, Ticking {
 
   /** Replies to all requests. `acknowledged` is the bitmask of replicas with the chosen state or a later one. */
   #answerAll(proposer: Proposer, acknowledged: number): void {
-    for (const [index, { pending }] of this.#members.entries()) {
-      const reply = pending.isAnswered ? undefined : this.#answer(proposer, index, acknowledged);
+    for (const [index, { pending }] of this.#writes.entries()) {
+      const reply = pending.isAnswered ? undefined : this.#buildReplyOrWait(proposer, index, acknowledged);
       if (reply !== undefined) pending.answer(reply);
     }
-    this.#members = [];
+    this.#writes = [];
   }
 
   /** Returns undefined if the write waits for a transaction. */
-  #answer(proposer: Proposer, index: number, acknowledged: number): Reply | undefined {
-    const member = this.#members[index]!;
+  #buildReplyOrWait(proposer: Proposer, index: number, acknowledged: number): Reply | undefined {
+    const member = this.#writes[index]!;
     const may = proposer.mayHaveApplied(index);
-    if (proposer.failure !== undefined) return this.#failed(proposer, member, may);
+    if (proposer.failure !== undefined) return this.#buildFailureReply(proposer, member, may);
     const outcome = includedOutcome(member, proposer) ?? proposer.outcomes[index]!;
     switch (outcome.kind) {
       case 'applied':
-        return this.#applied(proposer, member, outcome, acknowledged);
+        return this.#buildAppliedReply(proposer, member, outcome, acknowledged);
       // If an earlier attempt may have reached a replica, the write may have been applied, so report an unknown outcome
       // instead of a failure (docs/protocol.md rules 6d and 7f).
       case 'mismatch':
-        return may && !isStep(member.pending.request.operation.mutation)
+        return may && !isLockOrRelease(member.pending.request.operation.mutation)
           ? refusals.outcomeUnknown('an earlier attempt may have been applied')
-          : refusals.conditionFailed(this.#found(proposer, member, outcome, acknowledged));
+          : refusals.conditionFailed(this.#buildResult(proposer, member, outcome, acknowledged));
       case 'too-old':
         return tooOldReply(outcome, may);
       case 'op-mismatch':
         return refusals.opMismatch();
       case 'conflict':
-        return may ? refusals.outcomeUnknown('an earlier attempt may have been applied') : BLOCKED;
+        return may ? refusals.outcomeUnknown('an earlier attempt may have been applied') : BLOCKED_REPLY;
       case 'blocked':
         this.#wait({ ...member, mayHaveApplied: may }, outcome.intent, proposer.chosen.ballot);
         return undefined;
     }
   }
 
-  #failed({ failure, skew }: Proposer, member: Member, may: boolean): Reply {
+  #buildFailureReply({ failure, skew }: Proposer, member: RoundWrite, may: boolean): Reply {
     const shortfall = shortfallOf(this.#context, member.pending, 0);
     switch (failure) {
       case 'unavailable':
@@ -228,36 +228,36 @@ export class MutationCall implements QueuedCall, Ticking {
           : refusals.unavailable(shortfall);
       case 'skew': {
         const { node } = this.#context.self;
-        return may ? refusals.outcomeUnknown(refusals.skewed(node, skew!)) : refusals.clockSkew(node, skew!);
+        return may ? refusals.outcomeUnknown(refusals.describeClockSkew(node, skew!)) : refusals.clockSkew(node, skew!);
       }
       case 'damaged':
         return may ? refusals.outcomeUnknown('the stored value of this key is damaged') : refusals.damagedKey();
       case 'alarm':
         return refusals.alarm();
       default:
-        return refusals.late(may, shortfall);
+        return refusals.deadlineMissed(may, shortfall);
     }
   }
 
-  #applied(proposer: Proposer, member: Member, outcome: Decided, acknowledged: number): Reply {
+  #buildAppliedReply(proposer: Proposer, member: RoundWrite, outcome: DecidedOutcome, acknowledged: number): Reply {
     const mayDegrade = member.degraded && this.#context.shapes.mayDegrade;
     if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#replicas.length) && !mayDegrade)
       return withCounter(
         refusals.levelNotMet(shortfallOf(this.#context, member.pending, acknowledged), outcome.version),
         outcome.counter,
       );
-    const found = this.#found(proposer, member, outcome, acknowledged);
+    const found = this.#buildResult(proposer, member, outcome, acknowledged);
     return { kind: 'mutated', ...found, existed: outcome.superseded === true ? null : found.existed };
   }
 
-  #found(
+  #buildResult(
     { acceptedMask: accepted, rounds, chosen }: Proposer,
-    { pending, degraded }: Member,
-    outcome: Decided,
+    { pending, degraded }: RoundWrite,
+    outcome: DecidedOutcome,
     acknowledged: number,
-  ): refusals.Found {
+  ): refusals.ObservedKeyState {
     const receipt = receiptOf(this.#context, pending, outcome, { accepted, acknowledged, rounds, degraded });
-    return writeResult(this.#context, pending, outcome, chosen, receipt);
+    return buildWriteReply(this.#context, pending, outcome, chosen, receipt);
   }
 }
 
@@ -269,14 +269,14 @@ function tooOldReply({ floor, isRenewable }: Extract<Outcome, { kind: 'too-old' 
 }
 
 /** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */
-function includedOutcome({ ownerOutcome, pending }: Member, proposer: Proposer): Decided | undefined {
-  if (ownerOutcome?.kind !== 'applied' || isStep(pending.request.operation.mutation)) return undefined;
+function includedOutcome({ ownerOutcome, pending }: RoundWrite, proposer: Proposer): DecidedOutcome | undefined {
+  if (ownerOutcome?.kind !== 'applied' || isLockOrRelease(pending.request.operation.mutation)) return undefined;
   return includesOwnerWrite(proposer.chosen.state, ownerOutcome.version)
     ? { ...ownerOutcome, replayed: true }
     : undefined;
 }
 
 /** Whether the write could also run without consensus. Only such writes are sampled to compare the levels. */
-function isPlainWrite({ pending: { request } }: Member): boolean {
+function isPlainWrite({ pending: { request } }: RoundWrite): boolean {
   return !readsState(request.operation.mutation) && request.idempotencyKey === null;
 }

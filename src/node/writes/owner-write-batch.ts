@@ -10,33 +10,33 @@ import {
   ownerBallot,
   type OwnerWriteContext,
   type OwnerWriteMessage,
-  type OwnerTerms,
+  type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
-import { isLookUp, isStep, readsState } from '../../core/register/operation.js';
+import { isOutcomeLookup, isLockOrRelease, readsState } from '../../core/register/operation.js';
 import { skewEvidenceOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import { withCounter, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { OwnerWrites } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
+import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
 import type { WireFeature } from '../../core/wire-version.js';
-import { canForwardTo, featureToCompute } from '../requests/increment-support.js';
+import { canForwardTo, requiredWireFeature } from '../requests/increment-support.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
-import { bitOf, RequestBatch, type Row } from '../requests/request-batch.js';
+import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
 import { catchUp } from '../requests/slow-path.js';
-import { isOrderedByTime, repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { isOrderedByTime, buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 import type { UncommittedWrite } from '../requests/uncommitted-writes.js';
 
-interface OwnerRow extends Row<MutateRequest>, UncommittedWrite {
+interface BatchedOwnerWrite extends BatchedRequest<MutateRequest>, UncommittedWrite {
   /** Bitmask of the replicas that could not apply the operation and did not accept the full state either. */
   refused: number;
 }
 
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
-export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink {
+export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements ReplySink {
   readonly #context: OwnerWriteContext;
 
   constructor(context: CoordinatorContext, bulk: boolean) {
@@ -54,7 +54,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const { replica, self, timed, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, idempotencyKey } = request;
-    const feature = featureToCompute(request);
+    const feature = requiredWireFeature(request);
     if (feature !== undefined && !this.#allSupport(replicas, feature)) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
@@ -83,9 +83,9 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   /** Refuses a late write without a prepare round, which would interrupt the owner (docs/protocol.md rule 25c). */
-  #refuseIfTooOld(pending: PendingRequest<MutateRequest>, terms: OwnerTerms): boolean {
+  #refuseIfTooOld(pending: PendingRequest<MutateRequest>, terms: OwnerWriteOptions): boolean {
     const { id, mutation } = terms.operation;
-    if (pending.source.origin === 'self' || isLookUp(mutation) || isStep(mutation)) return false;
+    if (pending.source.origin === 'self' || isOutcomeLookup(mutation) || isLockOrRelease(mutation)) return false;
     const record = this.context.replica.cachedNewest(pending.key);
     if (record?.state == null || ownerBallot(record, terms) === undefined) return false;
     const { window, windowFloor } = record.state;
@@ -104,7 +104,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   /** An older replica may have connected since the batch took its writes. */
-  protected override canSend(peer: string, rows: readonly OwnerRow[]): boolean {
+  protected override canSend(peer: string, rows: readonly BatchedOwnerWrite[]): boolean {
     const { context } = this;
     if (!super.canSend(peer, rows)) return false;
     return (
@@ -119,7 +119,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
       if (row.pending.key === key && !row.isAnswered && countBits(row.holding) < row.required) this.fallBack(row);
   }
 
-  protected override leave(row: OwnerRow): void {
+  protected override leave(row: BatchedOwnerWrite): void {
     this.context.uncommitted.remove(row.pending.key, row);
     super.leave(row);
   }
@@ -141,7 +141,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   /** Sends the full state to a replica that could not apply the operation. */
-  protected override except(row: OwnerRow, from: string, index: number): void {
+  protected override except(row: BatchedOwnerWrite, from: string, index: number): void {
     if (!row.isAnswered) this.#sendState(from, row, index);
   }
 
@@ -151,7 +151,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
    */
   onReply(token: number, from: string, reply: PeerAnswer): void {
     const row = this.rowsSentTo(from)[token]!;
-    const bit = bitOf(row, from);
+    const bit = replicaBitOf(row, from);
     if (reply.kind === 'accepted') row.holding |= bit;
     else {
       row.refused |= bit;
@@ -172,7 +172,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     });
   }
 
-  #ownerWritesOf(rows: readonly OwnerRow[]): OwnerWrites {
+  #ownerWritesOf(rows: readonly BatchedOwnerWrite[]): OwnerWrites {
     const messages = rows.map(({ pending: { key, request }, write }): OwnerWriteMessage => ({
       kind: 'ownerWrite',
       key,
@@ -183,7 +183,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     return { context: this.#context, messages };
   }
 
-  protected override decideOn(row: OwnerRow): void {
+  protected override decideOn(row: BatchedOwnerWrite): void {
     const { pending, required, holding, refused } = row;
     const { length } = pending.replicas;
     const lost = row.lost & ~holding;
@@ -197,55 +197,55 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
-  protected runIndividually({ pending, write }: OwnerRow): void {
+  protected runIndividually({ pending, write }: BatchedOwnerWrite): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
     new MutationCall(this.context, { pending, degraded: false, mayHaveApplied, ownerOutcome: write.outcome }).start();
   }
 
-  #catchUp(row: OwnerRow): void {
+  #catchUp(row: BatchedOwnerWrite): void {
     this.leave(row);
     const { pending, holding } = row;
     catchUp(this.context, pending, (caughtUp) => {
       const isMet = countBits(holding | caughtUp) === pending.replicas.length;
       const receipt = this.receiptOf(row, holding, holding | caughtUp);
-      pending.answer(isMet ? this.#decided(row, receipt) : this.#shortfallError(row));
+      pending.answer(isMet ? this.#buildCommittedReply(row, receipt) : this.#shortfallError(row));
     });
   }
 
-  protected override late(row: OwnerRow): void {
+  protected override late(row: BatchedOwnerWrite): void {
     this.answer(row, this.#shortfallError(row));
   }
 
   /** Builds the error for too few acknowledgements: LEVEL_NOT_MET if a majority has applied the write. */
-  #shortfallError(row: OwnerRow): Reply {
+  #shortfallError(row: BatchedOwnerWrite): Reply {
     const { pending, write, required, holding } = row;
     const isApplied = write.outcome.kind === 'applied';
     const shortfall = shortfallOf(this.context, pending, holding);
     return isApplied && countBits(holding) >= required
       ? withCounter(refusals.levelNotMet(shortfall, write.outcome.version), write.outcome.counter)
-      : refusals.late(isApplied, shortfall);
+      : refusals.deadlineMissed(isApplied, shortfall);
   }
 
-  protected reply(row: OwnerRow): Reply {
-    return this.#decided(row, this.receipt(row));
+  protected reply(row: BatchedOwnerWrite): Reply {
+    return this.#buildCommittedReply(row, this.receipt(row));
   }
 
-  #decided({ pending, write }: OwnerRow, receipt: ReceiptShape): Reply {
+  #buildCommittedReply({ pending, write }: BatchedOwnerWrite, receipt: ReceiptShape): Reply {
     const { accepted: ballot, state } = write.record;
     this.context.retention.chosen(pending.key, ballot, state);
-    const found = writeResult(this.context, pending, write.outcome, { ballot, state }, receipt);
+    const found = buildWriteReply(this.context, pending, write.outcome, { ballot, state }, receipt);
     return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
   }
 
   protected receiptOf(
-    { pending, write, holding }: OwnerRow,
+    { pending, write, holding }: BatchedOwnerWrite,
     accepted = holding,
     acknowledged = accepted,
   ): ReceiptShape {
     return receiptOf(this.context, pending, write.outcome, { accepted, acknowledged, rounds: 1, degraded: false });
   }
 
-  #sendState(to: string, { pending, write }: OwnerRow, index: number): void {
+  #sendState(to: string, { pending, write }: BatchedOwnerWrite, index: number): void {
     const { clock, links } = this.context;
     const { accepted: ballot, state } = write.record;
     const skewEvidence = skewEvidenceOf(write.parent, clock.physicalMicros());
@@ -257,7 +257,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     const { clock, links, replica } = this.context;
     replica.newest(key, ({ accepted, state }) => {
       if (state !== null && !state.isDamaged && !sameBallot(accepted, sent))
-        links.request([to], repairAccept(clock, key, accepted, state), IGNORE_REPLY, 0);
+        links.request([to], buildRepairAccept(clock, key, accepted, state), IGNORE_REPLY, 0);
     });
   }
 }

@@ -1,6 +1,6 @@
 /** The order and the deadlines of writes that wait for a transaction's lock (docs/protocol.md rules T7 and T16). */
 import { PRIORITY_HOLD_MS } from '../../core/register/intent.js';
-import { isStep } from '../../core/register/operation.js';
+import { isLockOrRelease } from '../../core/register/operation.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import type { CoordinatorContext, IntentWaiter } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
@@ -35,7 +35,7 @@ export function waitDeadlineMs(context: CoordinatorContext, { request, replicas,
 export function withTimeToFinish({ clock, attemptTimeoutMs }: CoordinatorContext, pending: PendingWrite): PendingWrite {
   const { request, startedMs } = pending;
   const timeoutMs = clock.monotonicMs() - startedMs + Math.min(request.timeoutMs, attemptTimeoutMs());
-  if (timeoutMs <= request.timeoutMs || isStep(request.operation.mutation)) return pending;
+  if (timeoutMs <= request.timeoutMs || isLockOrRelease(request.operation.mutation)) return pending;
   const extended = pending.attempt({ ...request, timeoutMs }, (reply) => pending.answer(reply));
   extended.unreachable = pending.unreachable;
   return extended;

@@ -12,8 +12,8 @@
  * because only then is the key's record loaded and no earlier round can change it. A write that fails on a fast path
  * falls back to the slow path, under the same operation ID.
  */
-import { CLOCK_BOUND_MS, PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
-import { isIdempotencyRecordKey, isReserved } from '../../core/idempotency/idempotency-record.js';
+import { CLOCK_BOUND_MS, PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
+import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import type { CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
 import { FirstWriteBatch } from './first-write-batch.js';
@@ -21,14 +21,15 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import { RequestBatcher } from '../requests/request-batch.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
-import { isStep } from '../../core/register/operation.js';
+import { isLockOrRelease } from '../../core/register/operation.js';
 import { LwwBatch } from './lww-batch.js';
 import { LwwCall, type HintSender } from './lww-call.js';
 import { MutationCall } from './mutation-call.js';
 import { OwnerWriteBatch } from './owner-write-batch.js';
 
 /**
- * With fewer requests in flight there is little CPU time to save, and more of the slow path's failures are definite.
+ * The number of requests in flight from which new keys skip the prepare round. Under a lighter load, skipping saves
+ * little CPU time, and the slow path is preferable because more of its failures are definite.
  */
 const FIRST_WRITE_LOAD_MIN = 16;
 
@@ -51,8 +52,9 @@ export function pathAfterQueue(write: QueuedWrite, isOnlyWriteOfNewKey: boolean)
   const { form, mutation } = write.pending.request.operation;
   if (write.degraded || write.mayHaveApplied || form === 'lww') return 'slow';
   if (isOnlyWriteOfNewKey) return 'first';
-  // A lock leaves no window entry, so the batch that it failed in would take it again and again (rule 6d).
-  return write.ownerOutcome !== undefined && isStep(mutation) ? 'slow' : 'owner';
+  // A lock or release that failed on the owner path must take the slow path. It leaves no entry in the key's
+  // deduplication window, so the owner path would accept it again endlessly (rule 6d).
+  return write.ownerOutcome !== undefined && isLockOrRelease(mutation) ? 'slow' : 'owner';
 }
 
 interface WritePathsDeps {
@@ -127,14 +129,14 @@ export class WritePaths {
     const acceptsBallot = (id: string): boolean => links.clocks.offsetMs(id) > -CLOCK_BOUND_MS;
     if (isBusy && !prepareQuorums.isAvoided(self.node) && replicas.every(acceptsBallot)) return true;
     // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
-    const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_SPREAD_AFTER_MS;
+    const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_FAN_OUT_AFTER_MS;
     return replicas.every((id) => id === self.node || isFar(id));
   }
 
   #isFirstWriteAllowed({ key, replicas, level, unreachable }: PendingWrite): boolean {
     const { self, links, ring } = this.deps.context();
     if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL') return false;
-    const shouldOwn = isReserved(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
+    const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
     if (!shouldOwn || !ring.isAt(key, replicas)) return false;
     return replicas.every((id) => id === self.node || links.supports(id, 'firstWrites'));
   }

@@ -7,7 +7,7 @@ import * as refusals from '../../core/requests/refusals.js';
 import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { isTransaction, type MutateRequest } from '../../core/requests/request.js';
-import { unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
@@ -15,11 +15,17 @@ import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
 /** How long a replica gets no forwarded writes after it has failed one. */
 const AVOID_MS = 2_000;
 /** From this round-trip time, a write in a burst can outlast a client's attempt timeout. */
-const FAR_MS = 180;
-/** Twice what a write needs in a burst on an idle key: the hop, the first write's two rounds, and its own round. */
-const FAR_ROUND_TRIPS = 8;
-/** A nearer replica is never skipped, so that callers with very short timeouts do not make nodes compete. */
-const SLOW_MS = 300;
+const FAR_ROUND_TRIP_MS = 180;
+/**
+ * The minimum timeout of a write to distant replicas, in round trips. It is twice the four that a write needs in a
+ * burst on an idle key: one for forwarding, two for the burst's first write, and one for itself.
+ */
+const FAR_TIMEOUT_ROUND_TRIPS = 8;
+/**
+ * The round-trip time from which a replica may be skipped as too slow for a request's timeout. Nearer replicas are not
+ * skipped, so that callers with very short timeouts do not make coordinators compete.
+ */
+const SKIP_ROUND_TRIP_MIN_MS = 300;
 
 type PendingWrite = PendingRequest<MutateRequest>;
 
@@ -39,15 +45,16 @@ export class WriteRouter implements ForwardingNode {
   allowForDistance(pending: PendingWrite): PendingWrite {
     const { context } = this;
     const { request, replicas } = pending;
-    if (!isClientConsensusWrite(pending) || replicas.every((id) => distanceMs(context, id) < FAR_MS)) return pending;
+    if (!isClientConsensusWrite(pending) || replicas.every((id) => distanceMs(context, id) < FAR_ROUND_TRIP_MS))
+      return pending;
     // A transaction waits for locks as long as it may, so it must know when its caller stops waiting (rule T17).
     if (isTransaction(request)) return pending;
     const first = replicas.find((id) => id === context.self.node || context.links.reachable(id));
     if (first === undefined) return pending;
     const quorumMs = quorumDistanceMs(context, replicas, quorumSize(pending));
     const roundTripMs = Math.max(context.links.clocks.baseRoundTripMs(first), quorumMs);
-    if (roundTripMs < FAR_MS || !canAnswerInTime(roundTripMs, request)) return pending;
-    const timeoutMs = Math.max(request.timeoutMs, Math.ceil(FAR_ROUND_TRIPS * roundTripMs));
+    if (roundTripMs < FAR_ROUND_TRIP_MS || !canAnswerInTime(roundTripMs, request)) return pending;
+    const timeoutMs = Math.max(request.timeoutMs, Math.ceil(FAR_TIMEOUT_ROUND_TRIPS * roundTripMs));
     return pending.attempt({ ...request, timeoutMs }, (reply) => pending.answer(reply));
   }
 
@@ -79,7 +86,7 @@ export class WriteRouter implements ForwardingNode {
     const { node } = context.self;
     if (replicas[0] === node || !isClientConsensusWrite(pending)) return undefined;
     // Without a quorum, this node refuses or degrades the write itself.
-    const reachable = replicas.length - countBits(unreachableOf(context, replicas));
+    const reachable = replicas.length - countBits(unreachableMaskOf(context, replicas));
     if (reachable < quorumSize(pending)) return undefined;
     const target = replicas.find((id) => id === node || this.#isUsable(id, pending))!;
     return target !== node && context.links.supports(target, 'writeForwarding') ? target : undefined;
@@ -88,13 +95,16 @@ export class WriteRouter implements ForwardingNode {
   #isUsable(replica: string, { request, startedMs }: PendingWrite): boolean {
     const { links } = this.context;
     const roundTripMs = links.clocks.baseRoundTripMs(replica);
-    if (roundTripMs >= SLOW_MS && !canAnswerInTime(roundTripMs, request)) return false;
+    if (roundTripMs >= SKIP_ROUND_TRIP_MIN_MS && !canAnswerInTime(roundTripMs, request)) return false;
     return (
       links.coordinates(replica) && links.canSend(replica) && startedMs >= (this.#avoidedUntilMs.get(replica) ?? 0)
     );
   }
 
-  /** A node of an older release may forward the same request twice. */
+  /**
+   * Whether this node may choose the write's operation ID. It may not if the write has an idempotency key, or comes
+   * from a node of an older release, which may forward the same request twice.
+   */
   #mayAssignId({ source, request }: PendingWrite): boolean {
     if (request.idempotencyKey !== null) return false;
     return source.origin !== 'peer' || this.context.links.supports(source.connection, 'writeForwarding');

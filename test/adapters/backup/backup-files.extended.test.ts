@@ -2,8 +2,8 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { backupOf, readBackup, type ReadBackup } from '../../../src/adapters/backup/backup-files.js';
-import { filesIn, saveBackup } from '../../../src/adapters/backup/backup-folder.js';
+import { generateBackupFiles, readBackup, type BackupReadResult } from '../../../src/adapters/backup/backup-files.js';
+import { readBackupFiles, saveBackup } from '../../../src/adapters/backup/backup-folder.js';
 import { MANIFEST_FILE } from '../../../src/adapters/backup/manifest.js';
 import type { BackupEntry, BackupFile } from '../../../src/adapters/backup/part-files.js';
 import { fromTar, toTar } from '../../../src/adapters/backup/tar.js';
@@ -22,14 +22,17 @@ async function* pagesOf(entries: readonly BackupEntry[]): AsyncGenerator<readonl
 }
 
 function backup(entries: readonly BackupEntry[] = ENTRIES): AsyncGenerator<BackupFile> {
-  return backupOf({ cluster: 'shop', entries: pagesOf(entries), clock: () => 5, missing: new Set() }, PART_BYTES);
+  return generateBackupFiles(
+    { cluster: 'shop', entries: pagesOf(entries), clock: () => 5, missing: new Set() },
+    PART_BYTES,
+  );
 }
 
 async function* given(files: readonly BackupFile[]): AsyncGenerator<BackupFile> {
   for (const file of files) yield await Promise.resolve(file);
 }
 
-async function read(files: AsyncIterable<BackupFile>): Promise<ReadBackup & { entries: BackupEntry[] }> {
+async function read(files: AsyncIterable<BackupFile>): Promise<BackupReadResult & { entries: BackupEntry[] }> {
   const entries: BackupEntry[] = [];
   const found = await readBackup(files, async (some) => void entries.push(...(await Promise.resolve(some))));
   return { ...found, entries: entries.map(({ key, record }) => ({ key, record: Buffer.from(record) })) };
@@ -56,7 +59,7 @@ test('a backup round-trips through a folder and through a chunked tar stream', a
     for await (const bytes of toTar(backup()))
       for (let at = 0; at < bytes.length; at += 100) yield bytes.subarray(at, at + 100);
   }
-  for (const files of [filesIn(folder), fromTar(stream())]) {
+  for (const files of [readBackupFiles(folder), fromTar(stream())]) {
     const { manifest, problems, entries } = await read(files);
     t.deepEqual(problems, []);
     t.deepEqual(entries, ENTRIES);
@@ -123,21 +126,21 @@ test('a repeated backup writes only new or damaged part files and deletes unrefe
     }
   }
   await t.throwsAsync(saveBackup(folder, brokenOff()), { message: 'the cluster is gone' });
-  t.deepEqual((await read(filesIn(folder))).entries, ENTRIES, 'the previous backup is intact');
+  t.deepEqual((await read(readBackupFiles(folder))).entries, ENTRIES, 'the previous backup is intact');
 
   const [part] = (await readdir(folder)).filter((name) => name !== MANIFEST_FILE);
-  const names = namesOf(await allOf(filesIn(folder)));
+  const names = namesOf(await allOf(readBackupFiles(folder)));
   const damaged = names.includes(part!) ? part! : names[0]!;
   await writeFile(join(folder, damaged), (await readFile(join(folder, damaged))).subarray(1));
   t.is((await saveBackup(folder, backup())).parts, 1);
-  t.deepEqual((await read(filesIn(folder))).problems, []);
+  t.deepEqual((await read(readBackupFiles(folder))).problems, []);
   t.is((await readdir(folder)).length, first.parts + 1, 'parts that no manifest names are gone');
 });
 
 test('overriding parts win in any file order, are verified, and alone raise the format', async (t) => {
   const filesWith = (changes: readonly BackupEntry[]): Promise<BackupFile[]> => {
     const contents = { cluster: 'shop', entries: pagesOf(ENTRIES), clock: () => 5, missing: new Set<string>() };
-    return allOf(backupOf({ ...contents, overrides: pagesOf(changes) }, PART_BYTES));
+    return allOf(generateBackupFiles({ ...contents, overrides: pagesOf(changes) }, PART_BYTES));
   };
   t.like((await read(given(await filesWith([])))).manifest, { format: 1, overrides: undefined });
 

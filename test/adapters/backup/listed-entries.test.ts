@@ -1,6 +1,6 @@
 import test from 'ava';
-import { ballotPages } from '../../../src/adapters/backup/ballot-pages.js';
-import { listedEntries } from '../../../src/adapters/backup/listed-entries.js';
+import { ballotPages } from '../../../src/adapters/backup/key-listing.js';
+import { readBackupEntries } from '../../../src/adapters/backup/entry-prefetch.js';
 import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
@@ -50,7 +50,7 @@ async function backUp(wireVersion: number, failing?: string) {
   }
   const nodes = new ReadyNodes(['n1', 'n2', 'n3'], (address) => open(address) as AdminCalls);
   const pages = ballotPages({ nodes, listKeys, onMissing: (node) => void seen.missing.add(node) });
-  for await (const entries of listedEntries(pages, new RecordReader(nodes)))
+  for await (const entries of readBackupEntries(pages, new RecordReader(nodes)))
     for (const { key, record } of entries) seen.keys.push(Buffer.compare(record, recordOf(key)) === 0 ? key : 'wrong');
   return seen;
 }

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { serverFailure } from '../../../src/adapters/cassandra/failures.js';
-import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
+import { fromDriverError } from '../../../src/adapters/cassandra/failures.js';
+import { COMPARE_AND_SET, READ_VALUE, WRITE_VALUE } from '../../../src/adapters/cassandra/schema.js';
 import type { ErrorCode } from '../../../src/core/errors.js';
 import { PROTOCOL_ERRORS } from './protocol-errors.js';
 
@@ -25,11 +25,11 @@ const CASES: readonly (readonly [string, object, ErrorCode, ErrorCode])[] = [
 ];
 
 test("if no host is available, the error reports the first host's cause, such as a wrong password", (t) => {
-  const asked = { ...WRITE, level: 'QUORUM' };
+  const asked = { ...WRITE_VALUE, level: 'QUORUM' };
   const none = (reason: Error): object => ({ name: 'NoHostAvailableError', innerErrors: { '10.0.0.1:9042': reason } });
   const refused = Object.assign(new Error('the password is wrong'), { name: 'AuthenticationError' });
-  t.like(serverFailure(none(refused), asked), { code: 'UNAUTHENTICATED', definite: true, retryable: false });
-  const away = serverFailure(none(new Error('connect ECONNREFUSED')), asked);
+  t.like(fromDriverError(none(refused), asked), { code: 'UNAUTHENTICATED', definite: true, retryable: false });
+  const away = fromDriverError(none(new Error('connect ECONNREFUSED')), asked);
   t.like(away, { code: 'UNAVAILABLE', definite: true, retryable: true });
   t.regex(away.message, /10\.0\.0\.1:9042: connect ECONNREFUSED/);
 });
@@ -40,8 +40,8 @@ for (const [what, error, read, write] of CASES) {
       [false, read],
       [true, write],
     ] as const) {
-      const failure = serverFailure(Object.assign(new Error('why'), error), {
-        ...(changes ? WRITE : READ),
+      const failure = fromDriverError(Object.assign(new Error('why'), error), {
+        ...(changes ? WRITE_VALUE : READ_VALUE),
         level: 'QUORUM',
       });
       t.is(failure.code, code);
@@ -53,12 +53,12 @@ for (const [what, error, read, write] of CASES) {
 for (const { name, code, fields, read, write, transaction = write } of PROTOCOL_ERRORS) {
   test(`${name}: ${read} for a read, ${write} for a write, ${transaction} for a transaction`, (t) => {
     for (const [statement, expected] of [
-      [READ, read],
-      [WRITE, write],
+      [READ_VALUE, read],
+      [WRITE_VALUE, write],
       [COMPARE_AND_SET, transaction],
     ] as const) {
       const error = Object.assign(new Error('why'), { code }, fields);
-      const failure = serverFailure(error, { ...statement, level: 'QUORUM' });
+      const failure = fromDriverError(error, { ...statement, level: 'QUORUM' });
       t.like(failure, { code: expected, definite: expected !== 'OUTCOME_UNKNOWN' });
       t.is(failure.message.includes('Nothing was done'), failure.definite);
     }

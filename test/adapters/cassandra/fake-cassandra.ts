@@ -1,11 +1,17 @@
 /** An in-memory Cassandra fake with last-writer-wins rows, compare-and-set, its own clock and injectable faults. */
-import { serverFailure } from '../../../src/adapters/cassandra/failures.js';
-import type { Cql, CqlAnswer, CqlLevel, Statement } from '../../../src/adapters/cassandra/cql.js';
+import { fromDriverError } from '../../../src/adapters/cassandra/failures.js';
+import type { CqlSession, CqlResult, CqlLevel, Statement } from '../../../src/adapters/cassandra/cql.js';
 import { Keyspace } from '../../../src/adapters/cassandra/engine.js';
-import { COMPARE_AND_SET, LIST_KEY, READ, READ_REVISION, WRITE } from '../../../src/adapters/cassandra/schema.js';
+import {
+  COMPARE_AND_SET,
+  ADD_SCHEMA_1_ENTRY,
+  READ_VALUE,
+  READ_REVISION,
+  WRITE_VALUE,
+} from '../../../src/adapters/cassandra/schema.js';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
-import { defaultLevel, formOf, type Policy } from '../../../src/core/policy.js';
+import { defaultLevel, replicationFormOf, type Policy } from '../../../src/core/policy.js';
 import type { Level } from '../../../src/core/level.js';
 import type { GetRequest, MutateRequest, Reply } from '../../../src/core/requests/request.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
@@ -48,10 +54,10 @@ interface Fault {
   readonly isDone?: boolean;
 }
 
-export class FakeCassandra implements Cql {
+export class FakeCassandra implements CqlSession {
   readonly replicas = 3;
   readonly datacenter = 'here';
-  local: Cql['local'];
+  local: CqlSession['local'];
   readonly clock = new InstantClock();
   readonly rows = new Map<string, StoredCells>();
   readonly listed = new Set<string>();
@@ -61,13 +67,13 @@ export class FakeCassandra implements Cql {
   /** Called for each statement to choose a fault. */
   fault: (statement: Statement, level: CqlLevel) => Fault | undefined = () => undefined;
 
-  async run(statement: Statement, values: readonly unknown[], level: CqlLevel): Promise<CqlAnswer> {
+  async run(statement: Statement, values: readonly unknown[], level: CqlLevel): Promise<CqlResult> {
     await Promise.resolve();
     this.clock.ms += 1;
     this.statements.push(`${statement.text.split(' ', 1)[0]} ${level}`);
     const fault = this.fault(statement, level);
     const rows = fault === undefined || fault.isDone === true ? this.#do(statement, values) : [];
-    if (fault !== undefined) throw serverFailure(fault.error, { ...statement, level });
+    if (fault !== undefined) throw fromDriverError(fault.error, { ...statement, level });
     return { rows, coordinator: '10.0.0.1:9042' };
   }
 
@@ -79,16 +85,16 @@ export class FakeCassandra implements Cql {
     return Promise.resolve();
   }
 
-  #do(statement: Statement, values: readonly unknown[]): CqlAnswer['rows'] {
+  #do(statement: Statement, values: readonly unknown[]): CqlResult['rows'] {
     const nowMs = this.clock.physicalMicros() / 1_000 + this.aheadMs;
-    if (statement === READ || statement === READ_REVISION) {
+    if (statement === READ_VALUE || statement === READ_REVISION) {
       const row = this.rows.get(values[0] as string);
       return row === undefined ? [] : [{ ...row, written: BigInt(row.written), now: BigInt(Math.floor(nowMs)) }];
     }
-    if (statement === WRITE) {
+    if (statement === WRITE_VALUE) {
       const [, time, state, revision, key] = values as [number, bigint, Uint8Array, string, string];
       this.#write(key, { state, revision, written: Number(time) });
-    } else if (statement === LIST_KEY) this.listed.add(values[1] as string);
+    } else if (statement === ADD_SCHEMA_1_ENTRY) this.listed.add(values[1] as string);
     else if (statement === COMPARE_AND_SET) {
       const [, state, revision, key, expected] = values as [number, Uint8Array, string, string, string | null];
       if ((this.rows.get(key)?.revision ?? null) !== expected) return [{ '[applied]': false }];
@@ -120,7 +126,8 @@ export class Caller {
   request(key: string, mutation: Mutation, level?: Level, idempotencyKey: string | null = null): MutateRequest {
     const id = this.#mint();
     const asked = level ?? (mutation.expect === null ? defaultLevel(this.policy) : 'QUORUM');
-    const form = mutation.expect === null && idempotencyKey === null ? formOf(this.policy, asked) : 'consensus';
+    const form =
+      mutation.expect === null && idempotencyKey === null ? replicationFormOf(this.policy, asked) : 'consensus';
     return {
       kind: 'mutate',
       key,

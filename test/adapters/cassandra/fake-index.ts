@@ -2,8 +2,12 @@
  * An in-memory keyspace for tests of the key index, with virtual time. Each statement takes effect at a random moment
  * between its request and its response. Values have only a TTL class: live, or deleted.
  */
-import type { Cql, CqlAnswer, CqlLevel, Statement } from '../../../src/adapters/cassandra/cql.js';
-import { directoryOf, type Directory, type Segment } from '../../../src/adapters/cassandra/index-directory.js';
+import type { CqlSession, CqlResult, CqlLevel, Statement } from '../../../src/adapters/cassandra/cql.js';
+import {
+  singleSegmentDirectory,
+  type Directory,
+  type Segment,
+} from '../../../src/adapters/cassandra/index-directory.js';
 import * as tables from '../../../src/adapters/cassandra/index-tables.js';
 import { KeyIndex } from '../../../src/adapters/cassandra/key-index.js';
 import {
@@ -14,15 +18,15 @@ import {
   READ_TTLS,
 } from '../../../src/adapters/cassandra/live-keys.js';
 import { MaintenanceSession } from '../../../src/adapters/cassandra/maintenance-session.js';
-import { LIST_KEY, READ_CLOCK } from '../../../src/adapters/cassandra/schema.js';
+import { ADD_SCHEMA_1_ENTRY, READ_CLOCK } from '../../../src/adapters/cassandra/schema.js';
 import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
 import { FulcrumError, retryableRefusal } from '../../../src/core/errors.js';
 import { hashText } from '../../../src/core/util/hash.js';
 import type { MutateRequest, Reply } from '../../../src/core/requests/request.js';
-import { compareKeys, isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { compareKeys, isInRange, rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Clock } from '../../../src/ports/clock.js';
 
-type Rows = CqlAnswer['rows'];
+type Rows = CqlResult['rows'];
 
 export const LEASE_MS = 1_000;
 export const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
@@ -64,7 +68,7 @@ export class FakeIndex {
   ) {
     this.random = new SeededRandom(seed);
     if (typeof first === 'number') this.format = '1';
-    else this.#directories.push(JSON.stringify(directoryOf(first, 0, LEASE_MS)));
+    else this.#directories.push(JSON.stringify(singleSegmentDirectory(first, 0, LEASE_MS)));
   }
 
   get oldBuckets(): number | undefined {
@@ -111,13 +115,13 @@ export class FakeIndex {
     });
   }
 
-  #session(life: number): Cql {
+  #session(life: number): CqlSession {
     const { random } = this;
     let left = life;
     // While failures are on, a few messages are delayed for longer than maintenance waits.
     const delay = (): Promise<void> =>
       this.sleep(random.unit() < this.failureRate / 5 ? random.below(8 * LEASE_MS) : 10 * random.below(3));
-    const run: Cql['run'] = async (statement, values, level) => {
+    const run: CqlSession['run'] = async (statement, values, level) => {
       const isLast = (left -= 1) === 0;
       if (left < 0) throw new Crash();
       this.statements.push({ text: statement.text, level });
@@ -139,7 +143,7 @@ export class FakeIndex {
         return [{ partitioner: 'org.apache.cassandra.dht.Murmur3Partitioner' }];
       case tables.READ_FORMAT:
         return [{ value: this.format }];
-      case tables.RAISE_FORMAT:
+      case tables.UPGRADE_TO_SCHEMA_2:
         this.format = '2';
         return [];
       case tables.READ_DIRECTORY:
@@ -175,7 +179,7 @@ export class FakeIndex {
         return this.#drop([values.join('/')]);
       case tables.DROP_SCHEMA_1_INDEX:
         return this.#drop(Array.from({ length: this.first as number }, (_, bucket) => `old/${bucket}`));
-      case LIST_KEY:
+      case ADD_SCHEMA_1_ENTRY:
         return this.#insert(['old', ...values.slice(0, 2)]);
       case READ_TTLS:
         return stored().map(rowOf);
@@ -251,7 +255,7 @@ export class IndexClient {
       if (page === undefined) continue;
       keys.push(...page.keys);
       if (page.through === null) return keys;
-      rest = restAfter(rest, page.through);
+      rest = rangeAfterKey(rest, page.through);
     }
   }
 }

@@ -1,6 +1,6 @@
 /** Injects faults that are rare on real Cassandra nodes: lost responses, clock skew and unavailable replicas. */
 import test from 'ava';
-import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
+import { COMPARE_AND_SET, READ_VALUE, WRITE_VALUE } from '../../../src/adapters/cassandra/schema.js';
 import { Caller, putOf, FakeCassandra } from './fake-cassandra.js';
 import { PROTOCOL_ERRORS } from './protocol-errors.js';
 
@@ -28,7 +28,9 @@ test('a conditional write without a response is OUTCOME_UNKNOWN, and a retry ret
   servers.fault = (statement, level) => {
     servers.clock.ms += 100;
     if (statement === COMPARE_AND_SET) return { error: LOST, isDone: true };
-    return statement === READ && level === 'SERIAL' ? { error: { code: 0x1200, received: 1, blockFor: 2 } } : undefined;
+    return statement === READ_VALUE && level === 'SERIAL'
+      ? { error: { code: 0x1200, received: 1, blockFor: 2 } }
+      : undefined;
   };
   t.like(await caller.keyspace.answer(request), {
     error: { code: 'OUTCOME_UNKNOWN', definite: false, retryable: true },
@@ -41,7 +43,8 @@ test('retrying a timed-out last-writer-wins write does not overwrite a later wri
   const servers = new FakeCassandra();
   const caller = new Caller(servers);
   const request = caller.request('k', putOf('first'), 'QUORUM');
-  servers.fault = (statement) => (statement === WRITE ? { error: { name: 'OperationTimedOutError' } } : undefined);
+  servers.fault = (statement) =>
+    statement === WRITE_VALUE ? { error: { name: 'OperationTimedOutError' } } : undefined;
   t.like(await caller.keyspace.answer(request), { error: { code: 'OUTCOME_UNKNOWN', definite: false } });
   servers.fault = () => undefined;
   await caller.put('k', 'second', null, 'QUORUM');

@@ -2,9 +2,9 @@ import test, { type ExecutionContext } from 'ava';
 import { buildIndex } from '../../../src/adapters/cassandra/index-build.js';
 import { LEASE_MS as SCHEMA_1_LEASE_MS, NO_INDEX } from '../../../src/adapters/cassandra/index-directory.js';
 import { sweepSegments } from '../../../src/adapters/cassandra/index-sweep.js';
-import { LISTED_FOR_MS } from '../../../src/adapters/cassandra/key-index.js';
-import { WRITE } from '../../../src/adapters/cassandra/schema.js';
-import { compareIn, compareKeys, isInRange } from '../../../src/core/scan/key-range.js';
+import { INDEX_CACHE_TTL_MS } from '../../../src/adapters/cassandra/key-index.js';
+import { WRITE_VALUE } from '../../../src/adapters/cassandra/schema.js';
+import { compareInScanOrder, compareKeys, isInRange } from '../../../src/core/scan/key-range.js';
 import { Caller, FakeCassandra } from './fake-cassandra.js';
 import { Crash, EVERYTHING, FakeIndex, LEASE_MS, unlessRetryable } from './fake-index.js';
 
@@ -81,7 +81,7 @@ async function churn(t: ExecutionContext, seed: number, servers: FakeIndex): Pro
       t.deepEqual(missed, [], `seed ${seed}`);
       const ordered = [...new Set(listed)]
         .filter((key) => isInRange(key, range))
-        .sort((a, b) => compareIn(range, a, b));
+        .sort((a, b) => compareInScanOrder(range, a, b));
       t.deepEqual(listed, ordered, `seed ${seed}`);
     });
   });
@@ -165,8 +165,8 @@ test.serial('a put that stalls through a whole sweep is indexed before it is ack
 test.serial('the engine indexes a key again if its entry was swept while the write was delayed', async (t) => {
   const servers = new FakeCassandra();
   servers.fault = (statement) => {
-    if (statement !== WRITE) return undefined;
-    servers.clock.ms += 2 * LISTED_FOR_MS;
+    if (statement !== WRITE_VALUE) return undefined;
+    servers.clock.ms += 2 * INDEX_CACHE_TTL_MS;
     servers.listed.clear();
     return undefined;
   };

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Cql } from '../../../src/adapters/cassandra/cql.js';
+import type { CqlSession } from '../../../src/adapters/cassandra/cql.js';
 import { keyspaceStatement, tableStatements } from '../../../src/adapters/cassandra/schema.js';
 import { changeSchema } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { invalidArgument } from '../../../src/core/errors.js';
@@ -8,7 +8,7 @@ test('each schema statement waits for schema agreement on the previous one', asy
   const statements = [keyspaceStatement('shop', new Map([['here', 3]])), ...tableStatements('shop', 2)];
   const done: string[] = [];
   let looksUntilAgreed = 0;
-  const slowToHear: Cql = {
+  const slowToHear: CqlSession = {
     replicas: 3,
     datacenter: 'here',
     async run({ text }) {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { Cql } from '../../../src/adapters/cassandra/cql.js';
+import type { CqlSession } from '../../../src/adapters/cassandra/cql.js';
 import { ServerClock } from '../../../src/adapters/cassandra/server-clock.js';
 import { FakeClock } from '../../client/fake-clock.js';
 
@@ -15,7 +15,7 @@ function setUp(aheadMs: number) {
       clock.nowMs += server.backMs;
       return { rows: [{ now }], coordinator: '' };
     },
-  } as unknown as Cql;
+  } as unknown as CqlSession;
   const time = new ServerClock(clock);
   const errorMs = (): number => Math.abs((time.now() - clock.physicalMicros()) / 1_000 - server.aheadMs);
   return { clock, server, cql, time, errorMs };

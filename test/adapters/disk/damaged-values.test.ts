@@ -14,7 +14,7 @@ import {
 import { LevelWriter } from '../../../src/adapters/disk/level-writer.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { DamagedStore, UnreplayableWrites } from '../../../src/adapters/disk/store-failures.js';
-import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
+import { decodePointer } from '../../../src/adapters/disk/value-pointer.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { encodeState, readState } from '../../../src/adapters/wire/state-codec.js';
@@ -22,7 +22,7 @@ import { headerOf, isDamaged } from '../../../src/core/register/damaged-record.j
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { applyOwnerWrite } from '../../../src/core/register/owner-path.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
-import { replayOf } from '../../../src/node/replica/owner-path.js';
+import { createFrameReplay } from '../../../src/node/replica/owner-path.js';
 import type { Store } from '../../../src/ports/store.js';
 import { ballotAt, plain, recordOf, TIME, windowOf } from '../../conformance/records.js';
 import { list, read, scan, write } from '../../conformance/store-calls.js';
@@ -204,8 +204,8 @@ test.serial('a changed pointer, or the pointer of another key, is an error', asy
   const changed = Array.from(pointer, (byte, at) => Buffer.from(pointer.with(at, byte ^ (1 << (at % 8)))));
   await inLevel(folder, (level) => level.put('rother', pointer));
   await using(folder, {}, (store) => t.throwsAsync(read(store, ['other']), { instanceOf: CodecError }));
-  t.truthy(pointerIn('expiring', pointer));
-  for (const bytes of changed) t.throws(() => pointerIn('expiring', bytes), { instanceOf: CodecError });
+  t.truthy(decodePointer('expiring', pointer));
+  for (const bytes of changed) t.throws(() => decodePointer('expiring', bytes), { instanceOf: CodecError });
 });
 
 test.serial(
@@ -238,7 +238,7 @@ test.serial(
   async (t) => {
     const [live, folder] = [mkdtempSync(join(root, 'live-')), mkdtempSync(join(root, 'killed-'))];
     const start = (at: string, isOnlyCopy = true) =>
-      openedNodeStore(at, { recordHeaders: () => true, frames: replayOf(replicationCodec), isOnlyCopy });
+      openedNodeStore(at, { recordHeaders: () => true, frames: createFrameReplay(replicationCodec), isOnlyCopy });
     const [key, parent] = ['compressed', RECORDS['compressed']!];
     const first = await start(live);
     await putAll(first);

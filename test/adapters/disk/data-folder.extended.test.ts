@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../../src/adapters/disk/data-folder.js';
+import {
+  readDamageMarker,
+  markDamaged,
+  openDataFolder,
+  quarantineDamagedData,
+} from '../../../src/adapters/disk/data-folder.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 
 async function newFolder(t: ExecutionContext): Promise<string> {
@@ -114,7 +119,7 @@ test('damaged data is moved aside together with its damage marker', async (t) =>
   await mkdir(join(folder, 'store'));
   markDamaged(folder, 'the record of a key');
   t.is(await readDamageMarker(folder), 'the record of a key\n');
-  const aside = await setAside(folder);
+  const aside = await quarantineDamagedData(folder);
   t.deepEqual((await readdir(aside)).sort(), ['damaged.txt', 'store']);
   t.is(await readDamageMarker(folder), undefined);
 });

@@ -13,7 +13,7 @@ import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { entriesIn } from '../../../src/core/log/entry.js';
 import { PayloadReader, PayloadWriter } from '../../../src/core/log/payload.js';
 import { readBatch, writeBatch } from '../../../src/node/log/batch-codec.js';
-import { checkpointFrom } from '../../../src/node/log/checkpoints.js';
+import { decodeCheckpoint } from '../../../src/node/log/checkpoints.js';
 import type { Checkpoint } from '../../../src/node/log/write-ahead-log.js';
 import { fixture } from '../../fixtures/fixture.js';
 
@@ -25,7 +25,7 @@ test('records and WAL entries of a wire version 8 node re-encode to identical by
   const store = await openLevelStore({ folder });
   const checkpoint = await new Promise<Checkpoint>((resolve, reject) => {
     store.metadata('log', '', '', 1, (error, [entry]) =>
-      error === null ? resolve(checkpointFrom(entry!.bytes)) : reject(error),
+      error === null ? resolve(decodeCheckpoint(entry!.bytes)) : reject(error),
     );
   });
   await store.close();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { FreeSpace } from '../../../src/adapters/disk/free-space.js';
-import { walWaitingForSpace } from '../../../src/adapters/disk/space-waits.js';
+import { walWaitingForSpace } from '../../../src/adapters/disk/disk-full-retry.js';
 import { openLogFiles } from '../../../src/adapters/disk/wal-files.js';
 import { WriteAheadLog } from '../../../src/node/log/write-ahead-log.js';
 import type { Segment } from '../../../src/ports/wal-disk.js';

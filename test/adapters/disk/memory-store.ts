@@ -5,7 +5,7 @@ import type { Micros } from '../../../src/core/register/ballot.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { isInRange } from '../../core/scan/in-range.js';
 import type { KeyRange } from '../../../src/core/scan/key-range.js';
-import { withPages } from '../../../src/node/log/checkpoints.js';
+import { withCopiedPages } from '../../../src/node/log/checkpoints.js';
 import type {
   Done,
   Expiry,
@@ -20,7 +20,7 @@ import { headerRangesOf, headerReadsOf } from '../../sim/cluster/list-records.js
 import { NO_ENTRIES } from '../../../src/ports/store.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
-import { closedFailure } from '../../../src/core/errors.js';
+import { storeClosedError } from '../../../src/core/errors.js';
 
 /** The data of a MemoryStore. Like a folder, it outlives the store. */
 export class MemoryDisk {
@@ -57,7 +57,7 @@ export class MemoryStore implements LoggedStore {
   }
 
   write(batch: StoreBatch, written: (error: Error | null) => void): void {
-    const { records, metadata } = withPages(batch, batch.copied ?? []);
+    const { records, metadata } = withCopiedPages(batch, batch.copied ?? []);
     const done = (error: Error | null): void => {
       written(error);
       if (error === null) for (const page of batch.copied ?? []) page.done(null);
@@ -159,7 +159,7 @@ export class MemoryStore implements LoggedStore {
   #later<T>(done: Done<T>, nothing: T, work: () => T): void {
     const refused = this.#closed;
     setImmediate(() => {
-      const result = refused ? closedFailure() : attempt(work);
+      const result = refused ? storeClosedError() : attempt(work);
       if (result instanceof Error) done(result, nothing);
       else done(null, result);
     });

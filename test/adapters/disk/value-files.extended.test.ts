@@ -21,9 +21,9 @@ import { openLevelStore, type LevelStoreOptions } from '../../../src/adapters/di
 import { LevelWriter, type MakeChanges } from '../../../src/adapters/disk/level-writer.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
-import { ValueCollector } from '../../../src/adapters/disk/value-collector.js';
+import { ValueFileGc } from '../../../src/adapters/disk/value-file-gc.js';
 import { ValueFiles } from '../../../src/adapters/disk/value-files.js';
-import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
+import { decodePointer } from '../../../src/adapters/disk/value-pointer.js';
 import { ValueReader } from '../../../src/adapters/disk/value-reader.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import type { Store } from '../../../src/ports/store.js';
@@ -112,7 +112,7 @@ async function components(folder: string, step: () => unknown = () => undefined)
     await step();
   };
   const reader = new ValueReader(values);
-  const collector = new ValueCollector({ database, values, reader, write: queue, readsEnded: async () => undefined });
+  const collector = new ValueFileGc({ database, values, reader, write: queue, readsEnded: async () => undefined });
   return { database, values, collector, close: () => Promise.all([database.close(), values.close()]) };
 }
 
@@ -301,7 +301,7 @@ test('the number of writes in a garbage collection depends on the live data, not
 test('reads in the thread pool return the same records as synchronous ones', async (t) => {
   const { database, values, close } = await components(await filled());
   const resolved = async (readMs: number, keys: readonly string[]) => {
-    const pointers = keys.map((key) => pointerIn(key, database.getSync(`r${key}`)));
+    const pointers = keys.map((key) => decodePointer(key, database.getSync(`r${key}`)));
     let clockReads = 0;
     const stored = await new ValueReader(values, () => readMs * clockReads++).read(pointers);
     return { stored, synchronous: clockReads / 2 };

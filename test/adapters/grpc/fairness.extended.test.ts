@@ -3,7 +3,7 @@ import { encodeClientHello, encodeRequests } from '../../../src/adapters/wire/pi
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { UnreadReplies } from '../../../src/adapters/grpc/reply-queue.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
-import { UNREAD_BYTES_MAX } from '../../../src/core/defaults.js';
+import { UNREAD_REPLY_BYTES_MAX } from '../../../src/core/defaults.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import type { Request } from '../../../src/core/requests/request.js';
 import type { Clock } from '../../../src/ports/clock.js';
@@ -58,7 +58,7 @@ test("one connection's unread replies cannot use the whole memory budget", (t) =
   const unread = new UnreadReplies();
   let replies = 0;
   for (; unread.hasCapacityFor('greedy'); replies += 1) unread.count('greedy', 1024 * 1024);
-  t.true(replies * 1024 * 1024 < UNREAD_BYTES_MAX * 0.81);
+  t.true(replies * 1024 * 1024 < UNREAD_REPLY_BYTES_MAX * 0.81);
   t.true(unread.hasCapacityFor('modest'));
   unread.count('greedy', -replies * 1024 * 1024);
   t.true(unread.hasCapacityFor('greedy'));

@@ -5,8 +5,8 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import test, { type ExecutionContext } from 'ava';
 import { AdminConnection } from '../../../src/adapters/grpc/admin/admin-connection.js';
 import { keepAlive } from '../../../src/adapters/grpc/keepalive.js';
-import { withLength } from '../../../src/adapters/grpc/message-framing.js';
-import { PLAIN } from '../../../src/adapters/grpc/tls.js';
+import { withGrpcHeader } from '../../../src/adapters/grpc/message-framing.js';
+import { PLAINTEXT_DIALER } from '../../../src/adapters/grpc/tls.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import { get, startWire, TestPipe } from '../transport-harness.js';
@@ -53,7 +53,7 @@ async function slowDownload(t: ExecutionContext) {
     stream.on('error', () => undefined).resume();
     stream.respond({}, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));
-    stream.end(withLength(Buffer.alloc(500_000)));
+    stream.end(withGrpcHeader(Buffer.alloc(500_000)));
   });
   return { server, proxy: await slowProxy(t, await listen(t, server)) };
 }
@@ -97,7 +97,7 @@ test('a peer link reports the progress of a request and of its reply', async (t)
 
 test('an admin call outlasts its timeout while its reply arrives, but not on a cut link', async (t) => {
   const { proxy } = await slowDownload(t);
-  const connection = new AdminConnection(proxy.address, PLAIN(proxy.address));
+  const connection = new AdminConnection(proxy.address, PLAINTEXT_DIALER(proxy.address));
   t.teardown(() => connection.close());
   const sizes: number[] = [];
   const call = (timeoutMs: number) =>

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { checkedTls } from '../../../src/adapters/cluster-file/tls-files.js';
+import { validateTls } from '../../../src/adapters/cluster-file/tls-files.js';
 import { GrpcPipeTransport } from '../../../src/adapters/grpc/grpc-pipe.js';
 import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
 import { createDialer } from '../../../src/adapters/grpc/tls.js';
@@ -17,7 +17,7 @@ test.before(async () => {
 });
 
 const LOOPBACK = ['127.0.0.1'];
-const shownBy = (authority: Authority, hosts: readonly string[]): Tls => checkedTls(authority.issue('a node', hosts));
+const shownBy = (authority: Authority, hosts: readonly string[]): Tls => validateTls(authority.issue('a node', hosts));
 
 /** Leaves out handshakes that timed out, which a busy machine can cause before the attempt that the test checks. */
 const linesOf = ({ logged }: LinkNode, start: string): string[] =>
@@ -74,7 +74,7 @@ for (const [what, sides, expected] of [
   ],
   [
     'that presents a client certificate',
-    () => [shownBy(ours, LOOPBACK), checkedTls(ours.issue('a client', LOOPBACK, true))],
+    () => [shownBy(ours, LOOPBACK), validateTls(ours.issue('a client', LOOPBACK, true))],
     /is not for servers/,
   ],
   ['without TLS', () => [shownBy(ours, LOOPBACK), undefined], /the server did not answer with TLS/],
@@ -104,7 +104,7 @@ test.serial('SDK streams and admin watches present the client certificate', asyn
   const live = new FakeLive();
   const { server } = await startWire({ tls: shownBy(ours, LOOPBACK), live });
   t.teardown(() => server.stop());
-  const client = checkedTls(ours.issue('client'));
+  const client = validateTls(ours.issue('client'));
   let greeted = false;
   const identity = { node: 'client', incarnation: 'ffffffffffffffff' };
   const none = (): void => undefined;

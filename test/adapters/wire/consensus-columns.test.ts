@@ -3,7 +3,7 @@ import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeLinkRequest, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
-import type { AcceptMessage, PeerReply, Promised } from '../../../src/core/register/peer-message.js';
+import type { AcceptMessage, PeerReply, PromiseReply } from '../../../src/core/register/peer-message.js';
 import { State } from '../../../src/core/register/state.js';
 import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import { stateWith } from '../../core/register/operations.js';
@@ -15,7 +15,7 @@ const stateOf = (value: Uint8Array): State => stateWith(State.absent(0), { value
 
 const HEAD = { id: 1, bulk: false, epochs: { policy: 1, config: 2 } };
 const BALLOT: Ballot = { time: 5, node: 'n1', incarnation: '1'.repeat(16), sub: 0 };
-const PROMISE: Promised = {
+const PROMISE: PromiseReply = {
   kind: 'promised',
   accepted: NO_BALLOT,
   state: null,

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { unpackMultiple } from 'msgpackr';
 import { decodeLinkRequest, encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
-import { decodeLinkReply, encodeReplyFrame, replyParts } from '../../../src/adapters/wire/link-replies.js';
+import { decodeLinkReply, encodeReplyFrame, splitReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import {
   decodeClientFrame,
   decodeNodeFrame,
@@ -172,7 +172,7 @@ test('replies that exceed one frame are split and keep their request indexes', (
     { kind: 'repaired', replies: [9, 4, 7].map((maxOpTime) => ({ kind: 'record', accepted, state, maxOpTime })) },
   ].map((frame) => ({ ...frame, to: 5, bulk: true, indexes: [9, 4, 7] }) as ReplyFrame);
   for (const frame of frames) {
-    const parts = replyParts(frame);
+    const parts = splitReplyFrame(frame);
     t.is(parts.length, 3, frame.kind);
     const answers = ({ indexes, replies }: Extract<ReplyFrame, { kind: 'repaired' }>): unknown[] =>
       indexes.map((index, i) => [index, replies[i]]);

@@ -10,7 +10,7 @@ import {
   encodeRequests,
 } from '../../../src/adapters/wire/pipe-frames.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
-import { ReceiptShapes } from '../../../src/core/receipt.js';
+import { ReceiptShapeCache } from '../../../src/core/receipt.js';
 import type { PageReply, ValueReply } from '../../../src/core/requests/request.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import type { PackedOwnerWrites } from '../../../src/ports/codecs.js';
@@ -223,7 +223,7 @@ test("a replica's reply is rejected if it has a key's state but no accepted ball
 
 function sampleReplies(): PipeReply[] {
   const version = { time: 5, incarnation: id.incarnation, sub: 1, index: 2 };
-  const receipt = new ReceiptShapes('PC/EL', 'n1').of(['n1'], {
+  const receipt = new ReceiptShapeCache('PC/EL', 'n1').of(['n1'], {
     operation: 'get',
     level: 'ONE',
     guarantee: 'eventual',
@@ -269,7 +269,7 @@ test('a page is rejected if it has too many keys, or an item that is not a value
 test('a reply that sets an encoding for an omitted value is rejected', (t) => {
   const [unchanged] = sampleReplies();
   const payload = Uint8Array.from(payloadOf(encodeReplies([unchanged!], 5)));
-  // 0x74 is a value reply with the flags PRESENT, UNCHANGED, BEHIND and VERSION_APART.
+  // 0x74 is a value reply with the flags VALUE_PRESENT, UNCHANGED, BEHIND_SESSION and EXPLICIT_VERSION.
   const at = payload.indexOf(0x74);
   t.true(at > 0);
   t.is(refusalBy(t, decodeNodeFrame, enveloped(payload)), undefined);

@@ -2,8 +2,8 @@ import test from 'ava';
 import { encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
-import { encodeState, ownStateReader } from '../../../src/adapters/wire/state-codec.js';
-import { LOOK_UP, makeOperation } from '../../../src/core/register/operation.js';
+import { encodeState, trustedStateDecoder } from '../../../src/adapters/wire/state-codec.js';
+import { OUTCOME_LOOKUP, makeOperation } from '../../../src/core/register/operation.js';
 import type { State } from '../../../src/core/register/state.js';
 import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import { ballotAt, retainedOf, stateOf, TIME } from '../../conformance/records.js';
@@ -46,7 +46,7 @@ test('owner writes carry their changes to the retained outcomes', (t) => {
     kind: 'ownerWrite',
     key: 'k',
     parent: ballot,
-    operation: makeOperation(ballot, 'consensus', LOOK_UP),
+    operation: makeOperation(ballot, 'consensus', OUTCOME_LOOKUP),
   } as const;
   const retaining = ['1;2,\n', '\ufeff😀', '東'.repeat(255)].map((idempotencyKey) => ({
     ...write,
@@ -61,7 +61,7 @@ test('owner writes carry their changes to the retained outcomes', (t) => {
 
 test('retained outcomes outlive the bytes that were lent to read them', (t) => {
   const bytes = encodeState(stateOf({ retained: retainedOf(2) })).slice();
-  const { retained } = ownStateReader('lent')(bytes);
+  const { retained } = trustedStateDecoder('lent')(bytes);
   bytes.fill(0);
   t.deepEqual(retained, retainedOf(2));
 });

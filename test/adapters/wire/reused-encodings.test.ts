@@ -17,7 +17,7 @@ import type { Transaction } from '../../../src/core/register/transaction.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import { incrementUnsupported, scanUnsupported } from '../../../src/core/requests/refusals.js';
 import type { Reply, SnapshotReply, ValueReply } from '../../../src/core/requests/request.js';
-import { checkFailed, snapshotReply } from '../../../src/core/transaction/transaction-replies.js';
+import { failedCheckReply, snapshotReply } from '../../../src/core/transaction/transaction-replies.js';
 import { RECEIPT } from '../../core/receipts.js';
 
 const FIXTURE = new URL('../../../../test/fixtures/reused-encodings.json', import.meta.url);
@@ -64,10 +64,10 @@ for (const [title, reply, expected] of [
     snapshotReply({ values: new Map(['b', 'a'].map((key) => [key, READ])), ...TIMING }),
     { kind: 'snapshot', ...TIMING },
   ],
-  ['a failed check', checkFailed(TRANSACTION, 0, FOUND), { failedItem: 0, counter: undefined }],
+  ['a failed check', failedCheckReply(TRANSACTION, 0, FOUND), { failedItem: 0, counter: undefined }],
   [
     'a refused increment of a transaction',
-    checkFailed(TRANSACTION, 1, FOUND, 'above-max'),
+    failedCheckReply(TRANSACTION, 1, FOUND, 'above-max'),
     { failedItem: 1, counter: 'above-max' },
   ],
   ['an unsupported scan', scanUnsupported(), { error: { reason: 'scan-unsupported' } }],

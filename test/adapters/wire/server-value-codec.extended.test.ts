@@ -7,7 +7,7 @@ import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { fromValueText } from '../../../src/console/keys/value-text.js';
 import { NESTING_MAX } from '../../../src/core/defaults.js';
 import { toJson } from '../../../src/core/values/json-value.js';
-import { valueOf } from '../../../src/edge/gateway/representation.js';
+import { decodeBody } from '../../../src/edge/gateway/body-codec.js';
 import { COLLIDING_KEYS, COSTLY_PATTERN, COSTLY_VALUES, TRAILING_BYTE } from './costly-values.js';
 
 const [sdk, server] = [new MsgpackValueCodec(), new ServerValueCodec()];
@@ -29,7 +29,7 @@ test('every server refuses costly JSON input', (t) => {
   for (const json of [{ $regexp: COSTLY_PATTERN }, { $set: toJson(COLLIDING_KEYS) }]) {
     const [text, message] = [JSON.stringify(json), /Unicode classes|hash collisions/];
     t.throws(() => storedFromJson(Buffer.from(text)), { message });
-    t.throws(() => valueOf(Buffer.from(text), 'application/json'), { message });
+    t.throws(() => decodeBody(Buffer.from(text), 'application/json'), { message });
     t.throws(() => fromValueText({ format: 'json', text }), { message });
   }
 });

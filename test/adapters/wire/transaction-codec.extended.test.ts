@@ -9,7 +9,7 @@ import {
   encodeRequests,
 } from '../../../src/adapters/wire/pipe-frames.js';
 import { decodeState, encodeState } from '../../../src/adapters/wire/state-codec.js';
-import { decodeTransactional, encodeTransactional } from '../../../src/adapters/wire/transaction-codec.js';
+import { decodeTransactionMutation, encodeTransactionMutation } from '../../../src/adapters/wire/transaction-codec.js';
 import { INITIAL_MEMBERSHIP_CONFIG, withTransactions } from '../../../src/core/members/membership-config.js';
 import { conditionFailed } from '../../../src/core/requests/refusals.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
@@ -59,7 +59,7 @@ test('a transaction of release 0.3.0 keeps its encoding and its fingerprint', (t
     { key: 'b', expect: null, write: { value: null, encoding: 'bytes', ttlMs: 0 } },
     { key: 'c', expect: null, write: VALUE },
   ]);
-  t.is(hex(encodeTransactional(transaction)), '0000000300016101000001620001000163000300000001010000000000000005');
+  t.is(hex(encodeTransactionMutation(transaction)), '0000000300016101000001620001000163000300000001010000000000000005');
   t.is(transactionFingerprint(transaction), 3_216_266_170);
 });
 
@@ -95,10 +95,10 @@ test('sums and failed items round-trip beside the results of plain increments', 
 test('a damaged transaction, lock or release is refused, unless it is the exact encoding of another', (t) => {
   fc.assert(
     fc.property(transactionals, mutations, (original, damage) => {
-      const bytes = mutationOf(encodeTransactional(original), damage);
-      const decoded = unlessRefused(() => decodeTransactional(bytes, original.expect));
+      const bytes = mutationOf(encodeTransactionMutation(original), damage);
+      const decoded = unlessRefused(() => decodeTransactionMutation(bytes, original.expect));
       if (damage.kind === 'cut') t.is(decoded, undefined);
-      else if (decoded !== undefined) t.is(hex(encodeTransactional(decoded)), hex(bytes));
+      else if (decoded !== undefined) t.is(hex(encodeTransactionMutation(decoded)), hex(bytes));
     }),
     DAMAGED_RUNS,
   );

@@ -3,7 +3,7 @@ import { readReplies, writeReplies } from '../../../src/adapters/wire/columns/re
 import { readFrame } from '../../../src/adapters/wire/frame-reader.js';
 import { FrameWriter } from '../../../src/adapters/wire/frame-writer.js';
 import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
-import { ReceiptShapes } from '../../../src/core/receipt.js';
+import { ReceiptShapeCache } from '../../../src/core/receipt.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
@@ -45,7 +45,7 @@ test('only nodes may send a validation', (t) => {
 
 test('floors stay with their replies', (t) => {
   const counts = { required: 1, answered: 1, unreachable: 0, durableCopies: 1, rounds: 1 };
-  const receipt = new ReceiptShapes('PC/EC', 'n1').of(['n1'], {
+  const receipt = new ReceiptShapeCache('PC/EC', 'n1').of(['n1'], {
     operation: 'get',
     level: 'QUORUM',
     guarantee: 'linearizable',

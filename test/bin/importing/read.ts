@@ -1,10 +1,15 @@
 /** Runs the importer on bytes in memory. */
 import { Readable } from 'node:stream';
 import { openSource } from '../../../src/bin/importing/formats.js';
-import { Importer, type Imported, type ImporterOptions, type Store } from '../../../src/bin/importing/importer.js';
+import {
+  Importer,
+  type ImportCounts,
+  type ImporterOptions,
+  type PairWriter,
+} from '../../../src/bin/importing/importer.js';
 import { Warnings } from '../../../src/bin/importing/records.js';
 
-interface Read extends Imported {
+interface Read extends ImportCounts {
   readonly pairs: [string, unknown][];
   readonly ttls: (number | undefined)[];
   readonly warnings: string;
@@ -18,7 +23,7 @@ export async function read(
   const options = { concurrency: 4, ...settings };
   const [pairs, ttls, printed]: [Read['pairs'], Read['ttls'], string[]] = [[], [], []];
   const warnings = new Warnings((message) => void printed.push(message));
-  const store: Store = async ({ key, value }, ttlMs) => {
+  const store: PairWriter = async ({ key, value }, ttlMs) => {
     pairs.push([key, value]);
     ttls.push(ttlMs);
   };

@@ -3,18 +3,18 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, 
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { readBackup } from '../../../src/adapters/backup/backup-files.js';
-import { filesIn } from '../../../src/adapters/backup/backup-folder.js';
+import { readBackupFiles } from '../../../src/adapters/backup/backup-folder.js';
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
-import { salvageFolders, type ListedKey, type Salvaged } from '../../../src/bin/salvage/salvage-folders.js';
-import { listedRange, type ListedRange } from '../../../src/bin/salvage/salvage-list.js';
+import { salvageFolders, type AffectedKey, type SalvageResult } from '../../../src/bin/salvage/salvage-folders.js';
+import { toReportedRange, type ReportedKeyRange } from '../../../src/bin/salvage/loss-report.js';
 import { hashText } from '../../../src/core/util/hash.js';
 import type { Mutation } from '../../../src/core/register/operation.js';
 import { applyOwnerWrite } from '../../../src/core/register/owner-path.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { leafIndexName } from '../../../src/core/repair/merkle-tree.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
-import { replayOf } from '../../../src/node/replica/owner-path.js';
+import { createFrameReplay } from '../../../src/node/replica/owner-path.js';
 import { membersEntry, walIdEntry } from '../../../src/node/replica/persistent-metadata.js';
 import type { MetadataChange, StoreBatch } from '../../../src/ports/store.js';
 import { openedNodeStore } from '../../adapters/disk/opened-node-store.js';
@@ -48,7 +48,7 @@ export async function writeBatches(folder: string, batches: Iterable<StoreBatch>
     segmentBytes,
     tuning,
     recordHeaders: () => true,
-    frames: replayOf(replicationCodec),
+    frames: createFrameReplay(replicationCodec),
   });
   for (const batch of batches)
     await new Promise((resolve, reject) => store.write(batch, (error) => (error ? reject(error) : resolve(null))));
@@ -146,10 +146,10 @@ export function flipBit(file: string, at: number, bit = 0): void {
   writeFileSync(file, bytes.fill(bytes[at]! ^ (1 << bit), at, at + 1));
 }
 
-export interface Result extends Salvaged {
+export interface Result extends SalvageResult {
   readonly records: ReadonlyMap<string, ReplicaRecord>;
-  readonly listed: ReadonlyMap<string, ListedKey['kind']>;
-  readonly ranges: readonly ListedRange[];
+  readonly listed: ReadonlyMap<string, AffectedKey['kind']>;
+  readonly ranges: readonly ReportedKeyRange[];
 }
 
 /** Each folder has the name of its node. */
@@ -158,7 +158,7 @@ export async function salvage(...folders: readonly string[]): Promise<Result> {
   try {
     const to = join(scratch, 'backup');
     mkdirSync(to);
-    const listed = new Map<string, ListedKey['kind']>();
+    const listed = new Map<string, AffectedKey['kind']>();
     const salvaged = await salvageFolders({
       sources: folders.map((folder) => ({ folder, node: basename(folder) })),
       cluster: 'c',
@@ -167,7 +167,7 @@ export async function salvage(...folders: readonly string[]): Promise<Result> {
       onListed: ({ key, kind }) => listed.set(key, kind),
       progress: () => ({ update: () => undefined, stop: () => undefined }),
     });
-    return { ...salvaged, listed, ranges: salvaged.spans.map(listedRange), records: await recordsInBackup(to) };
+    return { ...salvaged, listed, ranges: salvaged.spans.map(toReportedRange), records: await recordsInBackup(to) };
   } finally {
     rmSync(scratch, { recursive: true });
   }
@@ -175,7 +175,7 @@ export async function salvage(...folders: readonly string[]): Promise<Result> {
 
 export async function recordsInBackup(folder: string): Promise<Map<string, ReplicaRecord>> {
   const records = new Map<string, ReplicaRecord>();
-  const { problems } = await readBackup(filesIn(folder), async (entries) => {
+  const { problems } = await readBackup(readBackupFiles(folder), async (entries) => {
     for (const { key, record } of entries) records.set(key, decodeRecord(record));
   });
   if (problems.length > 0) throw new Error(problems.join());

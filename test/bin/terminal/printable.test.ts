@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { printable, styled } from '../../../src/bin/terminal/printable.js';
-import { shownKey, truncateLine } from '../../../src/bin/terminal/terminal-text.js';
+import { displayKey, truncateLine } from '../../../src/bin/terminal/terminal-text.js';
 import { textTable } from '../../../src/bin/terminal/text-table.js';
 import { readSources } from '../../architecture/sources.js';
 import { fc } from '../../property-testing.js';
@@ -27,7 +27,7 @@ test('printed JSON and quoted keys parse to the original text', (t) => {
   fc.assert(
     fc.property(texts, (text) => {
       t.deepEqual(JSON.parse(printable(JSON.stringify({ [text]: text }, null, 2))), { [text]: text });
-      const shown = shownKey(text);
+      const shown = displayKey(text);
       t.is(shown.startsWith('"') ? JSON.parse(shown) : shown, text);
       t.false([...CONTROLS, '\n', '\t'].some((control) => shown.includes(control)));
     }),

@@ -3,7 +3,7 @@ import { topView } from '../../../src/bin/terminal/top-view.js';
 import { trafficTable } from '../../../src/console/figures/level-table.js';
 import { sidesOf } from '../../../src/console/partition-sides.js';
 import { TrafficStats } from '../../../src/console/traffic-stats.js';
-import { clusterLive } from '../../../src/core/live/cluster-stats.js';
+import { buildClusterStats } from '../../../src/core/live/cluster-stats.js';
 import { sampledTimes, sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
 const plain = (text: string): string => text;
@@ -15,7 +15,7 @@ function shown(...samples: readonly Parameters<typeof sampleOf>[1][]): string {
     node: `n${index + 1}`,
     sample: fields === undefined ? undefined : sampleOf(1, { node: `n${index + 1}`, ...fields }),
   }));
-  const live = clusterLive(watched);
+  const live = buildClusterStats(watched);
   const traffic = new TrafficStats();
   for (const { sample } of watched) if (sample !== undefined) traffic.add(sample);
   traffic.closeSecond(0, sidesOf(live));

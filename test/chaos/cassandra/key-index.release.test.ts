@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import driver from 'cassandra-driver';
 import { loadKeys, numberedKey } from '../../../chaos/cassandra/bulk-load.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
-import { openCql, type CqlAnswer } from '../../../src/adapters/cassandra/cql.js';
+import { openCql, type CqlResult } from '../../../src/adapters/cassandra/cql.js';
 import { LEASE_MS } from '../../../src/adapters/cassandra/index-directory.js';
 import { initKeyspace } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { groupsOf } from '../../../src/adapters/cassandra/maintenance-session.js';
 import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
-import { COMPARE_AND_SET, reads } from '../../../src/adapters/cassandra/schema.js';
+import { COMPARE_AND_SET, valuePreservingStatement } from '../../../src/adapters/cassandra/schema.js';
 import type { Client } from '../../../src/index.js';
 import { RunningCli, workFolder } from '../../integration/cli/run-cli.js';
 import { until } from '../../until.js';
@@ -18,11 +18,11 @@ import { withCassandra } from './with-cassandra.js';
 const SHORT_LEASE_MS = 400;
 
 /** Runs CQL statements, and returns the rows of the last one. */
-async function execute(url: string, ...texts: readonly string[]): Promise<CqlAnswer['rows']> {
+async function execute(url: string, ...texts: readonly string[]): Promise<CqlResult['rows']> {
   const cql = await openCql(await parseCassandraUrl(url), false);
   try {
-    let rows: CqlAnswer['rows'] = [];
-    for (const text of texts) ({ rows } = await cql.run(reads(text), [], 'ALL', 30_000));
+    let rows: CqlResult['rows'] = [];
+    for (const text of texts) ({ rows } = await cql.run(valuePreservingStatement(text), [], 'ALL', 30_000));
     return rows;
   } finally {
     await cql.close();

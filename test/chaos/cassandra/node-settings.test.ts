@@ -1,11 +1,11 @@
 import test from 'ava';
-import { settingsOf } from '../../../chaos/cassandra/node-settings.js';
+import { configFilesOf } from '../../../chaos/cassandra/node-settings.js';
 
 test('Cassandra nodes get evenly spaced tokens and separate listen and broadcast addresses, and are all seeds', (t) => {
   const nodes = [1, 2, 3].map((at) => ({ id: `n${at}`, host: `127.0.0.${at}`, broadcastAddress: `127.0.1.${at}` }));
   const plan = { name: 'c', folder: '/data', nodes, port: 9042, storagePort: 7000 };
   const settings = nodes.map(
-    (node) => JSON.parse(settingsOf(plan, node).get('cassandra.yaml')!) as Readonly<Record<string, unknown>>,
+    (node) => JSON.parse(configFilesOf(plan, node).get('cassandra.yaml')!) as Readonly<Record<string, unknown>>,
   );
   t.deepEqual(
     settings.map((one) => one['initial_token']),

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { flippedBitsOf } from '../../../chaos/faults/bit-flips.js';
+import { countFlippedBits } from '../../../chaos/faults/bit-flips.js';
 import type { ChaosTarget } from '../../../chaos/faults/fault.js';
 import { newestEntries } from '../../../chaos/faults/value-file-bits.js';
 import { flipBits, type FlipBitsOptions } from '../../../chaos/index.js';
@@ -74,7 +74,7 @@ test('the fault changes exactly the bits that it reports, and each damages the n
   await fault.inject();
   t.is(await fault.probe(), undefined);
   t.is(fault.effect?.(), '8 bits flipped on n1');
-  t.is(await flippedBitsOf(target.targets[0]!), 8);
+  t.is(await countFlippedBits(target.targets[0]!), 8);
   for (const { offset, bit } of fault.flipped) expected[offset]! ^= 1 << bit;
   t.true(expected.equals(readFileSync(file)));
   t.deepEqual(await damagedKeys(folders[0]!), fault.flipped.map(({ key }) => key).sort());

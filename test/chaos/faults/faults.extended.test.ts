@@ -13,7 +13,7 @@ import {
   type ChaosCluster,
   type Fault,
 } from '../../../chaos/index.js';
-import { probeLink } from '../../../chaos/faults/path-probe.js';
+import { probeLink } from '../../../chaos/faults/connectivity-probe.js';
 import { loseDisk } from '../../../chaos/faults/disk-losses.js';
 import { confirmed } from '../../../chaos/faults/fault.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';

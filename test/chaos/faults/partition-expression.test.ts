@@ -1,10 +1,10 @@
 import test from 'ava';
 import { parsePartition } from '../../../chaos/faults/partition-expression.js';
-import { Parties } from '../../../chaos/parties.js';
+import { LinkEndpoints } from '../../../chaos/link-endpoints.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 
-const three = new Parties(['n1', 'n2', 'n3'].map((id) => ({ id })));
-const five = new Parties(['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => ({ id })));
+const three = new LinkEndpoints(['n1', 'n2', 'n3'].map((id) => ({ id })));
+const five = new LinkEndpoints(['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => ({ id })));
 
 function cuts(expression: string, parties = three): string {
   return parsePartition(expression, parties)
@@ -42,7 +42,7 @@ test('in a ring partition, every node reaches only its two neighbours', (t) => {
 });
 
 test('a node named "ring" is parsed as a node, not as a keyword', (t) => {
-  t.is(cuts('ring | n1', new Parties(['ring', 'n1'].map((id) => ({ id })))), 'n1>ring ring>n1');
+  t.is(cuts('ring | n1', new LinkEndpoints(['ring', 'n1'].map((id) => ({ id })))), 'n1>ring ring>n1');
 });
 
 for (const [expression, expected] of [
@@ -72,10 +72,12 @@ for (const [expression, expected] of [
 }
 
 test('a bridge partition needs at least three nodes', (t) => {
-  t.throws(() => cuts('bridge n1', new Parties(['n1', 'n2'].map((id) => ({ id })))), { message: /at least 3 nodes/ });
+  t.throws(() => cuts('bridge n1', new LinkEndpoints(['n1', 'n2'].map((id) => ({ id })))), {
+    message: /at least 3 nodes/,
+  });
 });
 
-const zoned = new Parties(
+const zoned = new LinkEndpoints(
   ['eu', 'us', 'ap', 'eu'].map((zone, index) => ({ id: `n${index + 1}`, zone })),
   [{ name: 'app1', zone: 'eu' }, { name: 'app2' }],
 );

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { probeLink } from '../../../chaos/faults/path-probe.js';
+import { probeLink } from '../../../chaos/faults/connectivity-probe.js';
 import * as chaos from '../../../chaos/index.js';
 import { ClusterProxies } from '../../../chaos/toxiproxy/cluster-proxies.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { check } from '../../../chaos/check.js';
 import type { HistoryEvent, HistoryKind } from '../../../chaos/history.js';
-import { phasesOf } from '../../../chaos/pacelc/cells.js';
+import { phasesOf } from '../../../chaos/pacelc/matrix-dimensions.js';
 import { chartOf } from '../../../chaos/pacelc/chart.js';
 import { evaluateCell, type Cell } from '../../../chaos/pacelc/evaluate-cell.js';
-import { claimText, heldText, rowOf } from '../../../chaos/pacelc/tables.js';
+import { claimText, verdictText, rowOf } from '../../../chaos/pacelc/tables.js';
 import { LEVELS } from '../../../src/core/level.js';
 import { POLICIES } from '../../../src/core/policy.js';
 import type { Guarantee } from '../../../src/core/receipt.js';
@@ -156,7 +156,7 @@ test('a PACELC result reports stale reads, the claimed guarantee and whether the
   t.deepEqual([fresh?.staleShare, fresh?.looksLinearizable], [0, true]);
   t.deepEqual([stale?.staleShare, stale?.staleMaxMs, stale?.looksLinearizable], [1, 20, false]);
   t.is(claimText(stale!), 'eventual');
-  t.is(heldText(stale!), 'yes; was not linearizable');
+  t.is(verdictText(stale!), 'yes; was not linearizable');
   t.deepEqual(rowOf(stale!).slice(0, 3), ['PA/EL', 'ONE', 'healthy']);
   t.is(rowOf({ ...stale!, engine: 'cassandra' })[0], 'PA/EL on Cassandra');
 });
@@ -170,7 +170,7 @@ test('the PACELC table shows NO in the "held" column if a guarantee was violated
     last('b'),
   );
   t.is(cell?.verdict, 'invalid');
-  t.is(heldText(cell!), 'NO');
+  t.is(verdictText(cell!), 'NO');
 });
 
 test('the PACELC table shows "nothing to check" rather than a pass if no call succeeded', (t) => {
@@ -178,10 +178,10 @@ test('the PACELC table shows "nothing to check" rather than a pass if no call su
   t.deepEqual([cell?.p50Ms, cell?.staleShare, cell?.looksLinearizable], [null, null, null]);
   t.is(claimText(cell!), 'refused');
   t.is(cell?.verdict, 'undecided');
-  t.is(heldText(cell!), 'nothing to check');
+  t.is(verdictText(cell!), 'nothing to check');
   // The verdict covers both sides of a partition, so it can be decided by the other side's calls.
-  t.is(heldText({ ...cell!, verdict: 'valid' }), 'nothing to check');
-  t.is(heldText({ ...cell!, verdict: 'invalid' }), 'NO');
+  t.is(verdictText({ ...cell!, verdict: 'valid' }), 'nothing to check');
+  t.is(verdictText({ ...cell!, verdict: 'invalid' }), 'NO');
 });
 
 test('the "held" column does not say yes if linearizable reads missed writes of the other side', (t) => {
@@ -195,10 +195,10 @@ test('the "held" column does not say yes if linearizable reads missed writes of 
     last('a'),
   );
   t.is(majority?.verdict, 'valid');
-  t.is(heldText(majority!), 'this side only');
+  t.is(verdictText(majority!), 'this side only');
   t.true(rowOf(majority!).includes('100 %, 50 % warned'));
-  t.is(heldText({ ...majority!, staleShare: 0 }), 'yes');
-  t.is(heldText(minority!), 'yes; was not linearizable');
+  t.is(verdictText({ ...majority!, staleShare: 0 }), 'yes');
+  t.is(verdictText(minority!), 'yes; was not linearizable');
 });
 
 test('the PACELC chart draws bars in proportion, and distinguishes refused reads from fresh ones', (t) => {

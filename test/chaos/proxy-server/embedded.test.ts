@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { upstreamAddress } from '../../../chaos/proxy-server/addresses.js';
 import { startProxyServer } from '../../../chaos/proxy-server/server.js';
-import { cuts } from '../../../chaos/proxy-server/toxics.js';
+import { splitIntoPieces } from '../../../chaos/proxy-server/toxics.js';
 import { ask } from './server-under-test.js';
 import { TcpClient } from './tcp-client.js';
 
@@ -61,7 +61,7 @@ test('the slicer splits all data, in order, into pieces of about the configured 
     [100, 0, 99],
     [5, 50, 200],
   ] as const) {
-    const pieces = cuts(0, length, { average_size: average, size_variation: variation }, 0);
+    const pieces = splitIntoPieces(0, length, { average_size: average, size_variation: variation }, 0);
     t.is(pieces[0]!.from, 0);
     t.is(pieces.at(-1)!.to, length);
     pieces.forEach(({ from, to }, i) => {
@@ -70,5 +70,5 @@ test('the slicer splits all data, in order, into pieces of about the configured 
       t.true(to - from <= Math.max(1, average + variation));
     });
   }
-  t.deepEqual(cuts(0, 0, { average_size: 1, size_variation: 0 }, 0), [{ from: 0, to: 0 }]);
+  t.deepEqual(splitIntoPieces(0, 0, { average_size: 1, size_variation: 0 }, 0), [{ from: 0, to: 0 }]);
 });

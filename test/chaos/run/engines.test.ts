@@ -1,13 +1,15 @@
 import test from 'ava';
-import { policiesOn, assertScenarioSupported } from '../../../chaos/run/engines.js';
+import { supportedPolicies, assertScenarioSupported } from '../../../chaos/run/engines.js';
 import { runScenario } from '../../../chaos/run/run-scenario.js';
 import { shippedScenarios } from '../../../chaos/scenario/load.js';
 import { POLICIES } from '../../../src/core/policy.js';
 
 test('policiesOn selects only the policies that the engine supports', (t) => {
-  t.deepEqual(policiesOn(undefined), POLICIES);
-  t.deepEqual(policiesOn('cassandra'), ['PC/EC', 'PA/EL']);
-  t.throws(() => policiesOn('cassandra', ['PC/EL']), { message: /does not support PC\/EL\. Use PA\/EL or PC\/EC/ });
+  t.deepEqual(supportedPolicies(undefined), POLICIES);
+  t.deepEqual(supportedPolicies('cassandra'), ['PC/EC', 'PA/EL']);
+  t.throws(() => supportedPolicies('cassandra', ['PC/EL']), {
+    message: /does not support PC\/EL\. Use PA\/EL or PC\/EC/,
+  });
 });
 
 test('scenarios that Cassandra does not support are rejected, naming the unsupported action', async (t) => {

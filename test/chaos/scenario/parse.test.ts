@@ -1,6 +1,6 @@
 import test from 'ava';
 import { parseScenario } from '../../../chaos/scenario/parse.js';
-import { stretched } from '../../../chaos/scenario/scenario.js';
+import { scaleToDuration } from '../../../chaos/scenario/scenario.js';
 import { findScenario, shippedScenarios } from '../../../chaos/scenario/load.js';
 import { POLICIES } from '../../../src/core/policy.js';
 
@@ -76,7 +76,7 @@ test('a scenario line with "every" expands into one step per repetition', (t) =>
 });
 
 test('changing the duration of a run scales all step times', (t) => {
-  const { seconds, steps } = stretched(parse(`${HEAD}at 30s for 10s kill n1`), 20);
+  const { seconds, steps } = scaleToDuration(parse(`${HEAD}at 30s for 10s kill n1`), 20);
   t.deepEqual([seconds, steps[0]?.atMs, steps[0]?.forMs], [20, 10_000, 3_333]);
 });
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { snapshot } from '../../../src/client/calls/copy-arguments.js';
+import { deepCopy } from '../../../src/client/calls/copy-arguments.js';
 import type { Client } from '../../../src/client/client.js';
 import type { StandardSchema } from '../../../src/client/collections/standard-schema.js';
 import type { Level } from '../../../src/core/level.js';
@@ -98,7 +98,7 @@ test('snapshot() deep-copies everything except class instances, preserving types
   const parts = [new Map([[1, {}]]), new Set([1]), new Date(1), Float64Array.of(1.5), Buffer.of(1), new ArrayBuffer(1)];
   const value = { parts, signal: new AbortController().signal, self: {} };
   value.self = value;
-  const copy = snapshot(value);
+  const copy = deepCopy(value);
   t.deepEqual(copy.parts, parts);
   t.true(copy.parts.every((part, index) => part !== parts[index]));
   t.is(copy.self, copy);

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import test from 'ava';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../../src/ports/pipe.js';
-import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { Client } from '../../../src/client/client.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
@@ -62,7 +62,7 @@ class Forgetful implements PipeTransport {
 async function forgetful(): Promise<{ client: Client; clock: FakeClock; nodes: Forgetful }> {
   const clock = new FakeClock();
   const nodes = new Forgetful(clock);
-  const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
+  const values = { codec: new MsgpackValueCodec(), seal: hmacCursorSigner };
   const deps = { transport: nodes, changes: NO_CHANGES, clock, random: HALF, ...values };
   const opening = Client.open(settingsOf({ breaker: false }, [{ address: 'n1:7401' }]), deps);
   await clock.turn();

@@ -1,12 +1,12 @@
 import test from 'ava';
-import { isLookUp } from '../../../src/core/register/operation.js';
+import { isOutcomeLookup } from '../../../src/core/register/operation.js';
 import type { MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
 import { connected, fails, type Connected } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { errorReply, mutated } from '../fake-cluster.js';
 
 const isLook = (request: Request): request is MutateRequest =>
-  request.kind === 'mutate' && isLookUp(request.operation.mutation);
+  request.kind === 'mutate' && isOutcomeLookup(request.operation.mutation);
 
 /** Sends a put that is never answered and returns its error. */
 async function lostPut(here: Connected, options: object = {}): Promise<{ operation: string; request: MutateRequest }> {

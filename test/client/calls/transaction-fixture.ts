@@ -1,8 +1,8 @@
 /** A client on scripted nodes that support transactions. */
-import { systemStacks } from '../../../src/adapters/system/system-stacks.js';
+import { systemStacks } from '../../../src/adapters/system/async-stack-marker.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
-import { checkFailed } from '../../../src/core/transaction/transaction-replies.js';
+import { failedCheckReply } from '../../../src/core/transaction/transaction-replies.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ClientOptions } from '../../../src/index.js';
 import { createFixture, goodReply, opening, settled, type Connected } from '../client-fixture.js';
@@ -19,7 +19,7 @@ export async function connected(
   return { ...here, warnings, client: await settled(here, opening(here, undefined, options)) };
 }
 
-export const CONFLICT = checkFailed(transactionOf('try', [{ key: 'a', expect: 'absent', write: null }]), 0, {
+export const CONFLICT = failedCheckReply(transactionOf('try', [{ key: 'a', expect: 'absent', write: null }]), 0, {
   ...valueReply(null),
   existed: true,
 });

@@ -1,6 +1,6 @@
 /** Functions of `client.transaction` that leave work unfinished, or write through the client. */
 import test from 'ava';
-import { INSPECTIONS_PER_SECOND } from '../../../src/client/transaction/direct-writes.js';
+import { STACK_CHECKS_PER_SECOND } from '../../../src/client/transaction/direct-write-detector.js';
 import { invalidArgument } from '../../../src/core/errors.js';
 import type { Client, StandardSchema, Transaction } from '../../../src/index.js';
 import { NO_STACKS } from '../../../src/ports/call-stacks.js';
@@ -120,12 +120,12 @@ test('stacks are inspected only while a function runs, and at a limited rate', a
   let inspections = 0;
   const here = await connected({}, { ...NO_STACKS, isMarked: () => ++inspections < 0 });
   const burst = (): Promise<unknown> =>
-    settled(here, here.client.deleteMany(Array.from({ length: 2 * INSPECTIONS_PER_SECOND }, (_, n) => `${n}`)));
+    settled(here, here.client.deleteMany(Array.from({ length: 2 * STACK_CHECKS_PER_SECOND }, (_, n) => `${n}`)));
   const slow = here.client.transaction(() => sleep(here, 3_000));
   await burst();
   await here.clock.pass(1_000);
   await burst();
   await settled(here, slow, 500);
   await burst();
-  t.is(inspections, 2 * INSPECTIONS_PER_SECOND);
+  t.is(inspections, 2 * STACK_CHECKS_PER_SECOND);
 });

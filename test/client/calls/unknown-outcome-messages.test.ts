@@ -1,6 +1,6 @@
 import test from 'ava';
 import * as failures from '../../../src/client/failures.js';
-import { closedFailure, FulcrumError, type ErrorDetails } from '../../../src/core/errors.js';
+import { storeClosedError, FulcrumError, type ErrorDetails } from '../../../src/core/errors.js';
 import * as refusals from '../../../src/core/requests/refusals.js';
 import type { ErrorReply } from '../../../src/core/requests/request.js';
 import { connected, fails, settled } from '../client-fixture.js';
@@ -13,19 +13,19 @@ const REFUSALS: readonly (readonly [cause: string, error: ErrorDetails])[] = [
   ['no time left', refusals.timeout('the request arrived with no time left and nothing was done').error],
   ['older than', refusals.tooOld(1).error],
   ['could not be registered', refusals.idempotencyKeyNotRegistered('id', undefined).error],
-  ['before the deadline)', refusals.idempotencyKeyNotRegistered('id', refusals.late(false).error).error],
-  ['is stopping', closedFailure()],
+  ['before the deadline)', refusals.idempotencyKeyNotRegistered('id', refusals.deadlineMissed(false).error).error],
+  ['is stopping', storeClosedError()],
   ['circuit breakers', failures.circuitOpen(CALL, { broken: ['n1'], required: 2, received: 1, retryAfterMs: 5 })],
-  ['ran out of time', failures.outOfTime(CALL)],
+  ['ran out of time', failures.queueTimeoutError(CALL)],
   ['reset', failures.connectionLost(CALL, 'n1', false, new Error('It was reset. Nothing was sent on it.'))],
 ];
 
 for (const [cause, error] of REFUSALS) {
   test(`an OUTCOME_UNKNOWN message quotes the cause "${cause}" without saying that nothing was done`, (t) => {
-    const ofClient = failures.outcomeOf(CALL, new FulcrumError(error));
+    const ofClient = failures.finalCallError(CALL, new FulcrumError(error));
     t.true(ofClient.message.includes(cause), ofClient.message);
     t.notRegex(ofClient.message, NO_EFFECT);
-    t.notRegex((refusals.afterMove({ kind: 'error', error }) as ErrorReply).error.message, NO_EFFECT);
+    t.notRegex((refusals.unknownAfterRebalance({ kind: 'error', error }) as ErrorReply).error.message, NO_EFFECT);
   });
 }
 
@@ -40,6 +40,6 @@ test('a misleading "nothing was done" is removed from an older node’s OUTCOME_
 
 test('a key that contains the text "Nothing was done" is quoted unchanged in error messages', (t) => {
   const call = { ...CALL, title: `put of ${JSON.stringify('"Nothing was done')}` };
-  const failure = failures.unanswered(call, 'n1', 5);
-  t.true(failures.outcomeOf(call, failure).message.includes(failure.message));
+  const failure = failures.attemptTimeoutError(call, 'n1', 5);
+  t.true(failures.finalCallError(call, failure).message.includes(failure.message));
 });

@@ -1,7 +1,7 @@
 /** Tests that calls from concurrent request loops are sent in large batches without delaying other calls. */
 import test from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import { LINGER_FROM_CALLS, LINGER_MS, READ_BACK_MS } from '../../../src/core/defaults.js';
+import { LINGER_FROM_CALLS, LINGER_MS, READ_FROM_PRIMARY_MS } from '../../../src/core/defaults.js';
 import { answersAfter, askedOf, connected, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
 
 const AT_N1 = keyOf(['n1', 'n2', 'n3']);
@@ -106,7 +106,7 @@ test('back-to-back reads at ONE are batched to one node, except for a key that t
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
   await settled(here, here.client.put(AT_N2, 1, { level: 'ONE' }), 1);
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 16, n2: 16 });
-  await here.clock.pass(READ_BACK_MS);
+  await here.clock.pass(READ_FROM_PRIMARY_MS);
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
 });
 

@@ -1,7 +1,7 @@
 /** Tests routing around a node that the client can reach but that is partitioned from the other nodes. */
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
-import { CUT_OFF_RETRY_MS } from '../../../src/core/defaults.js';
+import { ISOLATED_NODE_RETRY_MS } from '../../../src/core/defaults.js';
 import { stopping } from '../../../src/core/requests/refusals.js';
 import { askedOf, connected, fails, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
@@ -45,11 +45,11 @@ test('a node without a quorum is avoided, probed periodically, and used again wh
   cutOff(here, 'n1');
   await puts(here, 100);
   t.deepEqual(askedOf(here), { n1: 1, n2: 100 });
-  await here.clock.pass(CUT_OFF_RETRY_MS);
+  await here.clock.pass(ISOLATED_NODE_RETRY_MS);
   await puts(here, 100);
   t.deepEqual(askedOf(here), { n1: 2, n2: 200 });
   cutOff(here);
-  await here.clock.pass(CUT_OFF_RETRY_MS);
+  await here.clock.pass(ISOLATED_NODE_RETRY_MS);
   await puts(here, 100);
   t.deepEqual(askedOf(here), { n1: 102, n2: 200 });
   await here.clock.turn();

@@ -1,7 +1,7 @@
 /** A fake cluster that stores keys and serves the scan, list and get requests of scans. */
 import type { Client } from '../../../src/client/client.js';
 import type { Ballot } from '../../../src/core/register/ballot.js';
-import { compareIn } from '../../../src/core/scan/key-range.js';
+import { compareInScanOrder } from '../../../src/core/scan/key-range.js';
 import { isInRange } from '../../core/scan/in-range.js';
 import type {
   GetRequest,
@@ -57,7 +57,7 @@ export class Contents {
   #list(node: string, request: ListRequest): ListReply {
     this.lists.push({ node, request });
     const all = [...this.#held.get(node)!].filter(([key]) => isInRange(key, request));
-    const looked = all.sort(([a], [b]) => compareIn(request, a, b)).slice(0, request.limit);
+    const looked = all.sort(([a], [b]) => compareInScanOrder(request, a, b)).slice(0, request.limit);
     const deleted = looked.flatMap(([key, held]) => (held instanceof Uint8Array ? [] : [{ key, accepted: held }]));
     return {
       kind: 'keys',
@@ -71,7 +71,7 @@ export class Contents {
     this.scans.push(request);
     const stored = new Set([...this.#held.values()].flatMap((held) => [...held.keys()]));
     const all = [...stored].filter((key) => isInRange(key, request) && this.#read(key).value !== null);
-    const keys = all.sort((a, b) => compareIn(request, a, b)).slice(0, Math.min(request.limit, this.pageMax));
+    const keys = all.sort((a, b) => compareInScanOrder(request, a, b)).slice(0, Math.min(request.limit, this.pageMax));
     const items = request.returns === 'values' ? keys.map((key) => this.#read(key)) : [];
     return { kind: 'page', keys, items, through: all.length > keys.length ? keys.at(-1)! : null, missing: [] };
   }

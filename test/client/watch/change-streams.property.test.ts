@@ -9,7 +9,7 @@ import { emptyRecord } from '../../../src/core/register/register.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import type { ChangeLogPositions } from '../../../src/core/watch/gap-detection.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
-import type { ChangeListener, ChangePage, ChangeTransport, Following } from '../../../src/ports/changes.js';
+import type { ChangeListener, ChangePage, ChangeTransport, ChangeSubscription } from '../../../src/ports/changes.js';
 import { FakeClock } from '../fake-clock.js';
 import { fc } from '../../property-testing.js';
 
@@ -78,7 +78,7 @@ class World implements ChangeTransport {
     listener: ChangeListener,
   ) {
     const way = this.#onTheWay.get(address)!;
-    let following: Following | undefined;
+    let following: ChangeSubscription | undefined;
     if (this.#cut.has(address)) way.push({ page: new Error('cut off'), listener });
     else
       following = this.#logs.get(address)!.follow({

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ACKNOWLEDGED_KEPT, AcknowledgedWrites } from '../../../src/core/live/acknowledged-writes.js';
+import { ACKED_WRITES_PER_KEY, AcknowledgedWrites } from '../../../src/core/live/acknowledged-writes.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import { ballotAt } from '../register/operations.js';
 
@@ -19,11 +19,11 @@ test('recent writes to a key are recorded with their acknowledgement times', (t)
 
 test('the oldest writes to a key are evicted first', (t) => {
   const writes = new AcknowledgedWrites();
-  for (let time = 1; time <= ACKNOWLEDGED_KEPT + 3; time += 1) writes.add('k', version(time), time);
+  for (let time = 1; time <= ACKED_WRITES_PER_KEY + 3; time += 1) writes.add('k', version(time), time);
   const times = writes.of('k').map(({ at }) => at);
   t.deepEqual(
     [...times].sort((a, b) => a - b),
-    Array.from({ length: ACKNOWLEDGED_KEPT }, (_, index) => index + 4),
+    Array.from({ length: ACKED_WRITES_PER_KEY }, (_, index) => index + 4),
   );
 });
 

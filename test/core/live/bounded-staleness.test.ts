@@ -1,8 +1,8 @@
 import test from 'ava';
 import {
   BoundedStaleness,
-  delayOf,
-  staleBelowMs,
+  splitIntoOneWayDelays,
+  staleWindowMs,
   StalenessCalibration,
   type Delay,
 } from '../../../src/core/live/bounded-staleness.js';
@@ -124,22 +124,22 @@ test('a cached staleness model is rebuilt periodically from new measurements', (
 });
 
 test("a read's own network delay shortens the stale period", (t) => {
-  t.is(staleBelowMs({ required: 1, writes: there(10, 0, 10), reads: there(4, 0, 0) }, 1), 6);
+  t.is(staleWindowMs({ required: 1, writes: there(10, 0, 10), reads: there(4, 0, 0) }, 1), 6);
 });
 
 test('a replica that misses a write stays stale, and a failed read does not count as stale', (t) => {
   const lost = { required: 1, writes: there(Infinity, 0, Infinity) };
   t.is(new BoundedStaleness([{ ...lost, reads: prompt }]).chance('ONE', 1e9), 1);
-  t.is(staleBelowMs({ ...lost, reads: there(0, Infinity, Infinity) }, 2), 0);
+  t.is(staleWindowMs({ ...lost, reads: there(0, Infinity, Infinity) }, 2), 0);
 });
 
 test('a write that was never acknowledged makes nothing stale', (t) => {
-  t.is(staleBelowMs({ required: 2, writes: there(Infinity, 0, Infinity), reads: prompt }, 1), 0);
+  t.is(staleWindowMs({ required: 2, writes: there(Infinity, 0, Infinity), reads: prompt }, 1), 0);
 });
 
 test('delayOf assigns half a round trip to the request and the rest to the reply', (t) => {
-  t.deepEqual(delayOf(10, 4), { there: 2, back: 8 });
-  t.deepEqual(delayOf(1, 4), { there: 0.5, back: 0.5 });
+  t.deepEqual(splitIntoOneWayDelays(10, 4), { there: 2, back: 8 });
+  t.deepEqual(splitIntoOneWayDelays(1, 4), { there: 0.5, back: 0.5 });
 });
 
 test('an accurate prediction has zero calibration error', (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { clusterLive } from '../../../src/core/live/cluster-stats.js';
+import { buildClusterStats } from '../../../src/core/live/cluster-stats.js';
 import { LatencyCounts } from '../../../src/core/live/latency-counts.js';
 import type { LiveSample } from '../../../src/core/live/live-sample.js';
 import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
@@ -32,13 +32,13 @@ test('counts and percentiles are merged across nodes', (t) => {
     secondOf('n1', [1, 1, 1], { TIMEOUT: 1 }),
     secondOf('n2', [1, 1, 200], { TIMEOUT: 2, UNAVAILABLE: 1 }),
   ];
-  const { reads } = clusterLive(watched(...samples)).levels[0]!;
+  const { reads } = buildClusterStats(watched(...samples)).levels[0]!;
   t.like(reads, { count: 6, perSecond: 6, checked: 2, stale: 2, errors: { TIMEOUT: 3, UNAVAILABLE: 1 } });
   t.deepEqual(reads.latency, latencies(1, 1, 1, 1, 1, 200));
 });
 
 test('a node without a sample is reported as silent and left out of the totals', (t) => {
-  const live = clusterLive(watched(sampleOf(1), undefined));
+  const live = buildClusterStats(watched(sampleOf(1), undefined));
   t.deepEqual(
     live.nodes.map(({ node, address, state, ready }) => ({ node, address, state, ready })),
     [
@@ -46,7 +46,7 @@ test('a node without a sample is reported as silent and left out of the totals',
       { node: 'n2', address: 'host:2', state: 'silent', ready: false },
     ],
   );
-  t.deepEqual(live.levels, clusterLive(watched(sampleOf(1))).levels);
+  t.deepEqual(live.levels, buildClusterStats(watched(sampleOf(1))).levels);
 });
 
 test('cluster statistics show the newest policy, and a policy change as complete only once every node has finished', (t) => {
@@ -54,12 +54,12 @@ test('cluster statistics show the newest policy, and a policy change as complete
     sampleOf(1, {
       policy: { policy: epoch === 3 ? 'PC/EC' : 'PA/EL', epoch, settled, settlingProgress: 1, defaultLevel: 'QUORUM' },
     });
-  t.like(clusterLive(watched(at(2, true), at(3, true))).policy, { policy: 'PC/EC', epoch: 3, settled: true });
-  t.like(clusterLive(watched(at(3, true), at(3, false))).policy, { epoch: 3, settled: false });
+  t.like(buildClusterStats(watched(at(2, true), at(3, true))).policy, { policy: 'PC/EC', epoch: 3, settled: true });
+  t.like(buildClusterStats(watched(at(3, true), at(3, false))).policy, { epoch: 3, settled: false });
 });
 
 test('the per-level results of sampled requests are merged across nodes', (t) => {
-  const { counterfactual, staleness } = clusterLive(watched(sampleOf(1), sampleOf(1, { node: 'n2' })));
+  const { counterfactual, staleness } = buildClusterStats(watched(sampleOf(1), sampleOf(1, { node: 'n2' })));
   t.like(counterfactual, { share: 0.01, reads: 2, writes: 2 });
   t.like(counterfactual.levels[0]!.reads, {
     asked: 2,
@@ -79,7 +79,7 @@ test('the per-level results of sampled requests are merged across nodes', (t) =>
 test('staleness estimates are weighted by read count', (t) => {
   const estimate = (reads: number, predicted: number) =>
     sampleOf(1, {
-      counterfactual: clusterLive([]).counterfactual,
+      counterfactual: buildClusterStats([]).counterfactual,
       links: [],
       staleness: [
         { level: 'ONE', reads, predicted, measured: predicted, calibrationError: 0.1 },
@@ -87,13 +87,13 @@ test('staleness estimates are weighted by read count', (t) => {
         { level: 'ALL', reads: 0 },
       ],
     });
-  const { staleness } = clusterLive(watched(estimate(3, 0), estimate(1, 1)));
+  const { staleness } = buildClusterStats(watched(estimate(3, 0), estimate(1, 1)));
   t.like(staleness[0], { reads: 4, predicted: 0.25, measured: 0.25 });
   t.true(Math.abs(staleness[0]!.calibrationError! - 0.1) < 1e-12);
 });
 
 test('cluster statistics are empty if no node reports', (t) => {
-  const live = clusterLive(watched(undefined));
+  const live = buildClusterStats(watched(undefined));
   t.is(live.policy, undefined);
   t.is(live.levels.length, 3);
   t.is(live.levels[0]!.reads.count, 0);

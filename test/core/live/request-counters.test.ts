@@ -2,12 +2,12 @@ import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { RequestCounters } from '../../../src/core/live/request-counters.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
-import { ReceiptShapes } from '../../../src/core/receipt.js';
+import { ReceiptShapeCache } from '../../../src/core/receipt.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { timeout } from '../../../src/core/requests/refusals.js';
 import { LATENCY_BOUNDS_SECONDS } from '../../../src/core/live/node-stats.js';
 
-const shapes = new ReceiptShapes('PA/EL', 'n1');
+const shapes = new ReceiptShapeCache('PA/EL', 'n1');
 
 function served(degraded: boolean): Reply {
   const receipt = shapes.of(['n1', 'n2', 'n3'], {

@@ -1,6 +1,6 @@
 /** A replica that does not reply may hold a newer write, so a read that it missed must not count as fresh. */
 import test from 'ava';
-import { clusterLive } from '../../../src/core/live/cluster-stats.js';
+import { buildClusterStats } from '../../../src/core/live/cluster-stats.js';
 import { CounterfactualLog } from '../../../src/core/live/counterfactual-log.js';
 import { CounterfactualRead } from '../../../src/core/live/counterfactual-read.js';
 import type { LiveSample } from '../../../src/core/live/live-sample.js';
@@ -25,7 +25,7 @@ function logWithRepliesFrom(nodes: readonly string[]): CounterfactualLog {
 }
 
 function merged(...samples: readonly Partial<LiveSample>[]) {
-  return clusterLive(
+  return buildClusterStats(
     samples.map((fields) => ({ address: 'host:1', node: 'n1', sample: sampleOf(1, { links: [], ...fields }) })),
   );
 }

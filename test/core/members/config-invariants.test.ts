@@ -4,9 +4,9 @@ import { assertConfigChange, type ConfigCause } from '../../../src/core/members/
 import {
   initialConfigOf,
   withLearner,
-  withMembers,
+  withMemberChange,
   withNextStep,
-  withoutLost,
+  withLossAccepted,
   withTransactions,
   withVoter,
   withVotesRestored,
@@ -84,7 +84,7 @@ const anyTransition = fc.oneof(
     arbitrary: fc.tuple(anyChange, fc.boolean()).map(
       ([change, isUp]): Transition =>
         (from) =>
-          withMembers(from, LAYOUT, change, () => isUp),
+          withMemberChange(from, LAYOUT, change, () => isUp),
     ),
   },
   fc.constantFrom<Transition>(withTransactions, withVotesRestored),
@@ -108,7 +108,7 @@ test('no sequence of membership changes violates an invariant', (t) => {
     (isZoned, all) => {
       let before = initialConfigOf({ ...LAYOUT, zones: isZoned ? ZONES : undefined });
       for (const transition of all) {
-        assertConfigChange(ignore, 'accept-loss', before, withoutLost(before, ['n2'], voter('n1'), 7));
+        assertConfigChange(ignore, 'accept-loss', before, withLossAccepted(before, ['n2'], voter('n1'), 7));
         const after = transition(before);
         if (typeof after !== 'object' || after === before) continue;
         assertConfigChange(ignore, 'compare-and-set', before, after);

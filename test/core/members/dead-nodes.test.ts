@@ -3,8 +3,8 @@ import test from 'ava';
 import { hasMajoritiesWithout } from '../../../src/core/members/data-loss-estimate.js';
 import {
   initialConfigOf,
-  lostIn,
-  withMembers,
+  lostNodesIn,
+  withMemberChange,
   withNextStep,
   withVotesRevoked,
   type MembershipConfig,
@@ -19,7 +19,7 @@ function clusterOf(shape: string, replicas: number, hasZones = true) {
   const dead = nodes.filter((node) => zones[node] === 'x');
   const remove = (config: MembershipConfig, node: string): MembershipConfig => {
     const layout = { ...cluster, goal: null, move: null };
-    const next = withMembers(config, layout, { kind: 'remove', node }, (id) => !dead.includes(id));
+    const next = withMemberChange(config, layout, { kind: 'remove', node }, (id) => !dead.includes(id));
     if (typeof next === 'string') throw new Error(next);
     return next.layout!.move === null ? withNextStep(next)! : next;
   };
@@ -37,7 +37,7 @@ for (const [shape, replicas, hasZones] of [
   test(`${shape} with ${replicas} replicas: every key keeps a majority while the dead nodes are removed`, (t) => {
     const { initial, dead, remove } = clusterOf(shape, replicas, hasZones);
     let config = withVotesRevoked(remove(initial, dead[0]!), dead)!;
-    t.deepEqual(lostIn(config), dead);
+    t.deepEqual(lostNodesIn(config), dead);
     for (const node of dead) {
       for (let next: MembershipConfig | undefined = remove(config, node); next; next = withNextStep(next)) {
         config = next;
@@ -45,7 +45,7 @@ for (const [shape, replicas, hasZones] of [
       }
       t.false(config.layout!.nodes.includes(node));
     }
-    t.deepEqual(lostIn(config), [], 'new nodes can reuse the ids');
+    t.deepEqual(lostNodesIn(config), [], 'new nodes can reuse the ids');
   });
 }
 

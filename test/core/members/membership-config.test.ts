@@ -2,9 +2,9 @@ import test from 'ava';
 import { dataLossEvidence } from '../../../src/core/members/wal-position.js';
 import {
   INITIAL_MEMBERSHIP_CONFIG,
-  lostIn,
+  lostNodesIn,
   withLearner,
-  withoutLost,
+  withLossAccepted,
   withVoter,
 } from '../../../src/core/members/membership-config.js';
 
@@ -58,15 +58,15 @@ test('a leaving node with no keys cannot become the learner', (t) => {
 });
 
 test('a node declared lost stays lost until it has recovered, even if it was the learner', (t) => {
-  const given = withoutLost(
+  const given = withLossAccepted(
     withLearner(INITIAL_MEMBERSHIP_CONFIG, N2)!,
     ['n2', 'n3'],
     { node: 'n1', log: 'd'.repeat(16) },
     50,
   );
-  t.deepEqual([given.epoch, given.learner, lostIn(given)], [52, null, ['n2', 'n3']]);
+  t.deepEqual([given.epoch, given.learner, lostNodesIn(given)], [52, null, ['n2', 'n3']]);
   const back = withVoter(withLearner(given, N3)!, N3)!;
-  t.deepEqual(lostIn(back), ['n2']);
+  t.deepEqual(lostNodesIn(back), ['n2']);
 });
 
 test('a different WAL id or a lower position indicates data loss', (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { lossesAfter, PeerLiveness, probationMs } from '../../../src/core/peers/peer-liveness.js';
+import { nextFailureCount, PeerLiveness, probationMs } from '../../../src/core/peers/peer-liveness.js';
 import { fc } from '../../property-testing.js';
 
 const HEARTBEAT = 100;
@@ -192,6 +192,6 @@ const forgiven = [
 ];
 for (const { losses, goodMs, expected } of forgiven) {
   test(`a link failure after ${goodMs} healthy ms changes the failure count from ${losses} to ${expected}`, (t) => {
-    t.is(lossesAfter(losses, goodMs), expected);
+    t.is(nextFailureCount(losses, goodMs), expected);
   });
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../src/core/members/rebalance-plan.js';
 import { withInitialPlacement } from '../../../src/core/members/placement-steps.js';
 import { zoneStatuses } from '../../../src/core/members/zone-survival.js';
-import { groupAfter, Ring, type Membership } from '../../../src/core/placement/ring.js';
+import { groupAfterRebalance, Ring, type Membership } from '../../../src/core/placement/ring.js';
 import { Prng } from '../../sim/plan/prng.js';
 
 const KEYS = Array.from({ length: 5_000 }, (_, index) => `key/${index}`);
@@ -198,10 +198,10 @@ test('impossible zone changes are refused with the reason', (t) => {
 test('placements that use the same replica sets for different keys have different signatures', (t) => {
   const before = zoned(6);
   const after = { ...before, placement: before.placement!.map((set) => ({ ...set, ends: [set.ends[0]! - 1_000] })) };
-  t.not(new Ring(before).signature(groupAfter), new Ring(after).signature(groupAfter));
+  t.not(new Ring(before).signature(groupAfterRebalance), new Ring(after).signature(groupAfterRebalance));
   t.is(
-    new Ring({ ...before, move: { to: after, isSettling: true } }).signature(groupAfter),
-    new Ring(after).signature(groupAfter),
+    new Ring({ ...before, move: { to: after, isSettling: true } }).signature(groupAfterRebalance),
+    new Ring(after).signature(groupAfterRebalance),
   );
 });
 

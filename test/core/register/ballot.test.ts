@@ -3,8 +3,8 @@ import {
   BALLOT_SUB_MAX,
   BALLOT_TIME_MAX,
   compareBallots,
-  isNone,
-  isWellFormed,
+  isNoBallot,
+  isWellFormedBallot,
   maxBallot,
   NO_BALLOT,
   NODE_NAME_LENGTH_MAX,
@@ -69,14 +69,16 @@ test('maxBallot returns the higher of its arguments', (t) => {
 });
 
 test('NO_BALLOT is below every valid ballot', (t) => {
-  fc.assert(fc.property(anyBallot, (ballot) => compareBallots(NO_BALLOT, ballot) < 0 && !isNone(ballot)));
-  t.true(isNone(NO_BALLOT));
+  fc.assert(fc.property(anyBallot, (ballot) => compareBallots(NO_BALLOT, ballot) < 0 && !isNoBallot(ballot)));
+  t.true(isNoBallot(NO_BALLOT));
   t.is(formatBallot(NO_BALLOT), 'none');
 });
 
 test('every ballot within the limits is well formed', (t) => {
-  fc.assert(fc.property(anyBallot, isWellFormed));
-  t.true(isWellFormed({ ...base, time: BALLOT_TIME_MAX, sub: BALLOT_SUB_MAX, node: 'x'.repeat(NODE_NAME_LENGTH_MAX) }));
+  fc.assert(fc.property(anyBallot, isWellFormedBallot));
+  t.true(
+    isWellFormedBallot({ ...base, time: BALLOT_TIME_MAX, sub: BALLOT_SUB_MAX, node: 'x'.repeat(NODE_NAME_LENGTH_MAX) }),
+  );
 });
 
 const malformed: readonly (readonly [string, object])[] = [
@@ -101,7 +103,7 @@ const malformed: readonly (readonly [string, object])[] = [
 
 for (const [what, field] of malformed) {
   test(`a ballot with ${what} is malformed`, (t) => {
-    t.false(isWellFormed({ ...base, ...field }));
+    t.false(isWellFormedBallot({ ...base, ...field }));
   });
 }
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { addTo, makeIncrement } from '../../../src/core/register/counter.js';
+import { addToStoredValue, makeIncrement } from '../../../src/core/register/counter.js';
 import { applyOperations } from '../../../src/core/register/mutation.js';
 import { OpWindow } from '../../../src/core/register/op-window.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
@@ -15,7 +15,7 @@ test('an increment keeps the type of the value, as the SDK decodes it', (t) => {
   for (const [start, by] of fc.sample(fc.tuple(integers, integers), { numRuns: 500 })) {
     for (const convert of [Number, BigInt, String, (integer: number): Buffer => Buffer.from(String(integer))]) {
       const { bytes: value, encoding } = codec.encode(convert(start));
-      const result = addTo({ value, encoding }, makeIncrement(by));
+      const result = addToStoredValue({ value, encoding }, makeIncrement(by));
       const found: unknown =
         typeof result === 'string' ? result : codec.decode(result.stored.value, result.stored.encoding);
       t.deepEqual(found, Number.isSafeInteger(start + by) ? convert(start + by) : 'overflow');

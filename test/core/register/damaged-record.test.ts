@@ -6,7 +6,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { headerOf, replayOnDamaged } from '../../../src/core/register/damaged-record.js';
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import { applyOwnerWrite } from '../../../src/core/register/owner-path.js';
-import type { Promised } from '../../../src/core/register/peer-message.js';
+import type { PromiseReply } from '../../../src/core/register/peer-message.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import { ballotAt, INCARNATION, recordOf, TIME } from '../../conformance/records.js';
@@ -42,7 +42,7 @@ test('replaying writes on a damaged record gives the header of the record that t
 });
 
 /** A positive number is the time of an intact state, a negative one that of a damaged state, and 0 is no state. */
-function promiseOf(held: number): Promised {
+function promiseOf(held: number): PromiseReply {
   const record = recordOf({}, Math.abs(held));
   const { accepted, state } = held === 0 ? { accepted: NO_BALLOT, state: null } : held < 0 ? headerOf(record) : record;
   return { kind: 'promised', accepted, state, maxOpTime: 0, incarnation: INCARNATION, floor: NO_BALLOT };

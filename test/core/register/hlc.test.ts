@@ -1,7 +1,7 @@
 import test from 'ava';
 import { compareBallots, type Ballot } from '../../../src/core/register/ballot.js';
 import { BallotGenerator, HybridClock } from '../../../src/core/register/hlc.js';
-import { STEP_ABOVE } from '../../../src/core/register/register.js';
+import { BALLOT_STEP_MAX_MICROS } from '../../../src/core/register/register.js';
 import { fc } from '../../property-testing.js';
 
 const BOUND = 500;
@@ -139,7 +139,7 @@ test('a ballot only slightly exceeds the requested minimum, despite earlier futu
   const minted = seen.map((above) => mint.mint('k', 1_000, above));
   for (const [index, { time }] of minted.entries()) {
     t.true(time > seen[index]!);
-    t.true(time <= seen[index]! + STEP_ABOVE, 'replicas would reject a larger step');
+    t.true(time <= seen[index]! + BALLOT_STEP_MAX_MICROS, 'replicas would reject a larger step');
   }
   t.is(new Set(minted.map((ballot) => JSON.stringify(ballot))).size, seen.length, 'all ballots are distinct');
 });

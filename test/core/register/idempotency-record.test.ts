@@ -2,7 +2,7 @@ import test from 'ava';
 import {
   idempotencyRecordKey,
   formatIdempotencyRecord,
-  isReserved,
+  isReservedKey,
   idempotencyKeyProblem,
   parseIdempotencyRecord,
   type IdempotencyRecord,
@@ -47,9 +47,9 @@ for (const [what, text] of hostile) {
 }
 
 test('idempotency records use reserved keys, separate from client keys', (t) => {
-  t.true(isReserved(idempotencyRecordKey('order-1')));
+  t.true(isReservedKey(idempotencyRecordKey('order-1')));
   t.not(idempotencyRecordKey('order-1'), idempotencyRecordKey('order-2'));
-  t.false(isReserved('claim/order-1'));
+  t.false(isReservedKey('claim/order-1'));
 });
 
 test('an idempotency key is 1 to 255 characters of valid Unicode and fits in a storage key', (t) => {

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { LwwWrite } from '../../../src/core/register/lww-write.js';
-import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import type { ReplyOrUnreachable } from '../../../src/core/register/peer-message.js';
 import { fc } from '../../property-testing.js';
 import { ballotAt } from './operations.js';
 
@@ -18,7 +18,7 @@ const answers = {
   overloaded: { kind: 'refused', code: 'OVERLOADED' },
   alarm: { kind: 'alarm', reason: 'test' },
   unreachable: { kind: 'unreachable' },
-} as const satisfies Record<string, ReplyOrSilence>;
+} as const satisfies Record<string, ReplyOrUnreachable>;
 type Answer = keyof typeof answers;
 
 /** Delivers the replies of replicas a, b and c to the write, and returns the action that follows each. */

@@ -1,5 +1,10 @@
 import type { Ballot } from '../../../src/core/register/ballot.js';
-import { makeOperation, type Expectation, type Form, type Operation } from '../../../src/core/register/operation.js';
+import {
+  makeOperation,
+  type Expectation,
+  type ReplicationForm,
+  type Operation,
+} from '../../../src/core/register/operation.js';
 import { State, type StateFields } from '../../../src/core/register/state.js';
 import type { Version } from '../../../src/core/register/version.js';
 
@@ -18,7 +23,7 @@ export function ballotAt(time: number, node = 'n1', sub = 0): Ballot {
 }
 
 export interface PutOptions {
-  readonly form?: Form;
+  readonly form?: ReplicationForm;
   readonly expect?: Expectation | Version | null;
   readonly ttlMs?: number;
 }

@@ -1,7 +1,7 @@
 import { NO_BALLOT, type Ballot, type ProcessId } from '../../../src/core/register/ballot.js';
 import { applyOperations } from '../../../src/core/register/mutation.js';
 import type { Operation } from '../../../src/core/register/operation.js';
-import type { Promised, ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import type { PromiseReply, ReplyOrUnreachable } from '../../../src/core/register/peer-message.js';
 import { Proposer, type ProposerOptions, type Step } from '../../../src/core/register/proposer.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
@@ -11,9 +11,9 @@ export const SELF: ProcessId = { node: 'n1', incarnation: 'a'.repeat(16) };
 export const OTHER: ProcessId = { node: 'n2', incarnation: 'b'.repeat(16) };
 export const THIRD: ProcessId = { node: 'n3', incarnation: 'c'.repeat(16) };
 
-export const ACCEPTED: ReplyOrSilence = { kind: 'accepted' };
-export const UNREACHABLE: ReplyOrSilence = { kind: 'unreachable' };
-export const SKEW: ReplyOrSilence = { kind: 'skew', clock: 1 };
+export const ACCEPTED: ReplyOrUnreachable = { kind: 'accepted' };
+export const UNREACHABLE: ReplyOrUnreachable = { kind: 'unreachable' };
+export const SKEW: ReplyOrUnreachable = { kind: 'skew', clock: 1 };
 
 /** The replicas are n1, n2 and n3. n1 is the primary and the default coordinator. */
 export function newProposer(operations: readonly Operation[], options: Partial<ProposerOptions> = {}): Proposer {
@@ -49,18 +49,18 @@ export function recordOf(accepted: Ballot, state: State): ReplicaRecord {
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 
-export function promise(accepted: Ballot, state: State | null, changes: Partial<Promised> = {}): Promised {
+export function promise(accepted: Ballot, state: State | null, changes: Partial<PromiseReply> = {}): PromiseReply {
   const maxOpTime = state?.opTimeMax ?? 0;
   return { kind: 'promised', accepted, state, maxOpTime, incarnation: SELF.incarnation, floor: NO_BALLOT, ...changes };
 }
 
 /** A nack from a replica that has only promised a higher ballot. */
-export function refused(promised: Ballot): ReplyOrSilence {
+export function refused(promised: Ballot): ReplyOrUnreachable {
   return { kind: 'nack', promised, accepted: NO_BALLOT };
 }
 
 /** A nack from a replica that has accepted a higher ballot. */
-export function superseded(accepted: Ballot): ReplyOrSilence {
+export function superseded(accepted: Ballot): ReplyOrUnreachable {
   return { kind: 'nack', promised: accepted, accepted };
 }
 
@@ -70,7 +70,7 @@ export function nextStep<D extends Step['do']>(step: Step | undefined, expected:
 }
 
 /** Prepares ballot 500 with no operations, and returns the proposer's action after n2 and n3 have promised. */
-export function identityRound(second: Promised, third: Promised): Step | undefined {
+export function identityRound(second: PromiseReply, third: PromiseReply): Step | undefined {
   const proposer = newProposer([]);
   proposer.prepare(ballotAt(500));
   proposer.onReply(proposer.attempt, 'n2', second, 900);

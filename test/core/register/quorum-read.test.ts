@@ -3,13 +3,13 @@ import { compareBallots, NO_BALLOT, sameBallot, type Ballot } from '../../../src
 import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { QuorumRead, type ReadStep } from '../../../src/core/register/quorum-read.js';
 import { State } from '../../../src/core/register/state.js';
-import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
+import type { ReplyOrUnreachable } from '../../../src/core/register/peer-message.js';
 import { fc } from '../../property-testing.js';
 import { ballotAt, stateWith } from './operations.js';
 
 const replicas = ['a', 'b', 'c', 'd', 'e'];
-const SAME: ReplyOrSilence = { kind: 'same' };
-const GONE: ReplyOrSilence = { kind: 'unreachable' };
+const SAME: ReplyOrUnreachable = { kind: 'same' };
+const GONE: ReplyOrUnreachable = { kind: 'unreachable' };
 
 /** Starts a read at replica `a`, given the time of its accepted ballot (0 for none). */
 function recordAt(time: number): ReplicaRecord {
@@ -25,7 +25,7 @@ function stateAt(time: number): State {
 }
 
 const held = (time: number): Ballot => (time === 0 ? NO_BALLOT : ballotAt(time));
-const found = (time: number): ReplyOrSilence => ({
+const found = (time: number): ReplyOrUnreachable => ({
   kind: 'found',
   accepted: held(time),
   state: time === 0 ? null : stateAt(time),
@@ -107,7 +107,7 @@ test('a replica with a newer write does not count towards the read repair majori
 
 test('read repair falls back to a full consensus round if replicas have promised a higher ballot', (t) => {
   const read = repairing();
-  const refused: ReplyOrSilence = { kind: 'nack', promised: ballotAt(90), accepted: ballotAt(10) };
+  const refused: ReplyOrUnreachable = { kind: 'nack', promised: ballotAt(90), accepted: ballotAt(10) };
   t.is(read.onReply('a', refused), undefined);
   t.is(read.onReply('b', refused)?.do, 'identity');
 });
@@ -194,7 +194,7 @@ test('read repair returns only a state that a majority accepted', (t) => {
         const kind = kinds[index]!;
         if (kind === 'accepted') accepts += 1;
         const later = ballotAt(kind === 'later' ? 30 : 10);
-        const reply: ReplyOrSilence =
+        const reply: ReplyOrUnreachable =
           kind === 'accepted'
             ? { kind }
             : kind === 'gone'

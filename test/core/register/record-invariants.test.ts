@@ -7,7 +7,7 @@ import { floorViolation, recordViolation, type ChangeCause } from '../../../src/
 import { accept, emptyRecord, prepare, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { mergeForCatchUp, mergeForCopy, mergeForLearner } from '../../../src/core/register/replica-catch-up.js';
 import { State } from '../../../src/core/register/state.js';
-import { collect } from '../../../src/core/repair/tombstone-gc.js';
+import { floorAfterPurge } from '../../../src/core/repair/tombstone-gc.js';
 import { fc } from '../../property-testing.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { ballotAt, bytes, putOperation, stateWith } from './operations.js';
@@ -75,7 +75,7 @@ test('no stored record and no message makes a protocol rule violate an invariant
     check('vote', mergeForCatchUp(before, sent, floor));
     for (const merge of [mergeForCatchUp, mergeForCopy, mergeForLearner]) check('learn', merge(before, sent, floor));
     check('drop', emptyRecord(floor));
-    const purged = collect(before, before.accepted, 10);
+    const purged = floorAfterPurge(before, before.accepted, 10);
     if (purged !== undefined) check('purge', emptyRecord(maxBallot(floor, purged)), maxBallot(floor, purged));
   });
   t.notThrows(() => fc.assert(holds, { numRuns: 5_000 }));

@@ -1,6 +1,10 @@
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
-import { mergeForCatchUp, mergeForLearner, isAhead } from '../../../src/core/register/replica-catch-up.js';
+import {
+  mergeForCatchUp,
+  mergeForLearner,
+  isAheadOfAcceptedState,
+} from '../../../src/core/register/replica-catch-up.js';
 import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { ballotAt } from './operations.js';
 import { stateOf } from '../../conformance/records.js';
@@ -42,7 +46,7 @@ test("a learner adopts the voters' state and drops its own promises (rule 18d)",
 test('a promise or maxOpTime beyond the accepted state is detected', (t) => {
   const state = stateOf();
   const { opTimeMax } = state;
-  t.false(isAhead({ promised: b2, accepted: b2, state, maxOpTime: opTimeMax }));
-  t.true(isAhead({ promised: b3, accepted: b2, state, maxOpTime: opTimeMax }));
-  t.true(isAhead({ promised: b2, accepted: b2, state, maxOpTime: opTimeMax + 1 }));
+  t.false(isAheadOfAcceptedState({ promised: b2, accepted: b2, state, maxOpTime: opTimeMax }));
+  t.true(isAheadOfAcceptedState({ promised: b3, accepted: b2, state, maxOpTime: opTimeMax }));
+  t.true(isAheadOfAcceptedState({ promised: b2, accepted: b2, state, maxOpTime: opTimeMax + 1 }));
 });

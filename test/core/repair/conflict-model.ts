@@ -2,11 +2,17 @@
  * Simulates one key's replicas under random schedules, tracking true causality as the oracle for conflict detection.
  */
 import { adopt } from '../../../src/core/register/adopt-state.js';
-import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
-import { classifyOverwrite, type ConflictVerdict, type Held } from '../../../src/core/repair/conflicts.js';
+import { compareBallots, isNoBallot, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
+import { classifyOverwrite, type ConflictVerdict, type AcceptedState } from '../../../src/core/repair/conflicts.js';
 import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
-import type { Promised } from '../../../src/core/register/peer-message.js';
-import { accept, emptyRecord, highest, prepare, type ReplicaRecord } from '../../../src/core/register/register.js';
+import type { PromiseReply } from '../../../src/core/register/peer-message.js';
+import {
+  accept,
+  emptyRecord,
+  highestBallotOf,
+  prepare,
+  type ReplicaRecord,
+} from '../../../src/core/register/register.js';
 import type { State } from '../../../src/core/register/state.js';
 import { formatVersion, NO_VERSION, sameVersion } from '../../../src/core/register/version.js';
 import { ballotAt, putOperation } from '../register/operations.js';
@@ -32,8 +38,8 @@ export interface Judgement {
 }
 
 interface Event {
-  readonly loser: Held;
-  readonly winner: Held;
+  readonly loser: AcceptedState;
+  readonly winner: AcceptedState;
   readonly fate: ConflictVerdict;
 }
 
@@ -104,7 +110,7 @@ export class PartitionModel {
 
   #round(prepares: readonly number[], reaches: readonly number[], writes: boolean): void {
     const ballot = ballotAt(this.#time, 'n1');
-    const promises: Promised[] = [];
+    const promises: PromiseReply[] = [];
     for (const replica of prepares) {
       const record = this.#records[replica]!;
       const result = prepare(record, ballot, CONTEXT);
@@ -116,7 +122,7 @@ export class PartitionModel {
     const { accepted, base } = adopt(promises);
     const state = writes ? this.#put(base, ballot) : base;
     this.#made({ ballot, state }, accepted);
-    for (const replica of reaches) this.#deliver(replica, { ballot, state }, isNone(accepted) ? null : accepted);
+    for (const replica of reaches) this.#deliver(replica, { ballot, state }, isNoBallot(accepted) ? null : accepted);
   }
 
   /** Simulates writes that skip the prepare round: successive ballots of one process, each built on its local state. */
@@ -137,20 +143,20 @@ export class PartitionModel {
     return applyOperations(base, [operation], context).state;
   }
 
-  #made({ ballot, state }: Held, base: Ballot): void {
+  #made({ ballot, state }: AcceptedState, base: Ballot): void {
     const known = this.#lineage.get(formatBallot(base)) ?? [];
     this.#lineage.set(formatBallot(ballot), new Set([...known, formatVersion(state.version)]));
     this.#versionsOf.set(formatBallot(ballot), formatVersion(state.version));
   }
 
-  #deliver(replica: number, winner: Held, base: Ballot | null): void {
+  #deliver(replica: number, winner: AcceptedState, base: Ballot | null): void {
     const before = this.#records[replica]!;
     const result = accept(before, winner.ballot, winner.state, CONTEXT);
     if (result.kind !== 'changed') return;
     this.#records[replica] = result.record;
     const name = formatBallot(winner.ballot);
     this.#accepts.set(name, (this.#accepts.get(name) ?? new Set()).add(replica));
-    if (before.state === null || compareBallots(highest(result.record), before.accepted) <= 0) return;
+    if (before.state === null || compareBallots(highestBallotOf(result.record), before.accepted) <= 0) return;
     const loser = { ballot: before.accepted, state: before.state };
     const verdict = classifyOverwrite(loser, winner, { settledUntil: 0, base, isLive: false });
     this.#events.push({ loser, winner, fate: verdict });

@@ -2,9 +2,9 @@ import test from 'ava';
 import { NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import {
   classifyOverwrite,
-  type Evidence,
+  type ConflictEvidence,
   type ConflictVerdict,
-  type Held,
+  type AcceptedState,
 } from '../../../src/core/repair/conflicts.js';
 import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
 import { State } from '../../../src/core/register/state.js';
@@ -12,15 +12,20 @@ import { fc } from '../../property-testing.js';
 import { PartitionModel, type Judgement, type ModelStep } from './conflict-model.js';
 import { ballotAt, putOperation } from '../register/operations.js';
 
-const UNKNOWN: Evidence = { settledUntil: 0, base: null, isLive: false };
+const UNKNOWN: ConflictEvidence = { settledUntil: 0, base: null, isLive: false };
 
-function latency(time: number): Held {
+function latency(time: number): AcceptedState {
   const operation = putOperation(time, `v${time}`, { form: 'lww' });
   return { ballot: operation.id, state: lwwState(operation) };
 }
 
 /** Applies a consensus put to a state. An LWW base state is adopted with the given maxOpTime. */
-function consensus(ballot: Ballot, base: Held | null, opTime = ballot.time - 1, windowSize = 4): Held {
+function consensus(
+  ballot: Ballot,
+  base: AcceptedState | null,
+  opTime = ballot.time - 1,
+  windowSize = 4,
+): AcceptedState {
   const before = base?.state ?? State.absent(0);
   const adopted = before.blind ? before.with({ blind: false }) : before;
   const operations = [putOperation(opTime, `v${opTime}`)];
@@ -29,7 +34,7 @@ function consensus(ballot: Ballot, base: Held | null, opTime = ballot.time - 1, 
 }
 
 /** Returns the same state under a higher ballot, as a consensus round with no operations leaves it. */
-function identity(ballot: Ballot, { state }: Held): Held {
+function identity(ballot: Ballot, { state }: AcceptedState): AcceptedState {
   return { ballot, state: state.with({ blind: false }) };
 }
 
@@ -40,9 +45,9 @@ const owned = consensus(successor(ballotAt(20)), consensus(ballotAt(20), null), 
 const takenOver = consensus(ballotAt(200), owned, 199, 1);
 const table: readonly {
   what: string;
-  loser: Held;
-  winner: Held;
-  evidence?: Partial<Evidence>;
+  loser: AcceptedState;
+  winner: AcceptedState;
+  evidence?: Partial<ConflictEvidence>;
   fate: ConflictVerdict;
 }[] = [
   {

@@ -6,10 +6,10 @@ import {
   MerkleComparison,
   type MerkleComparisonOptions,
 } from '../../../src/core/repair/merkle-comparison.js';
-import { sharedBy } from '../../../src/core/placement/ring.js';
+import { sharedArcFilter } from '../../../src/core/placement/ring.js';
 import { arcOf } from '../arcs.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
-import { leafAt, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
+import { leafOfHash, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
 import { ballotAt } from '../register/operations.js';
 import { fc } from '../../property-testing.js';
 
@@ -34,7 +34,7 @@ class Side {
   leaves(wanted: readonly number[]): KeyBallot[] {
     const leaves = new Set(wanted);
     return Array.from(this.records, ([key, accepted]) => ({ key, accepted })).filter(({ key }) =>
-      leaves.has(leafAt(leafHashOf(key))),
+      leaves.has(leafOfHash(leafHashOf(key))),
     );
   }
 }
@@ -54,7 +54,7 @@ interface Found {
 }
 
 function compare(ours: Side, theirs: Side, peer: string, options?: MerkleComparisonOptions): Found {
-  const comparison = new MerkleComparison(ours.forest, sharedBy('n1', peer), options);
+  const comparison = new MerkleComparison(ours.forest, sharedArcFilter('n1', peer), options);
   const lists: number[] = [];
   const found = { push: [] as string[], pull: [] as string[], progress: [] as number[] };
   let bytes = 0;
@@ -106,11 +106,11 @@ test('equal replicas cost one exchange of one digest', (t) => {
 
 test('one differing key in a million is found by exchanging 65 digests and one leaf, in under two kilobytes', (t) => {
   const [ours, theirs] = [new Side('n1'), new Side('n2')];
-  const [arc, differing] = [arcOf(REPLICAS), leafAt(leafHashOf('user:123456'))];
+  const [arc, differing] = [arcOf(REPLICAS), leafOfHash(leafHashOf('user:123456'))];
   for (let i = 0; i < 1_000_000; i += 1) {
     const [key, accepted] = [`user:${i}`, ballotAt(1_000_000 + i)];
     // Only one leaf may be listed, so the other keys need no record.
-    const isListed = leafAt(leafHashOf(key)) === differing;
+    const isListed = leafOfHash(leafHashOf(key)) === differing;
     for (const side of [ours, theirs])
       if (isListed) side.write(key, accepted);
       else side.forest.wrote(key, arc, NO_BALLOT, accepted);
@@ -192,14 +192,14 @@ test('each shared Merkle tree is compared, and one exchange identifies those tha
 
 test('an unexpected or short digest reply fails the comparison', (t) => {
   const [ours] = pairOf(10);
-  const comparison = new MerkleComparison(ours.forest, sharedBy('n1', 'n2'));
+  const comparison = new MerkleComparison(ours.forest, sharedArcFilter('n1', 'n2'));
   t.is(comparison.onDigests(new Uint32Array(2)).do, 'fail');
   comparison.begin();
   t.is(comparison.onDigests(new Uint32Array(4)).do, 'fail');
 });
 
 test('a comparison finishes immediately if the nodes share no keys', (t) => {
-  t.is(new MerkleComparison(new Side('n1').forest, sharedBy('n1', 'n4')).begin().do, 'finish');
+  t.is(new MerkleComparison(new Side('n1').forest, sharedArcFilter('n1', 'n4')).begin().do, 'finish');
 });
 
 const at = (time: number): Ballot => (time === 0 ? NO_BALLOT : ballotAt(time));

@@ -2,7 +2,7 @@ import test from 'ava';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
-import { Ring, sharedBy } from '../../../src/core/placement/ring.js';
+import { Ring, sharedArcFilter } from '../../../src/core/placement/ring.js';
 import { MerkleTree } from '../../../src/core/repair/merkle-tree.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { arcOf } from '../arcs.js';
@@ -72,15 +72,15 @@ test('keys that the node does not replicate are in none of its trees', (t) => {
   const forest = new MerkleForest('n1');
   forest.wrote('a', arcOf(['n2', 'n3', 'n4']), NO_BALLOT, ballotAt(1));
   t.is(forest.tree('n2 n3 n4'), undefined);
-  t.deepEqual(forest.groupsOf(sharedBy('n1', 'n2')), []);
+  t.deepEqual(forest.groupsOf(sharedArcFilter('n1', 'n2')), []);
 });
 
 test('Merkle trees ignore replica order, and are shared only with peers in the same replica set', (t) => {
   const forest = complete([]);
   const lists = [['n1', 'n2', 'n3'], ['n3', 'n1', 'n2'], ['n1', 'n3', 'n4']]; // oxfmt-ignore
   for (const [index, replicas] of lists.entries()) forest.wrote(`k${index}`, arcOf(replicas), NO_BALLOT, ballotAt(1));
-  t.deepEqual(forest.groupsOf(sharedBy('n1', 'n2')), ['n1 n2 n3']);
-  t.deepEqual(forest.groupsOf(sharedBy('n1', 'n3')), ['n1 n2 n3', 'n1 n3 n4']);
+  t.deepEqual(forest.groupsOf(sharedArcFilter('n1', 'n2')), ['n1 n2 n3']);
+  t.deepEqual(forest.groupsOf(sharedArcFilter('n1', 'n3')), ['n1 n2 n3', 'n1 n3 n4']);
   const both = new MerkleTree();
   for (const key of ['k0', 'k1']) both.update(key, NO_BALLOT, ballotAt(1));
   t.deepEqual(forest.tree('n1 n2 n3')!.root(), both.root());
@@ -128,7 +128,7 @@ test('a learner has a tree for its incoming keys and keeps it as a voter', (t) =
   forest.scanEnded();
   forest.wrote('a', moving, NO_BALLOT, ballotAt(1));
   const root = forest.tree(moving.group)!.root();
-  t.deepEqual(forest.groupsOf(sharedBy('n4', 'n1')), []);
+  t.deepEqual(forest.groupsOf(sharedArcFilter('n4', 'n1')), []);
   t.deepEqual(
     forest.groupsOf(({ learners }) => learners.includes('n4')),
     [moving.group],

@@ -1,11 +1,11 @@
 import test from 'ava';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import {
-  areNodes,
+  areValidTreeNodes,
   keyOfLeafIndexName,
-  leafAt,
+  leafOfHash,
   leafPrefix,
-  LEAVES,
+  LEAF_COUNT,
   MerkleTree,
   leafIndexName,
   leafHashOf,
@@ -38,7 +38,7 @@ test('an incrementally updated tree equals one built from the final keys', (t) =
       const rebuilt = treeOf(records);
       t.deepEqual(tree.root(), rebuilt.root());
       for (const key of records.keys()) {
-        const parent = Math.floor(leafAt(leafHashOf(key)) / 16);
+        const parent = Math.floor(leafOfHash(leafHashOf(key)) / 16);
         t.deepEqual(tree.children(3, [parent]), rebuilt.children(3, [parent]));
       }
     }),
@@ -83,12 +83,12 @@ test("each 32-bit word of a Merkle digest is the sum of that word in the childre
 });
 
 test('keys spread evenly over the leaves even with a common prefix', (t) => {
-  const leaves = new Uint16Array(LEAVES);
+  const leaves = new Uint16Array(LEAF_COUNT);
   const keys = 200_000;
-  for (let i = 0; i < keys; i += 1) leaves[leafAt(leafHashOf(`user:profile:${i}`))]! += 1;
+  for (let i = 0; i < keys; i += 1) leaves[leafOfHash(leafHashOf(`user:profile:${i}`))]! += 1;
   // With a Poisson mean of 3 keys per leaf, about 1 leaf in 20 is empty and none has more than 20 keys.
   t.true(leaves.reduce((max, count) => Math.max(max, count), 0) < 20);
-  const empty = leaves.reduce((count, keysOfLeaf) => count + (keysOfLeaf === 0 ? 1 : 0), 0) / LEAVES;
+  const empty = leaves.reduce((count, keysOfLeaf) => count + (keysOfLeaf === 0 ? 1 : 0), 0) / LEAF_COUNT;
   t.true(empty > 0.03 && empty < 0.07, `${empty}`);
 });
 
@@ -97,16 +97,16 @@ test("a leaf's index prefix matches exactly that leaf's keys", (t) => {
     const key = `k${i}`;
     const name = leafIndexName(key);
     t.is(keyOfLeafIndexName(name), key);
-    const leaf = leafAt(leafHashOf(key));
-    for (const other of [leaf - 1, leaf, leaf + 1].filter((index) => index >= 0 && index < LEAVES)) {
+    const leaf = leafOfHash(leafHashOf(key));
+    for (const other of [leaf - 1, leaf, leaf + 1].filter((index) => index >= 0 && index < LEAF_COUNT)) {
       t.is(name.startsWith(leafPrefix(other)), other === leaf, `${name} in ${other}`);
     }
   }
 });
 
 test('out-of-range tree indexes from a peer are rejected', (t) => {
-  t.true(areNodes(0, [0]));
-  t.true(areNodes(3, [0, 4_095]));
+  t.true(areValidTreeNodes(0, [0]));
+  t.true(areValidTreeNodes(3, [0, 4_095]));
   for (const [level, nodes] of [
     [4, [0]],
     [-1, [0]],
@@ -117,5 +117,5 @@ test('out-of-range tree indexes from a peer are rejected', (t) => {
     [2, [1.5]],
   ] as const)
     // oxfmt-ignore
-    t.false(areNodes(level, nodes), `${level} ${nodes.join()}`);
+    t.false(areValidTreeNodes(level, nodes), `${level} ${nodes.join()}`);
 });

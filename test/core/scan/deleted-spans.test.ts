@@ -1,6 +1,6 @@
 import test from 'ava';
 import { afterSpan, DeletedSpans, type DeletedSpan } from '../../../src/core/scan/deleted-spans.js';
-import { isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { isInRange, rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { MergedRow } from '../../../src/core/scan/range-merge.js';
 import { CreatedKeys } from '../../../src/node/replica/created-keys.js';
 import { ballotAt } from '../../conformance/records.js';
@@ -87,7 +87,7 @@ test('skipping confirmed deleted ranges never skips a live key, while keys are c
       const all = model.keysIn(range);
       t.deepEqual(live(keys), live(keys.length < limit ? all : all.slice(0, all.indexOf(keys.at(-1)!) + 1)));
       if (keys.length < limit) break;
-      [range, previous] = [restAfter(range, keys.at(-1)!), last];
+      [range, previous] = [rangeAfterKey(range, keys.at(-1)!), last];
     }
   }
   for (const [name, count] of Object.entries(model.counts)) t.true(count > 20, `${name}: ${count}`);

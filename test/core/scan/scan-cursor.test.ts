@@ -1,5 +1,5 @@
 import test from 'ava';
-import { decodeCursor, encodeCursor, openCursor, rangeFingerprint } from '../../../src/core/scan/cursor.js';
+import { decodeCursor, encodeCursor, splitCursorMac, rangeFingerprint } from '../../../src/core/scan/cursor.js';
 import { LEVELS } from '../../../src/core/level.js';
 import { MAC_BYTES, sameMac } from '../../../src/core/scan/mac.js';
 import { fc } from '../../property-testing.js';
@@ -18,7 +18,7 @@ function sealed(encoded: Uint8Array): Uint8Array {
 test('a cursor round-trips', (t) => {
   fc.assert(
     fc.property(cursors, (cursor) => {
-      const opened = openCursor(sealed(encodeCursor(cursor)));
+      const opened = splitCursorMac(sealed(encodeCursor(cursor)));
       if (typeof opened === 'string') throw new Error(opened);
       t.deepEqual(decodeCursor(opened.encoded), cursor);
       t.deepEqual(opened.mac, new Uint8Array(MAC_BYTES).fill(7));
@@ -27,13 +27,13 @@ test('a cursor round-trips', (t) => {
 });
 
 test('a cursor in a newer format is rejected with advice to update', (t) => {
-  t.regex(openCursor(Uint8Array.from([2])) as string, /later version.*upgrade/);
-  t.regex(openCursor(new Uint8Array(100).fill(255)) as string, /later version/);
+  t.regex(splitCursorMac(Uint8Array.from([2])) as string, /later version.*upgrade/);
+  t.regex(splitCursorMac(new Uint8Array(100).fill(255)) as string, /later version/);
 });
 
 test('an empty, truncated or unversioned cursor is rejected', (t) => {
   for (const bytes of [undefined, new Uint8Array(0), new Uint8Array(100), new Uint8Array(22).fill(1)]) {
-    t.regex(openCursor(bytes) as string, /was not issued by this SDK/);
+    t.regex(splitCursorMac(bytes) as string, /was not issued by this SDK/);
   }
 });
 

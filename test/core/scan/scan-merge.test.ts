@@ -1,11 +1,11 @@
 import test from 'ava';
 import type { Ballot } from '../../../src/core/register/ballot.js';
-import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { compareInScanOrder, rangeAfterKey, type KeyPage, type KeyRange } from '../../../src/core/scan/key-range.js';
 import { fc } from '../../property-testing.js';
 import { isInRange } from './in-range.js';
 import { majority } from '../../../src/core/level.js';
 import { Ring } from '../../../src/core/placement/ring.js';
-import { ScanMerge, uncovered } from '../../../src/core/scan/scan-merge.js';
+import { ScanMerge, findUncoveredReplicaSet } from '../../../src/core/scan/scan-merge.js';
 
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const ring = new Ring({ nodes: NODES, replicas: 3 });
@@ -41,7 +41,7 @@ class Replicas {
 
   list(node: string, range: KeyRange, limit: number): KeyPage {
     const all = [...this.#held.get(node)!].filter(([key]) => isInRange(key, range));
-    const looked = all.sort(([a], [b]) => compareIn(range, a, b)).slice(0, limit);
+    const looked = all.sort(([a], [b]) => compareInScanOrder(range, a, b)).slice(0, limit);
     return {
       keys: looked.filter(([, { hasValue }]) => hasValue).map(([key]) => key),
       deleted: looked.filter(([, { hasValue }]) => !hasValue).map(([key, { ballot }]) => ({ key, accepted: ballot })),
@@ -105,7 +105,7 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
     const through = merge.throughOf(node);
     merge.add(
       node,
-      replicas.list(node, through === undefined ? rest : restAfter(rest, through), limits[asked % limits.length]!),
+      replicas.list(node, through === undefined ? rest : rangeAfterKey(rest, through), limits[asked % limits.length]!),
     );
   };
   const take = (count: number): void => {
@@ -126,7 +126,7 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
       );
     else if (step.kind === 'take') take(step.count);
     else if (merge.through !== undefined) {
-      rest = restAfter(range, merge.through);
+      rest = rangeAfterKey(range, merge.through);
       merge = new ScanMerge(NODES, rest, (key) => ring.replicasOf(key));
       if (lost !== undefined) merge.lose(lost);
     }
@@ -147,7 +147,8 @@ test('a scan finds every undeleted key once and in order, despite writes and a n
       fc.property(steps, anyRange, anyLimits, fc.constantFrom(undefined, ...NODES), (plan, range, limits, lost) => {
         const { found, replicas } = walk(plan, range, limits, lost);
         for (let i = 1; i < found.length; i += 1) {
-          if (compareIn(range, found[i - 1]!, found[i]!) >= 0) throw new Error(`${found[i - 1]} before ${found[i]}`);
+          if (compareInScanOrder(range, found[i - 1]!, found[i]!) >= 0)
+            throw new Error(`${found[i - 1]} before ${found[i]}`);
         }
         for (const key of KEYS) {
           if (!isInRange(key, range) && found.includes(key)) throw new Error(`${key} is outside`);
@@ -227,10 +228,10 @@ test('an empty page still advances the scan position', (t) => {
 test('scan coverage depends on the level and each replica set, not on the node count', (t) => {
   const lost = (...nodes: string[]): ReadonlySet<string> => new Set(nodes);
   const sets = [REPLICAS, ['n2', 'n3', 'n4'], ['n4', 'n5', 'n6']];
-  t.is(uncovered(sets, lost(), 'ALL'), undefined);
-  t.is(uncovered(sets, lost('n1'), 'ALL'), sets[0]);
-  t.is(uncovered(sets, lost('n1', 'n5'), 'QUORUM'), undefined, 'two nodes failed, but they share no key');
-  t.is(uncovered(sets, lost('n3', 'n4'), 'QUORUM'), sets[1]);
-  t.is(uncovered(sets, lost('n1', 'n2', 'n4', 'n5'), 'ONE'), undefined);
-  t.is(uncovered(sets, lost('n4', 'n5', 'n6'), 'ONE'), sets[2]);
+  t.is(findUncoveredReplicaSet(sets, lost(), 'ALL'), undefined);
+  t.is(findUncoveredReplicaSet(sets, lost('n1'), 'ALL'), sets[0]);
+  t.is(findUncoveredReplicaSet(sets, lost('n1', 'n5'), 'QUORUM'), undefined, 'two nodes failed, but they share no key');
+  t.is(findUncoveredReplicaSet(sets, lost('n3', 'n4'), 'QUORUM'), sets[1]);
+  t.is(findUncoveredReplicaSet(sets, lost('n1', 'n2', 'n4', 'n5'), 'ONE'), undefined);
+  t.is(findUncoveredReplicaSet(sets, lost('n4', 'n5', 'n6'), 'ONE'), sets[2]);
 });

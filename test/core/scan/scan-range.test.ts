@@ -3,9 +3,9 @@ import {
   boundProblem,
   endOfPrefix,
   keyAfter,
-  narrowed,
+  intersectRanges,
   publicRange,
-  restAfter,
+  rangeAfterKey,
   compareKeys,
 } from '../../../src/core/scan/key-range.js';
 import { fc } from '../../property-testing.js';
@@ -56,7 +56,7 @@ test('restAfter keeps exactly the following keys, in both directions', (t) => {
     fc.assert(
       fc.property(texts, texts, fc.boolean(), (through, key, reverse) => {
         const follows = reverse ? inBytes(key, through) < 0 : inBytes(key, through) > 0;
-        const rest = restAfter({ from: '', to: '', reverse }, through);
+        const rest = rangeAfterKey({ from: '', to: '', reverse }, through);
         // '' is not a valid key; as a bound it means unbounded.
         return through === '' || key === '' || isInRange(key, rest) === follows;
       }),
@@ -69,10 +69,10 @@ test('intersecting two ranges keeps the keys in both', (t) => {
     fc.property(texts, texts, texts, texts, texts, (from, to, otherFrom, otherTo, key) => {
       const one = { from, to, reverse: true };
       const other = { from: otherFrom, to: otherTo, reverse: false };
-      return isInRange(key, narrowed(one, other)) === (isInRange(key, one) && isInRange(key, other));
+      return isInRange(key, intersectRanges(one, other)) === (isInRange(key, one) && isInRange(key, other));
     }),
   );
-  t.deepEqual(narrowed({ from: 'a', to: '', reverse: true }, { from: 'b', to: 'c' }), {
+  t.deepEqual(intersectRanges({ from: 'a', to: '', reverse: true }, { from: 'b', to: 'c' }), {
     from: 'b',
     to: 'c',
     reverse: true,

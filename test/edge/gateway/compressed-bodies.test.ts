@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { deflateSync, gzipSync } from 'node:zlib';
 import test from 'ava';
-import { RequestBodies } from '../../../src/edge/gateway/request-bodies.js';
+import { RequestBodyReader } from '../../../src/edge/gateway/request-bodies.js';
 import { served } from './gateway-rig.js';
 
 function put(coding: string, body: Uint8Array): RequestInit {
@@ -31,7 +31,7 @@ test('damaged, oversized and unknown codings are refused by name and store nothi
   const unknown = await ask('/kv/k', put('zstd', good));
   t.deepEqual([unknown.status, unknown.headers.get('accept-encoding')], [415, 'gzip, deflate']);
   t.deepEqual(registers.of('k'), []);
-  await t.throwsAsync(new RequestBodies().read(Readable.from([good]), { 'transfer-encoding': 'gzip, chunked' }), {
+  await t.throwsAsync(new RequestBodyReader().read(Readable.from([good]), { 'transfer-encoding': 'gzip, chunked' }), {
     message: /Transfer-Encoding: gzip, chunked is not supported/,
   });
 });

@@ -1,20 +1,22 @@
 import test from 'ava';
 import { accessRefusal } from '../../../src/edge/gateway/gateway-access.js';
-import { hostNames } from '../../../src/edge/host-names.js';
+import { buildHostAllowlist } from '../../../src/edge/host-allowlist.js';
 
-const OWN = hostNames('127.0.0.1', []);
+const OWN = buildHostAllowlist('127.0.0.1', []);
 
 test('the gateway accepts only IP addresses and its own names as Host', (t) => {
   for (const host of ['localhost:7700', '127.0.0.1:1', '[::1]:7700', 'LOCALHOST', '10.0.0.5:7700', undefined])
-    for (const names of [OWN, hostNames('0.0.0.0', [])]) t.is(accessRefusal(names, 'GET', { host }), undefined, host);
+    for (const names of [OWN, buildHostAllowlist('0.0.0.0', [])])
+      t.is(accessRefusal(names, 'GET', { host }), undefined, host);
   for (const host of ['evil.example', 'localhost.evil.example:7700', '127.0.0.1.evil.example', '10.0.0.5.', ' '])
-    for (const names of [OWN, hostNames('0.0.0.0', [])]) t.is(accessRefusal(names, 'GET', { host })?.status, 421, host);
+    for (const names of [OWN, buildHostAllowlist('0.0.0.0', [])])
+      t.is(accessRefusal(names, 'GET', { host })?.status, 421, host);
 });
 
 test('additional host names can be allowed', (t) => {
   for (const at of ['127.0.0.1', '0.0.0.0']) {
-    t.is(accessRefusal(hostNames(at, ['KV.example']), 'GET', { host: 'kv.example:80' }), undefined);
-    t.is(accessRefusal(hostNames(at, ['kv.example']), 'GET', { host: 'anything' })?.status, 421);
+    t.is(accessRefusal(buildHostAllowlist(at, ['KV.example']), 'GET', { host: 'kv.example:80' }), undefined);
+    t.is(accessRefusal(buildHostAllowlist(at, ['kv.example']), 'GET', { host: 'anything' })?.status, 421);
   }
 });
 

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import test from 'ava';
 import { formatVersion } from '../../../src/core/register/version.js';
 import { parseHttpDate } from '../../../src/edge/gateway/http-date.js';
-import { failedHeader, preconditionsOf, type Target } from '../../../src/edge/gateway/preconditions.js';
+import { failedHeader, preconditionsOf, type ResourceState } from '../../../src/edge/gateway/preconditions.js';
 import { served } from './gateway-rig.js';
 
 const AT_MS = Date.UTC(2026, 0, 2, 3, 4, 5);
@@ -14,7 +14,7 @@ const TAG = `"${VALUE.version}"`;
 const date = (ms: number): string => new Date(ms).toUTCString();
 const [BEFORE, AT] = [date(AT_MS - 1_000), date(AT_MS)];
 
-function failed(headers: IncomingHttpHeaders, target: Target = VALUE, method = 'GET'): string | undefined {
+function failed(headers: IncomingHttpHeaders, target: ResourceState = VALUE, method = 'GET'): string | undefined {
   const conditions = preconditionsOf({ method, headers }, NOW_MS);
   return conditions && failedHeader(conditions, target, NOW_MS);
 }

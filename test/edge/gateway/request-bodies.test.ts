@@ -1,13 +1,13 @@
 import { PassThrough } from 'node:stream';
 import test from 'ava';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { TooLarge } from '../../../src/edge/gateway/exchange.js';
-import { RequestBodies } from '../../../src/edge/gateway/request-bodies.js';
+import { BodyTooLargeError } from '../../../src/edge/gateway/http-messages.js';
+import { RequestBodyReader } from '../../../src/edge/gateway/request-bodies.js';
 
 const MEBIBYTE = 1024 * 1024;
 
 test('a body is read completely, and an oversized body is rejected', async (t) => {
-  const bodies = new RequestBodies();
+  const bodies = new RequestBodyReader();
   const good = new PassThrough();
   const read = bodies.read(good);
   good.write('ab');
@@ -15,11 +15,11 @@ test('a body is read completely, and an oversized body is rejected', async (t) =
   t.is((await read).toString(), 'abc');
   const long = new PassThrough();
   long.end(Buffer.alloc(2 * MEBIBYTE + 1));
-  await t.throwsAsync(bodies.read(long), { instanceOf: TooLarge });
+  await t.throwsAsync(bodies.read(long), { instanceOf: BodyTooLargeError });
 });
 
 test('concurrent request bodies share a memory limit, and release their memory on both success and failure', async (t) => {
-  const bodies = new RequestBodies(3 * MEBIBYTE);
+  const bodies = new RequestBodyReader(3 * MEBIBYTE);
   const [held, refused, broken] = [new PassThrough(), new PassThrough(), new PassThrough()];
   const holding = bodies.read(held);
   held.write(Buffer.alloc(2 * MEBIBYTE));

@@ -5,7 +5,7 @@ import type { KeyListener } from '../../../src/client/watch/key-listener.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { Receipt } from '../../../src/core/receipt.js';
 import { counterError } from '../../../src/core/requests/refusals.js';
-import { addTo, incrementProblem, makeIncrement } from '../../../src/core/register/counter.js';
+import { addToStoredValue, incrementProblem, makeIncrement } from '../../../src/core/register/counter.js';
 import type { KeyStore } from '../../../src/edge/redis/store/key-queues.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { RECEIPT } from '../../core/receipts.js';
@@ -151,7 +151,10 @@ export class MemoryStore implements KeyStore {
     if (fault === 'dropped') throw lost(operation);
     const before = this.#live(key);
     const encoded = before && codec.encode(before.value);
-    const result = addTo({ value: encoded?.bytes ?? null, encoding: encoded?.encoding ?? 'bytes' }, increment);
+    const result = addToStoredValue(
+      { value: encoded?.bytes ?? null, encoding: encoded?.encoding ?? 'bytes' },
+      increment,
+    );
     if (typeof result === 'string') throw new FulcrumError(counterError(result));
     const version = this.store(key, codec.decode(result.stored.value, result.stored.encoding), before?.expiresAtMs);
     if (fault === undefined) return { ...written(key, before !== undefined, version), value: result.sum };

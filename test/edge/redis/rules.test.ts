@@ -5,13 +5,13 @@ import { ReplyWriter } from '../../../src/edge/redis/resp/reply-writer.js';
 import { ErrorReply, MapReply, OK, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { CommandArgs } from '../../../src/edge/redis/resp/command-args.js';
 import { literalPrefix, matchesGlob } from '../../../src/edge/redis/rules/glob.js';
-import { BYTES_PREFIX, bytesOfKey, keyIn, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
+import { BYTES_PREFIX, bytesOfKey, keyFromArgument, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
 import { decimalSum } from '../../../src/edge/redis/rules/decimals.js';
 import { parseInt64 } from '../../../src/edge/redis/rules/numbers.js';
 import { fc } from '../../property-testing.js';
 import { replyAt } from './raw-redis.js';
 
-const keyOf = (bytes: string | Uint8Array): string => keyIn(CommandArgs.of([bytes]), 0);
+const keyOf = (bytes: string | Uint8Array): string => keyFromArgument(CommandArgs.of([bytes]), 0);
 
 test('binary keys map to distinct, valid Fulcrum keys and round-trip', (t) => {
   const bytes = fc.oneof(

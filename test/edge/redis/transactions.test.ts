@@ -2,9 +2,9 @@
 import test from 'ava';
 import type { CommandCall } from '../../../src/edge/redis/commands/command.js';
 import { execInOrder } from '../../../src/edge/redis/commands/exec.js';
-import { Status, type ErrorReply, type RespReply } from '../../../src/edge/redis/resp/reply.js';
+import { StatusReply, type ErrorReply, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { RedisSession } from '../../../src/edge/redis/session.js';
-import { Transaction, type TransactionAnswer } from '../../../src/edge/redis/transaction.js';
+import { Transaction, type QueuedCommandResult } from '../../../src/edge/redis/transaction.js';
 import { encoded, replyText, type DecodedReply } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
 
@@ -59,7 +59,7 @@ test('EXEC skips the remaining commands once its replies exceed the size limit',
   const session = new RedisSession(1, 'here', 0);
   session.transaction = new Transaction(0);
   let done = 0;
-  const execute = async (): Promise<TransactionAnswer> => ({ reply: [large, (done += 1)], receipt: undefined });
+  const execute = async (): Promise<QueuedCommandResult> => ({ reply: [large, (done += 1)], receipt: undefined });
   for (let i = 0; i < 200; i += 1)
     session.transaction.enqueue({ bytes: 1, scope: 'k', isWrite: false, execute, toEdit });
   const replies = (await execInOrder({ session } as CommandCall, session.transaction)) as readonly RespReply[];
@@ -71,9 +71,9 @@ test('EXEC skips the remaining commands once its replies exceed the size limit',
 
 test('the MULTI queue is limited to 64 MiB', (t) => {
   const transaction = new Transaction(0);
-  const execute = async (): Promise<TransactionAnswer> => ({ reply: null, receipt: undefined });
+  const execute = async (): Promise<QueuedCommandResult> => ({ reply: null, receipt: undefined });
   const command = { bytes: 1024 * 1024, scope: 'k', isWrite: true, execute, toEdit };
-  for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.enqueue(command), new Status('QUEUED'));
+  for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.enqueue(command), new StatusReply('QUEUED'));
   t.regex(
     (transaction.enqueue(command) as ErrorReply).message,
     /^ERR The commands between MULTI and EXEC exceed 64 MiB/,

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import test, { type ExecutionContext } from 'ava';
-import { startStatusServer, type ReadyAnswer } from '../../../src/edge/status/status-server.js';
+import { startStatusServer, type ReadinessBody } from '../../../src/edge/status/status-server.js';
 import { FakeLive } from '../../adapters/grpc/admin/fake-live.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { MetricsPage } from '../../../src/ports/metrics.js';
@@ -10,7 +10,7 @@ const silent = (): void => undefined;
 const log: Log = { debug: silent, info: silent, warn: silent, error: silent };
 
 interface Given {
-  readonly readiness?: () => ReadyAnswer;
+  readonly readiness?: () => ReadinessBody;
   readonly metrics?: MetricsPage;
   readonly allowedHosts?: readonly string[];
 }
@@ -39,7 +39,7 @@ test('/healthz returns 200 and identifies the node', async (t) => {
 });
 
 test('/readyz returns 503 with a reason until the node is ready', async (t) => {
-  let readiness: ReadyAnswer = { ready: false, reason: '1 of 3 nodes reached' };
+  let readiness: ReadinessBody = { ready: false, reason: '1 of 3 nodes reached' };
   const base = await serve(t, { readiness: () => readiness });
   const before = await fetch(`${base}/readyz`);
   t.is(before.status, 503);

@@ -3,7 +3,7 @@ import test from 'ava';
 import { procFields } from '../../../bench/capacity/node-usage.js';
 import { preload } from '../../../bench/capacity/preload.js';
 import { startCluster } from '../../../cluster/index.js';
-import { manifestIn } from '../../../src/adapters/backup/backup-folder.js';
+import { readFolderManifest } from '../../../src/adapters/backup/backup-folder.js';
 import { cliIn, workFolder } from './run-cli.js';
 
 const onLinux = process.platform === 'linux' ? test : test.skip;
@@ -24,6 +24,6 @@ onLinux('a backup reads each value from a value file once in the whole cluster',
   // The count includes sockets, so it also shows that no value passes between the nodes.
   const readsPerValue = (bytesRead() - before) / (KEYS * VALUE_BYTES);
   t.is(code, 0, err);
-  t.like(await manifestIn(join(folder, 'saved')), { keys: KEYS });
+  t.like(await readFolderManifest(join(folder, 'saved')), { keys: KEYS });
   t.true(readsPerValue >= 1 && readsPerValue < 1.05, `each value was read ${readsPerValue} times`);
 });

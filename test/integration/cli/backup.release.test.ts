@@ -8,9 +8,9 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { localTopology } from '../../../cluster/planned-topology.js';
-import { backupOf, readBackup } from '../../../src/adapters/backup/backup-files.js';
-import { filesIn, saveBackup } from '../../../src/adapters/backup/backup-folder.js';
-import { DELETED, sha256 } from '../../../src/adapters/backup/part-files.js';
+import { generateBackupFiles, readBackup } from '../../../src/adapters/backup/backup-files.js';
+import { readBackupFiles, saveBackup } from '../../../src/adapters/backup/backup-folder.js';
+import { DELETED_RECORD, sha256 } from '../../../src/adapters/backup/part-files.js';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
@@ -61,7 +61,7 @@ async function recordsOf(client: Client, token: string): Promise<readonly string
 /** Returns a key's value from the backup in this folder. */
 async function backedUp(folder: string, key: string): Promise<unknown> {
   let found: unknown;
-  await readBackup(filesIn(folder), async (entries) => {
+  await readBackup(readBackupFiles(folder), async (entries) => {
     const entry = await Promise.resolve(entries.find((one) => one.key === key));
     if (entry === undefined) return;
     const { value, encoding } = decodeRecord(entry.record).state!;
@@ -256,11 +256,11 @@ test('a restore applies the changes, creations and deletions of overriding parts
   await client.atomic().put('b', 2).put('c', 2).commit();
   const overrides = Readable.from([
     await reader.read(['b', 'c']),
-    ['a', 'never'].map((key) => ({ key, record: DELETED })),
+    ['a', 'never'].map((key) => ({ key, record: DELETED_RECORD })),
   ]);
   await saveBackup(
     join(folder, 'b'),
-    backupOf({ cluster: 'old', entries, overrides, clock: () => reader.clock, missing: new Set() }),
+    generateBackupFiles({ cluster: 'old', entries, overrides, clock: () => reader.clock, missing: new Set() }),
   );
 
   t.like(await saidBy(t, cliIn(folder)('restore', 'b', '--nodes', '1', '--json')), { keys: 2, overrides: 4 });

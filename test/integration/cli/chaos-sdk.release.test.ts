@@ -1,17 +1,17 @@
 /** The figures of `fulcrum chaos sdk` depend on the machine, so this test checks only what must hold at any speed. */
 import test from 'ava';
-import type { Side } from '../../../chaos/sdk/compare.js';
-import { SITUATIONS } from '../../../chaos/sdk/node-failure-cases.js';
+import type { ClientVariantResult } from '../../../chaos/sdk/compare.js';
+import { FAILURE_CASES } from '../../../chaos/sdk/node-failure-cases.js';
 import { cliIn, workFolder } from './run-cli.js';
 
 test('chaos sdk compares three clients in each situation, and finds no violation', async (t) => {
   const { code, out, err } = await cliIn(await workFolder(t))('chaos', 'sdk', '--json');
   t.is(code, 0, out + err);
-  const { sides, broken } = JSON.parse(out) as { sides: Side[]; broken: string[] };
+  const { sides, broken } = JSON.parse(out) as { sides: ClientVariantResult[]; broken: string[] };
   t.deepEqual(broken, []);
   t.deepEqual(
     sides.map(({ situation, resilience }) => [situation, resilience]),
-    SITUATIONS.flatMap(({ name }) => ['off', 'breakers', 'on'].map((resilience) => [name, resilience])),
+    FAILURE_CASES.flatMap(({ name }) => ['off', 'breakers', 'on'].map((resilience) => [name, resilience])),
   );
   for (const { resilience, calls, hedges, breakersOpened } of sides) {
     t.true(calls > 0);

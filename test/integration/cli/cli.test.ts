@@ -5,7 +5,7 @@ import test from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { sharedCluster } from '../shared-cluster.js';
 import { COMMANDS } from '../../../src/bin/commands.js';
-import { wholeProgram } from '../../../src/bin/program.js';
+import { buildFullProgram } from '../../../src/bin/program.js';
 import { RunningCli, workFolder, type Finished } from './run-cli.js';
 
 let cluster: LocalCluster;
@@ -165,7 +165,7 @@ test.serial('every command has --help with an example and the exit codes', async
   const fullHelp = (await new RunningCli(process.cwd(), []).finished).out;
   const { code, out } = await new RunningCli(process.cwd(), ['put', '--help']).finished;
   t.is(code, 0);
-  const { commands } = await wholeProgram(COMMANDS);
+  const { commands } = await buildFullProgram(COMMANDS);
   const helpOf = (name: string): string => {
     let help = '';
     const command = commands.find((one) => one.name() === name)!;

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { openedNodeStore } from '../../adapters/disk/opened-node-store.js';
 import { filesOf } from '../../adapters/disk/start-fixture.js';
-import { setAside } from '../../../src/adapters/disk/data-folder.js';
+import { quarantineDamagedData } from '../../../src/adapters/disk/data-folder.js';
 import { checkSources } from '../../../src/bin/salvage/source-folders.js';
 import { cliIn, workFolder } from './run-cli.js';
 
@@ -18,7 +18,7 @@ async function withFolders(t: ExecutionContext): Promise<string> {
 
 test('salvage reads a damaged-… folder, changes nothing in it, and reports in JSON', async (t) => {
   const root = await withFolders(t);
-  const aside = await setAside(join(root, 'n1'));
+  const aside = await quarantineDamagedData(join(root, 'n1'));
   rmSync(join(aside, 'store', '000001.val'));
   const before = filesOf(aside);
   const { code, out, err } = await cliIn(root)('salvage', aside, '--to', 'out', '--json');

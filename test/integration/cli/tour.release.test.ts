@@ -3,7 +3,7 @@ import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import test from 'ava';
 import { folderOf, readClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
-import { CLAIMS } from '../../../cluster/processes/ports.js';
+import { PORT_RESERVATIONS_FOLDER } from '../../../cluster/processes/ports.js';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -52,8 +52,8 @@ test("Ctrl-C during the tour's partition leaves no processes or data behind", as
   t.timeout(MINUTES_5);
   const folder = await workFolder(t);
   // The tour gets a private temporary folder but shares port reservations with the other tests.
-  await mkdir(CLAIMS, { recursive: true });
-  await symlink(CLAIMS, join(folder, basename(CLAIMS)));
+  await mkdir(PORT_RESERVATIONS_FOLDER, { recursive: true });
+  await symlink(PORT_RESERVATIONS_FOLDER, join(folder, basename(PORT_RESERVATIONS_FOLDER)));
   const cli = new RunningCli(folder, ['tour'], undefined, { TMPDIR: folder });
   t.teardown(() => cli.child.kill('SIGKILL'));
   await cli.waitForOutput(/The network is partitioned/, MINUTES_5);

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
-import { probeLink } from '../../../chaos/faults/path-probe.js';
+import { probeLink } from '../../../chaos/faults/connectivity-probe.js';
 import { latency, startChaosCluster } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { connect, connectAdmin, FulcrumError, watchCluster, type ConnectOptions } from '../../../src/index.js';

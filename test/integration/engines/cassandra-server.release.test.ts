@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import type { CassandraCluster } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
-import { openCql, type Cql } from '../../../src/adapters/cassandra/cql.js';
-import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
+import { openCql, type CqlSession } from '../../../src/adapters/cassandra/cql.js';
+import { COMPARE_AND_SET, READ_VALUE, WRITE_VALUE } from '../../../src/adapters/cassandra/schema.js';
 import { connect, type Client, type ConnectOptions } from '../../../src/index.js';
 import { PROTOCOL_ERRORS } from '../../adapters/cassandra/protocol-errors.js';
 import { startSingleNode, withCassandra } from '../../chaos/cassandra/with-cassandra.js';
@@ -39,7 +39,7 @@ async function start(): Promise<string> {
   const [address] = cluster.addresses as [string];
   const url = `cassandra://${ADMIN}@${address}/Shop`;
   const place = await parseCassandraUrl(url);
-  let admin: Cql | undefined;
+  let admin: CqlSession | undefined;
   // The node creates its first role shortly after it starts to listen.
   await until(async () => (admin = await openCql(place, true, false).catch(() => undefined)) !== undefined);
   try {
@@ -128,8 +128,8 @@ withCassandra('each error of the native protocol is reported with the right code
   for (const error of PROTOCOL_ERRORS) {
     const { name, read, write, transaction = write } = error;
     for (const [statement, values, code] of [
-      [READ, ['injected'], read],
-      [WRITE, [0, 1n, state, 'r', 'injected'], write],
+      [READ_VALUE, ['injected'], read],
+      [WRITE_VALUE, [0, 1n, state, 'r', 'injected'], write],
       [COMPARE_AND_SET, [0, state, 'r', 'injected', 'r'], transaction],
     ] as const) {
       proxy.next = error;

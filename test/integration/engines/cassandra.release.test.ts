@@ -6,7 +6,7 @@ import { openCql } from '../../../src/adapters/cassandra/cql.js';
 import { bucketOf } from '../../../src/adapters/cassandra/index-directory.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
-import { LIST_KEY, READ, readSettings, WRITE } from '../../../src/adapters/cassandra/schema.js';
+import { ADD_SCHEMA_1_ENTRY, READ_VALUE, readSettings, WRITE_VALUE } from '../../../src/adapters/cassandra/schema.js';
 import { connect } from '../../../src/index.js';
 import { startSingleNode, withCassandra } from '../../chaos/cassandra/with-cassandra.js';
 import { CLI, RunningCli, workFolder } from '../cli/run-cli.js';
@@ -105,9 +105,9 @@ async function writtenLongAgo(url: string, key: string, like?: string): Promise<
   const cql = await openCql(await parseCassandraUrl(url), false);
   const { buckets } = await readSettings(cql, 'swept', QUERY_TIMEOUT_MS);
   const time = BigInt(Date.now() - 3_600_000) * 1_000n;
-  await cql.run(LIST_KEY, [bucketOf(key, buckets!), key, time], 'ALL', QUERY_TIMEOUT_MS);
-  const { rows } = like === undefined ? { rows: [] } : await cql.run(READ, [like], 'ALL', QUERY_TIMEOUT_MS);
+  await cql.run(ADD_SCHEMA_1_ENTRY, [bucketOf(key, buckets!), key, time], 'ALL', QUERY_TIMEOUT_MS);
+  const { rows } = like === undefined ? { rows: [] } : await cql.run(READ_VALUE, [like], 'ALL', QUERY_TIMEOUT_MS);
   for (const { state, revision } of rows)
-    await cql.run(WRITE, [0, time, state, revision, key], 'ALL', QUERY_TIMEOUT_MS);
+    await cql.run(WRITE_VALUE, [0, time, state, revision, key], 'ALL', QUERY_TIMEOUT_MS);
   await cql.close();
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 import type { ExecutionContext } from 'ava';
-import { frame, HEADER_BYTES, OPCODE, text } from '../../../chaos/cassandra/cql-probe.js';
+import { encodeCqlFrame, HEADER_BYTES, OPCODE, encodeCqlString } from '../../../chaos/cassandra/cql-probe.js';
 import { parseAddress } from '../../../src/core/cluster-file/address.js';
 import type { ProtocolError } from '../../adapters/cassandra/protocol-errors.js';
 
@@ -67,9 +67,14 @@ const BYTES: Readonly<Record<string, number>> = { consistencies: 2, isDataPresen
 function errorFrame(stream: number, { code, fields = {} }: NonNullable<CqlProxy['next']>): Buffer {
   const rest = Object.entries(fields).map(([name, value]) => {
     if (typeof value === 'number') return integer(value, BYTES[name] ?? 4);
-    return typeof value === 'string' ? text(value) : Buffer.concat([integer(value.length, 2), ...value.map(text)]);
+    return typeof value === 'string'
+      ? encodeCqlString(value)
+      : Buffer.concat([integer(value.length, 2), ...value.map(encodeCqlString)]);
   });
-  const frameBytes = frame(OPCODE.error, Buffer.concat([integer(code, 4), text('injected'), ...rest]));
+  const frameBytes = encodeCqlFrame(
+    OPCODE.error,
+    Buffer.concat([integer(code, 4), encodeCqlString('injected'), ...rest]),
+  );
   frameBytes[0]! |= RESPONSE;
   frameBytes.writeInt16BE(stream, 2);
   return frameBytes;

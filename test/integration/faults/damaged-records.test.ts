@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { readBackup } from '../../../src/adapters/backup/backup-files.js';
-import { filesIn } from '../../../src/adapters/backup/backup-folder.js';
+import { readBackupFiles } from '../../../src/adapters/backup/backup-folder.js';
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import type { Client, DamageStats, FulcrumError, Level } from '../../../src/index.js';
 import { Seeded } from '../../chaos/support/seeded.js';
@@ -137,7 +137,7 @@ test.serial('a backup of nodes with unknown damage has every value', async (t) =
   const { code, err } = await fulcrum(cluster, 'backup', 'saved');
   t.is(code, 0, err);
   const saved = new Map<string, Buffer>();
-  const { problems } = await readBackup(filesIn(join(root, 'saved')), async (part) => {
+  const { problems } = await readBackup(readBackupFiles(join(root, 'saved')), async (part) => {
     for (const { key, record } of part) saved.set(key, Buffer.from(decodeRecord(record).state!.value!));
   });
   t.deepEqual([problems, [...expected].filter(([key, value]) => saved.get(key)?.equals(value) !== true)], [[], []]);

@@ -3,7 +3,7 @@ import type { ExecutionContext } from 'ava';
 import type { ChaosCluster } from '../../../chaos/index.js';
 import { receiptLine } from '../../../src/bin/terminal/receipt-line.js';
 import { formatReceiptEvent } from '../../../src/console/event-format.js';
-import { receiptHeaders } from '../../../src/edge/gateway/representation.js';
+import { receiptHeaders } from '../../../src/edge/gateway/body-codec.js';
 import type { Client, FulcrumError, Receipt } from '../../../src/index.js';
 import { connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { UnaryClient } from '../calls/unary-client.js';

@@ -14,7 +14,7 @@ import { readDamageMarker } from '../../../src/adapters/disk/data-folder.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { usersSaver } from '../../../src/bin/node-process/node-users.js';
 import { RestoredNode } from '../../../src/bin/restoring/restored-node.js';
-import { runMemberChange, type ChangingCluster } from '../../../src/client/admin/member-change.js';
+import { runMemberChange, type MemberChangeDeps } from '../../../src/client/admin/member-change.js';
 import { until } from '../../until.js';
 import { Authority } from '../edge/certificates.js';
 
@@ -90,7 +90,7 @@ test('a membership change that cannot be observed is not reported as still rebal
     status: () => Promise.resolve([{ report: { members: { epoch: 1 } } }]),
     ask: () => Promise.resolve(),
     fetchMembers: failing('no node answers'),
-  } as unknown as ChangingCluster;
+  } as unknown as MemberChangeDeps;
   const change = runMemberChange(cluster, { kind: 'replicas', replicas: 3 }, 1);
   await t.throwsAsync(change, { code: 'TIMEOUT', message: /unknown: no node answers/ });
 });

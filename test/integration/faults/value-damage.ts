@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import type { ClusterNode, LocalCluster } from '../../../cluster/index.js';
 import { OLD_POINTERS_KEY, RECORD_PREFIX, RECORDS_END } from '../../../src/adapters/disk/level-database.js';
-import { pointerIn } from '../../../src/adapters/disk/value-pointer.js';
+import { decodePointer } from '../../../src/adapters/disk/value-pointer.js';
 import type { Seeded } from '../../chaos/support/seeded.js';
 import { until } from '../../until.js';
 import { putAll } from '../calls/client-helpers.js';
@@ -68,7 +68,7 @@ export async function entriesOf({ folder }: Pick<ClusterNode, 'folder'>): Promis
   const entries = new Map<string, StoredEntry>();
   for (const [prefixed, stored] of records) {
     const key = prefixed.slice(RECORD_PREFIX.length);
-    const pointer = pointerIn(key, stored);
+    const pointer = decodePointer(key, stored);
     if (pointer !== undefined)
       entries.set(key, { ...pointer, file: join(folder, 'store', `${String(pointer.file).padStart(6, '0')}.val`) });
   }

@@ -8,7 +8,7 @@ import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
-import { asIs, PIPE_PATH } from '../../../src/adapters/grpc/frame-stream.js';
+import { passBytesThrough, PIPE_PATH } from '../../../src/adapters/grpc/frame-stream.js';
 import { createDialer } from '../../../src/adapters/grpc/tls.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { connect, connectAdmin, FulcrumError, type Client } from '../../../src/index.js';
@@ -102,7 +102,7 @@ test('every RPC requires a valid token, and admin RPCs require the admin permiss
   const answerTo = (path: string, said: string | undefined): Promise<StatusObject> => {
     const metadata = new Metadata();
     if (said !== undefined) metadata.set('authorization', said);
-    const call = raw.client.makeBidiStreamRequest<Buffer, Buffer>(path, asIs, asIs, metadata);
+    const call = raw.client.makeBidiStreamRequest<Buffer, Buffer>(path, passBytesThrough, passBytesThrough, metadata);
     call.on('error', () => undefined).on('data', () => t.fail(`${path} has answered`));
     call.end(Buffer.alloc(0));
     return ending(call);
@@ -136,7 +136,12 @@ test('rotating a token or removing a user revokes access on every node, includin
     t.teardown(() => raw.close());
     const metadata = new Metadata();
     metadata.set('authorization', `Bearer ${first}`);
-    const pipe = raw.client.makeBidiStreamRequest<Buffer, Buffer>(PIPE_PATH, asIs, asIs, metadata);
+    const pipe = raw.client.makeBidiStreamRequest<Buffer, Buffer>(
+      PIPE_PATH,
+      passBytesThrough,
+      passBytesThrough,
+      metadata,
+    );
     pipe.on('error', () => undefined);
     const watched = new Promise<string | undefined>((resolve) => {
       const watcher = { onSample: () => undefined, onEnd: (reason?: FulcrumError) => resolve(reason?.code) };

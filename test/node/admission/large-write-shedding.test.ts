@@ -1,7 +1,7 @@
 import test from 'ava';
 import { LARGE_IN_FLIGHT_BYTES, VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
 import type { MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
-import { LimitedKv } from '../../../src/node/admission/client-admission.js';
+import { RateLimitedKv } from '../../../src/node/admission/client-admission.js';
 import { FakeClock } from '../../client/fake-clock.js';
 import { mutated } from '../../client/fake-cluster.js';
 import { putOperation } from '../../core/register/operations.js';
@@ -14,7 +14,7 @@ const LARGE = 'x'.repeat(VALUE_BYTES_MAX);
 const EACH_MS = 100;
 
 /** A stub node that serves requests sequentially, taking {@link EACH_MS} for each. */
-function busyNode(): { clock: FakeClock; kv: LimitedKv; ask: (request: Request) => Reply[] } {
+function busyNode(): { clock: FakeClock; kv: RateLimitedKv; ask: (request: Request) => Reply[] } {
   const clock = new FakeClock();
   let freeMs = 0;
   const node = {
@@ -23,7 +23,7 @@ function busyNode(): { clock: FakeClock; kv: LimitedKv; ask: (request: Request) 
       clock.setTimer(freeMs - clock.nowMs, () => done(mutated(request)));
     },
   };
-  const kv = new LimitedKv(node, clock);
+  const kv = new RateLimitedKv(node, clock);
   const ask = (request: Request): Reply[] => {
     const replies: Reply[] = [];
     kv.execute(request, (reply) => replies.push(reply));

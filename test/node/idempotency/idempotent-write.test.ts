@@ -1,6 +1,6 @@
 import test from 'ava';
 import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency/idempotency-record.js';
-import { attributedTo } from '../../../src/core/access/operation-user.js';
+import { attributeToUser } from '../../../src/core/access/operation-user.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
@@ -52,7 +52,7 @@ test('an unfinished record belongs to its user before and after its operation id
       idempotencyKey: 'order',
       timeoutMs: 1_000,
     } as const;
-    const reply = cluster.reply(cluster.ask('n2', attributedTo(request, { name })));
+    const reply = cluster.reply(cluster.ask('n2', attributeToUser(request, { name })));
     return reply.kind === 'error' ? reply.error.code : reply.kind;
   });
   t.deepEqual(outcomes, ['OP_MISMATCH', 'mutated', 'OP_MISMATCH', 'mutated']);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { idempotencyRecordKey, parseIdempotencyRecord } from '../../../src/core/idempotency/idempotency-record.js';
-import { LOOK_UP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
+import { OUTCOME_LOOKUP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster, type Answer } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
@@ -14,7 +14,7 @@ function look(
   level: 'QUORUM' | 'ALL' = 'QUORUM',
 ): Answer {
   const [id, idempotencyKey] = typeof of === 'string' ? [putOperation(cluster.opTime(), '').id, of] : [of.id, null];
-  return cluster.mutate(node, key, makeOperation(id, 'consensus', LOOK_UP), { level, idempotencyKey });
+  return cluster.mutate(node, key, makeOperation(id, 'consensus', OUTCOME_LOOKUP), { level, idempotencyKey });
 }
 
 function valueAt(cluster: TestCluster, node: string, key: string): string | null {

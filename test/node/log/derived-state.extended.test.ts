@@ -2,7 +2,7 @@
 import test from 'ava';
 import { emptyRecord } from '../../../src/core/register/register.js';
 import { Ring } from '../../../src/core/placement/ring.js';
-import { checkpointFrom, checkpointEntry } from '../../../src/node/log/checkpoints.js';
+import { decodeCheckpoint, checkpointEntry } from '../../../src/node/log/checkpoints.js';
 import { ballotAt, promiseOnly, recordOf, tombstone } from '../../conformance/records.js';
 import { keysOf, Machine, nothing } from './machine.js';
 
@@ -82,7 +82,7 @@ const STALE: Record<string, (machine: Machine) => void> = {
   'an older release wrote and crashed': (machine) =>
     void machine.putUnsummarized([{ key: 'k0', record: recordOf({}, 99) }]),
   'an older release took a checkpoint': (machine) => {
-    const { id, position } = checkpointFrom(machine.saved('checkpoint')[0]!.bytes);
+    const { id, position } = decodeCheckpoint(machine.saved('checkpoint')[0]!.bytes);
     machine.tamper([checkpointEntry({ id, position })]);
   },
   'chunks are damaged': (machine) => {

@@ -1,6 +1,6 @@
 /** Tests the bulk copy of a decommission, in which each remaining node gains about a quarter of the keys. */
 import test from 'ava';
-import { repairReplies } from '../../../src/adapters/wire/message-codec.js';
+import { repairReplyCodec } from '../../../src/adapters/wire/message-codec.js';
 import { sameBallot } from '../../../src/core/register/ballot.js';
 import { TestCluster, type ClusterOptions } from '../test-cluster.js';
 
@@ -52,7 +52,7 @@ test('streaming stores the same records as the per-key copy from older peers', (
     decommission(cluster);
     t.deepEqual(divergent(cluster, keys), []);
     const records = STAYING.flatMap((node) => keys.map((key) => cluster.of(node).store.records.get(key)!));
-    return records.map((record) => Buffer.from(repairReplies.pack({ kind: 'record', ...record })).toString('hex'));
+    return records.map((record) => Buffer.from(repairReplyCodec.pack({ kind: 'record', ...record })).toString('hex'));
   });
   t.deepEqual(fast, plain);
   t.is(requests(current.cluster, 'record'), 0);
@@ -102,7 +102,7 @@ test('range streaming sizes its pages for a link of 125 KB/s', (t) => {
   const { cluster, keys } = filled(20_000);
   let longestMs = 0;
   cluster.network.delayMs = ({ frame }) => {
-    const ms = frame.kind === 'repaired' ? repairReplies.packAll(frame.replies).length / 125 : 0;
+    const ms = frame.kind === 'repaired' ? repairReplyCodec.packAll(frame.replies).length / 125 : 0;
     longestMs = Math.max(longestMs, ms);
     return ms;
   };

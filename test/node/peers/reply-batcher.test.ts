@@ -3,7 +3,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
 import type { PeerReply } from '../../../src/core/register/peer-message.js';
-import { ReceiptShapes } from '../../../src/core/receipt.js';
+import { ReceiptShapeCache } from '../../../src/core/receipt.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { State } from '../../../src/core/register/state.js';
 import { ReplyBatcher } from '../../../src/node/peers/reply-batcher.js';
@@ -70,7 +70,7 @@ test('replies that contain large values are sent on the separate bulk stream', (
 });
 
 function value(bytes: number): Reply {
-  const receipt = new ReceiptShapes('PC/EC', 'n1').of(['n1'], {
+  const receipt = new ReceiptShapeCache('PC/EC', 'n1').of(['n1'], {
     operation: 'get',
     level: 'ONE',
     guarantee: 'eventual',

@@ -2,7 +2,7 @@ import test from 'ava';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import type { Grants } from '../../../src/core/access/permissions.js';
 import type { GetRequest } from '../../../src/core/requests/request.js';
-import { LimitedKv } from '../../../src/node/admission/client-admission.js';
+import { RateLimitedKv } from '../../../src/node/admission/client-admission.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
 import type { Caller } from '../../../src/ports/kv.js';
 import { text } from '../../core/register/operations.js';
@@ -36,8 +36,8 @@ test('the local read fast path requires read permission and is disabled by rate 
   t.is(text(guarded.tryLocalRead(read, as(ALL))!.value), 'v');
   t.is(guarded.tryLocalRead(read, as({ ...ALL, read: ['other/'] })), undefined);
   t.is(guarded.tryLocalRead(read, as(undefined)), undefined);
-  t.truthy(new LimitedKv(guarded, systemClock).tryLocalRead(read, as(ALL)));
-  const limited = new LimitedKv(guarded, systemClock, { ratePerSecond: 1_000, burst: 1_000 });
+  t.truthy(new RateLimitedKv(guarded, systemClock).tryLocalRead(read, as(ALL)));
+  const limited = new RateLimitedKv(guarded, systemClock, { ratePerSecond: 1_000, burst: 1_000 });
   t.is(limited.tryLocalRead(read, as(ALL)), undefined, 'the rate limiter must count every read');
 });
 

@@ -1,6 +1,6 @@
 /** Counts store reads, to check that background work does not grow with the stored data. */
 import test from 'ava';
-import { COLLECT_BATCH, COLLECT_PERIOD_MS } from '../../../src/core/defaults.js';
+import { TOMBSTONE_GC_BATCH_SIZE, TOMBSTONE_GC_PERIOD_MS } from '../../../src/core/defaults.js';
 import { TestCluster } from '../test-cluster.js';
 
 const KEYS = 600;
@@ -41,17 +41,17 @@ test('an idle node reads one page a minute while no tombstone or TTL is due', (t
   const cluster = new TestCluster();
   deleteKeys(cluster);
   putExpiring(cluster, 3_600_000);
-  t.is(readsWithin(cluster, 2 * COLLECT_PERIOD_MS), 2 * COLLECT_BATCH);
+  t.is(readsWithin(cluster, 2 * TOMBSTONE_GC_PERIOD_MS), 2 * TOMBSTONE_GC_BATCH_SIZE);
 });
 
 test('due tombstones are not read each minute while a replica is down, and are purged when it returns', (t) => {
   const cluster = new TestCluster({ tombstoneGraceMs: 10_000 });
   deleteKeys(cluster);
   cluster.network.isolate('n3');
-  cluster.timeline.advance(COLLECT_PERIOD_MS);
-  t.is(readsWithin(cluster, 3 * COLLECT_PERIOD_MS), 0);
+  cluster.timeline.advance(TOMBSTONE_GC_PERIOD_MS);
+  t.is(readsWithin(cluster, 3 * TOMBSTONE_GC_PERIOD_MS), 0);
   cluster.network.reconnect('n3');
-  cluster.timeline.advance(COLLECT_PERIOD_MS);
+  cluster.timeline.advance(TOMBSTONE_GC_PERIOD_MS);
   t.deepEqual(stored(cluster), [0, 0, 0]);
 });
 
@@ -62,9 +62,9 @@ test('a tombstone that reaches its primary after the grace period is purged', (t
   cluster.network.isolate('n1');
   cluster.timeline.advance(3_000);
   cluster.mutated(cluster.delete('n2', key));
-  cluster.timeline.advance(COLLECT_PERIOD_MS);
+  cluster.timeline.advance(TOMBSTONE_GC_PERIOD_MS);
   cluster.network.reconnect('n1');
-  cluster.timeline.advance(2 * COLLECT_PERIOD_MS);
+  cluster.timeline.advance(2 * TOMBSTONE_GC_PERIOD_MS);
   t.deepEqual(stored(cluster), [0, 0, 0]);
 });
 
@@ -79,7 +79,7 @@ test('tombstones that an older release listed by key are purged, and entries tha
       ]);
     store.storedMetadata.change(keys.map((name) => ({ space: 'tombstone', name, bytes: NOTHING })));
   }
-  cluster.timeline.advance(2 * COLLECT_PERIOD_MS);
+  cluster.timeline.advance(2 * TOMBSTONE_GC_PERIOD_MS);
   t.deepEqual(stored(cluster), [0, 0, 0]);
 });
 

@@ -1,11 +1,11 @@
 import test from 'ava';
-import { LEAVES } from '../../../src/core/repair/merkle-tree.js';
+import { LEAF_COUNT } from '../../../src/core/repair/merkle-tree.js';
 import { LEAF_CACHE_BYTES_MAX, LEAF_CACHE_IDLE_MS, LeafIndex } from '../../../src/node/repair/leaf-index.js';
 import type { MetadataChange, Store } from '../../../src/ports/store.js';
 import { FakeStore } from '../fake-store.js';
 import { Timeline } from '../timeline.js';
 
-const ALL_LEAVES = Array.from({ length: LEAVES }, (_, leaf) => leaf);
+const ALL_LEAVES = Array.from({ length: LEAF_COUNT }, (_, leaf) => leaf);
 
 /** Metadata entries reach the store one event loop iteration after a call to `whenWritten`. */
 function indexOf(keys: readonly string[]) {

@@ -1,10 +1,10 @@
 import test from 'ava';
-import { leafAt, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
+import { leafOfHash, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
 import { TestCluster } from '../test-cluster.js';
 
 /** As many keys of one Merkle leaf as a store of 2,000,000 keys has. */
 const KEYS: string[] = [];
-for (let count = 0; KEYS.length < 30; count += 1) if (leafAt(leafHashOf(`k${count}`)) === 7) KEYS.push(`k${count}`);
+for (let count = 0; KEYS.length < 30; count += 1) if (leafOfHash(leafHashOf(`k${count}`)) === 7) KEYS.push(`k${count}`);
 
 /** Lets n3 miss writes to some keys and receive later ones to others. Reports how anti-entropy then repairs it. */
 function repair(missed: number, later: number, wireVersion?: number): { stale: string[]; longestListing: number } {

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { LISTED_BYTES_MAX, PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
 import type { PageReply, ScanRequest } from '../../../src/core/requests/request.js';
-import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { RangeMessage } from '../../../src/core/scan/range-rows.js';
 import { isAccept, type Sent } from '../fake-network.js';
 import { TestCluster, type Answer, type ClusterOptions } from '../test-cluster.js';
@@ -37,7 +37,7 @@ class Scanned extends TestCluster {
   pages(request: Partial<ScanRequest> = {}): PageReply[] {
     const pages = [this.page(request)];
     for (let { through } = pages[0]!; through !== null; { through } = pages.at(-1)!)
-      pages.push(this.page({ ...request, ...restAfter({ ...EVERYTHING, ...request }, through) }));
+      pages.push(this.page({ ...request, ...rangeAfterKey({ ...EVERYTHING, ...request }, through) }));
     return pages;
   }
 

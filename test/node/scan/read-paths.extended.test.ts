@@ -5,7 +5,7 @@
  */
 import test from 'ava';
 import type { ScanRequest, ValueReply } from '../../../src/core/requests/request.js';
-import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import { ScanMerge } from '../../../src/core/scan/scan-merge.js';
 import { Prng } from '../../sim/plan/prng.js';
 import { TestCluster } from '../test-cluster.js';
@@ -32,7 +32,7 @@ function scanned({ cluster, range, limit }: Reading, returns: ScanRequest['retur
     if (page.kind !== 'page') throw new Error(`expected a page, not ${JSON.stringify(page)}`);
     page.keys.forEach((key, at) => found.push([key, page.items[at]]));
     if (page.through === null) return found;
-    rest = restAfter(rest, page.through);
+    rest = rangeAfterKey(rest, page.through);
   }
 }
 
@@ -49,7 +49,7 @@ function merged({ cluster, range, limit }: Reading): Found {
   while (!merge.isDone) {
     for (const node of merge.awaitingPage) {
       const through = merge.throughOf(node);
-      const rest = through === undefined ? range : restAfter(range, through);
+      const rest = through === undefined ? range : rangeAfterKey(range, through);
       const page = cluster.reply(cluster.ask(node, { kind: 'list', ...rest, limit, timeoutMs: 5_000 }));
       if (page.kind !== 'keys') throw new Error(`expected keys, not ${JSON.stringify(page)}`);
       merge.add(node, page);

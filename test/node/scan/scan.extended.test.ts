@@ -1,5 +1,5 @@
 import test from 'ava';
-import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { ListReply } from '../../../src/core/requests/request.js';
 import { ScanMerge } from '../../../src/core/scan/scan-merge.js';
 import type { Sent } from '../fake-network.js';
@@ -101,7 +101,7 @@ class Walk {
     const node = hungry[turn % hungry.length];
     if (node !== undefined) {
       const through = this.#merge.throughOf(node);
-      const range = through === undefined ? this.#range : restAfter(this.#range, through);
+      const range = through === undefined ? this.#range : rangeAfterKey(this.#range, through);
       const reply = this.cluster.reply(this.cluster.ask(node, { kind: 'list', ...range, limit, timeoutMs: 1_000 }));
       this.#merge.add(node, reply as ListReply);
     }

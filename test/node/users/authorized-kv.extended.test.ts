@@ -1,7 +1,7 @@
 import test from 'ava';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
-import { may, type Grants } from '../../../src/core/access/permissions.js';
+import { hasPermission, type Grants } from '../../../src/core/access/permissions.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
@@ -17,7 +17,7 @@ const ADA = { name: 'ada', read: ['a'], write: ['ab'], admin: [], token: hash('a
 
 function isAllowed(request: Request): boolean {
   if (request.kind === 'get' || request.kind === 'mutate')
-    return may(ADA, request.kind === 'get' ? 'read' : 'write', request.key);
+    return hasPermission(ADA, request.kind === 'get' ? 'read' : 'write', request.key);
   return compareKeys(request.from, 'a') >= 0 && request.to !== '' && compareKeys(request.to, 'b') <= 0;
 }
 
@@ -84,7 +84,7 @@ test('a cached permission check does not authorize other keys, actions or users'
           ? get
           : { kind: 'mutate', key, level: null, operation, idempotencyKey: null, timeoutMs: 1 };
         guarded.execute(request, () => undefined, { client: '', connection: '', who });
-        t.is(inner.asked.length > before, may(users[user]!, isRead ? 'read' : 'write', key));
+        t.is(inner.asked.length > before, hasPermission(users[user]!, isRead ? 'read' : 'write', key));
       }
     }),
   );

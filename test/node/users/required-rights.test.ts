@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Grants } from '../../../src/core/access/permissions.js';
 import { isAddition, makeIncrement } from '../../../src/core/register/counter.js';
-import { KEEP_EXPIRY, LOOK_UP, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
+import { KEEP_EXPIRY, OUTCOME_LOOKUP, makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import { TRANSACTION_ACTIONS, transactionOf } from '../../../src/core/register/transaction.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
@@ -78,7 +78,7 @@ test('a write needs write permission with any flags, and an increment needs read
     { ...PUT, expect },
     { kind: 'delete', expect },
   ]);
-  for (const mutation of [...conditional, LOOK_UP, makeIncrement(1)])
+  for (const mutation of [...conditional, OUTCOME_LOOKUP, makeIncrement(1)])
     for (const idempotencyKey of IDEMPOTENCY_KEYS)
       for (const reservation of [undefined, ...RESERVATIONS]) {
         const request = { ...write(mutation, idempotencyKey), reservation };
@@ -111,7 +111,7 @@ test("a replayed increment's result reaches only users who may read the key", (t
     { kind: 'error', error, ...outcome, counter: 'below-min' },
   ] as const;
   for (const replay of replays)
-    for (const mutation of [LOOK_UP, PUT])
+    for (const mutation of [OUTCOME_LOOKUP, PUT])
       for (const idempotencyKey of IDEMPOTENCY_KEYS) {
         const inner = Object.assign(new FakeKv(), { override: replay });
         t.deepEqual(replyTo('both', write(mutation, idempotencyKey), inner), replay);

@@ -1,10 +1,10 @@
 import test from 'ava';
-import { CHANGED_KEYS_MAX, WATCH_BEAT_MS } from '../../../src/core/defaults.js';
+import { CHANGED_KEYS_MAX, WATCH_HEARTBEAT_MS } from '../../../src/core/defaults.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
 import { ChangeHistory } from '../../../src/core/watch/change-history.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
-import type { ChangePage, Following } from '../../../src/ports/changes.js';
+import type { ChangePage, ChangeSubscription } from '../../../src/ports/changes.js';
 import { FakeClock } from '../../client/fake-clock.js';
 
 const PROCESS = { node: 'n1', incarnation: '00000000000000aa' };
@@ -23,7 +23,7 @@ function changed(log: ChangeLog, keys: readonly string[]): void {
 interface Reader {
   readonly pages: ChangePage[];
   readonly ended: string[];
-  following: Following;
+  following: ChangeSubscription;
 }
 
 /** Creates a watcher. `takes` decides whether it accepts more pages or applies backpressure. */
@@ -111,7 +111,7 @@ test('a watcher that falls behind the history is closed, and an idle one gets it
   isFree = true;
   slow.following.resume();
   t.regex(slow.ended[0]!, /fell behind the retained change history/);
-  await clock.pass(WATCH_BEAT_MS);
+  await clock.pass(WATCH_HEARTBEAT_MS);
   t.like(quiet.pages.at(-1), { changes: [], position: CHANGED_KEYS_MAX + 3 });
   const again = reader(log, 'z', quiet.pages.at(-1));
   t.is(again.pages[0]!.position, CHANGED_KEYS_MAX + 3);
@@ -133,6 +133,6 @@ test('a watcher that joins while all others on its key range apply backpressure 
   changed(log, ['before']);
   const late = reader(log);
   changed(log, ['after']);
-  await clock.pass(WATCH_BEAT_MS);
+  await clock.pass(WATCH_HEARTBEAT_MS);
   t.deepEqual(keysOf(late), ['after']);
 });

@@ -1,6 +1,6 @@
 /** Replicas forward consensus writes to one coordinator (docs/protocol.md rule 25). */
 import test from 'ava';
-import { attemptsAfter } from '../../../src/core/register/assigned-id.js';
+import { operationsAfterRestarts } from '../../../src/core/register/assigned-id.js';
 import type { Policy } from '../../../src/core/policy.js';
 import { putOperation } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
@@ -73,13 +73,13 @@ test('the key owner rejects an outdated operation ID without a consensus round, 
   for (let count = 0; count < 40; count += 1) cluster.written('n1', key, 'newer');
   cluster.network.log.length = 0;
   t.is(cluster.error(cluster.mutate('n2', key, late)).code, 'TOO_OLD');
-  cluster.mutated(cluster.mutate('n2', key, attemptsAfter(2, late).first));
+  cluster.mutated(cluster.mutate('n2', key, operationsAfterRestarts(2, late).first));
   t.deepEqual(cluster.requestKinds(), ['forward', 'forward', 'ownerWrite']);
 });
 
 test('a write with an assigned id is not repeated by a takeover or a retry', (t) => {
   const [cluster, key] = ownedKey();
-  const { first, later } = attemptsAfter(2, putOperation(cluster.opTime(), 'once'));
+  const { first, later } = operationsAfterRestarts(2, putOperation(cluster.opTime(), 'once'));
   cluster.network.passes = ({ frame }) => frame.kind !== 'forwarded';
   const write = cluster.mutate('n2', key, first);
   cluster.timeline.advance(50);

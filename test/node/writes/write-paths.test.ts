@@ -1,8 +1,8 @@
 import test from 'ava';
 import type { Level } from '../../../src/core/level.js';
 import type { Policy } from '../../../src/core/policy.js';
-import type { Decided } from '../../../src/core/register/mutation.js';
-import type { Form, Mutation } from '../../../src/core/register/operation.js';
+import type { DecidedOutcome } from '../../../src/core/register/mutation.js';
+import type { ReplicationForm, Mutation } from '../../../src/core/register/operation.js';
 import type { ConsensusPath, QueuedWrite } from '../../../src/node/requests/coordinator-context.js';
 import { pathAfterQueue, pathOnArrival } from '../../../src/node/writes/write-paths.js';
 
@@ -11,7 +11,12 @@ type PendingWrite = QueuedWrite['pending'];
 const REPLICAS: readonly string[] = ['n1', 'n2', 'n3'];
 
 /** Returns the fields of a write that its path depends on. */
-function write(form: Form, level: Level = 'QUORUM', reachable = 3, kind: Mutation['kind'] = 'put'): PendingWrite {
+function write(
+  form: ReplicationForm,
+  level: Level = 'QUORUM',
+  reachable = 3,
+  kind: Mutation['kind'] = 'put',
+): PendingWrite {
   const unreachable = 2 ** REPLICAS.length - 2 ** reachable;
   return {
     level,
@@ -21,7 +26,14 @@ function write(form: Form, level: Level = 'QUORUM', reachable = 3, kind: Mutatio
   } as PendingWrite;
 }
 
-const ON_ARRIVAL: readonly (readonly [Policy, Form, Level, reachable: number, idleKey: string, busyKey: string])[] = [
+const ON_ARRIVAL: readonly (readonly [
+  Policy,
+  ReplicationForm,
+  Level,
+  reachable: number,
+  idleKey: string,
+  busyKey: string,
+])[] = [
   ['PC/EC', 'consensus', 'QUORUM', 3, 'owner', 'queue'],
   ['PC/EC', 'consensus', 'QUORUM', 2, 'owner', 'queue'],
   ['PC/EC', 'consensus', 'QUORUM', 1, 'refused', 'refused'],
@@ -49,7 +61,7 @@ for (const [policy, form, level, reachable, idleKey, busyKey] of ON_ARRIVAL) {
 }
 
 const LOCK = write('consensus', 'QUORUM', 3, 'lock');
-const MISMATCH = { kind: 'mismatch' } as Decided;
+const MISMATCH = { kind: 'mismatch' } as DecidedOutcome;
 
 const AFTER_QUEUE: readonly (readonly [string, Partial<QueuedWrite>, newKey: ConsensusPath, other: ConsensusPath])[] = [
   ['a consensus write', {}, 'first', 'owner'],

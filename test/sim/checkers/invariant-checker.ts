@@ -4,7 +4,7 @@
  */
 import {
   compareBallots,
-  isNone,
+  isNoBallot,
   maxBallot,
   NO_BALLOT,
   successor,
@@ -95,19 +95,19 @@ export class InvariantChecker implements Observer {
     const left = after ?? FORGOTTEN;
     if (before !== undefined) {
       if (votes) this.#neverFalls(node, key, before, left, floors.after);
-      if (isNone(left.accepted)) this.#dropped(node, key, before, votes);
+      if (isNoBallot(left.accepted)) this.#dropped(node, key, before, votes);
     }
     if (after === null) return;
     this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
     this.lineage.synced(node, key, before, after);
     if (key === MEMBERSHIP_KEY && after.accepted.node === node) this.#membershipWritten(node, before, after);
     if (after.state !== null) this.#oneState(key, after.accepted, after.state);
-    if (isNone(after.accepted) !== (after.state === null)) {
+    if (isNoBallot(after.accepted) !== (after.state === null)) {
       throw new Violation('every accepted ballot has a state', `${node} ${key}: ${formatBallot(after.accepted)}`);
     }
     // Check only voting replicas. A replica that is catching up may copy committed records below its minimum ballot
     // (docs/protocol.md rule 18d).
-    if (votes && !this.#nodesWithLostDisk.has(node) && isNone(before?.accepted ?? NO_BALLOT))
+    if (votes && !this.#nodesWithLostDisk.has(node) && isNoBallot(before?.accepted ?? NO_BALLOT))
       isAboveFloor(node, key, after.accepted, floors.before);
   }
 
@@ -139,7 +139,7 @@ export class InvariantChecker implements Observer {
    */
   #neverFalls(node: string, key: string, before: ReplicaRecord, after: ReplicaRecord, floor: Ballot): void {
     for (const what of ['promised', 'accepted'] as const) {
-      const isCovered = compareBallots(floor, before[what]) >= 0 && isNone(after.accepted);
+      const isCovered = compareBallots(floor, before[what]) >= 0 && isNoBallot(after.accepted);
       // A node that may have lost data is not bound by its earlier Paxos promises (docs/protocol.md rule 18d).
       if (what === 'promised' && this.#nodesWithLostDisk.has(node)) continue;
       if (compareBallots(after[what], before[what]) < 0 && !isCovered)
@@ -367,7 +367,7 @@ function fell(what: string, node: string, key: string, before: Ballot, after: Ba
  * has purged (docs/protocol.md invariant 10).
  */
 function isAboveFloor(node: string, key: string, accepted: Ballot, floor: Ballot): void {
-  if (isNone(accepted) || compareBallots(accepted, floor) > 0) return;
+  if (isNoBallot(accepted) || compareBallots(accepted, floor) > 0) return;
   const what = `${node} ${key}: accepted ballot ${formatBallot(accepted)} is not above the node's minimum ballot ${formatBallot(floor)}`;
   throw new Violation("a new record's ballot exceeds the ballots of all purged records", what);
 }

@@ -5,7 +5,7 @@
  * assumed, to avoid false positives.
  */
 import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
-import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
+import { compareBallots, isNoBallot, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import type { Conflict } from '../../../src/core/repair/conflict-ledger.js';
 import { CONCURRENT_WITHIN_MS } from '../../../src/core/defaults.js';
 import type { WindowEntry } from '../../../src/core/register/op-window.js';
@@ -107,7 +107,7 @@ export class Lineage {
 
   /** Records the accepted ballot that a replica held when it promised `ballot`. */
   promised(key: string, ballot: Ballot, accepted: Ballot): void {
-    if (isNone(accepted) || compareBallots(ballot, accepted) <= 0) return;
+    if (isNoBallot(accepted) || compareBallots(ballot, accepted) <= 0) return;
     const name = ballotName(key, ballot);
     const found = this.#found.get(name);
     if (found === undefined) this.#found.set(name, [accepted]);

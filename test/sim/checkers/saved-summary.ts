@@ -1,10 +1,10 @@
 /** Checks the record summary that a node recovers at startup against one rebuilt from its durable records. */
 import { isDeepStrictEqual } from 'node:util';
-import { isReserved } from '../../../src/core/idempotency/idempotency-record.js';
-import { isAhead } from '../../../src/core/register/replica-catch-up.js';
+import { isReservedKey } from '../../../src/core/idempotency/idempotency-record.js';
+import { isAheadOfAcceptedState } from '../../../src/core/register/replica-catch-up.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
 import { SummaryCodec } from '../../../src/core/repair/record-summary.js';
-import { keeps, type Ring } from '../../../src/core/placement/ring.js';
+import { isArcStoredOn, type Ring } from '../../../src/core/placement/ring.js';
 import type { Store } from '../../../src/ports/store.js';
 import type { SimDisk } from '../cluster/sim-disk.js';
 import { Violation } from './violation.js';
@@ -26,9 +26,9 @@ export function checkSavedSummary(store: Store, disk: SimDisk, ringOf: () => Rin
   for (const key of disk.keys) {
     const [record, arc] = [disk.synced(key)!, ring.arcOf(key)];
     rebuilt.scanned(key, arc, record.accepted);
-    if (record.state?.hasValue === true && !isReserved(key)) keys += 1;
-    expect(restored.ahead.has(key) === isAhead(record), `whether ${key} is ahead`);
-    if (record.state !== null) expect(restored.hasForeign || keeps(arc, disk.node), `the foreign key ${key}`);
+    if (record.state?.hasValue === true && !isReservedKey(key)) keys += 1;
+    expect(restored.ahead.has(key) === isAheadOfAcceptedState(record), `whether ${key} is ahead`);
+    if (record.state !== null) expect(restored.hasForeign || isArcStoredOn(arc, disk.node), `the foreign key ${key}`);
   }
   expect(restored.keys === keys, `${restored.keys} keys instead of ${keys}`);
   for (const group of rebuilt.groupsOf(() => true))

@@ -1,5 +1,5 @@
 /** Checks the keys that a scan returned. */
-import { compareIn, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { compareInScanOrder, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Plan } from '../plan/plan.js';
 import { Violation } from './violation.js';
 
@@ -11,7 +11,7 @@ export function checkScan(range: KeyRange, shown: readonly string[], lasting: re
   const missing = lasting.find((key) => isInRange(key, range) && !shown.includes(key));
   if (missing !== undefined)
     throw new Violation('a scan returns every key that exists throughout', `key ${missing} is missing: ${result}`);
-  if (shown.some((key, at) => at > 0 && compareIn(range, key, shown[at - 1]!) < 0))
+  if (shown.some((key, at) => at > 0 && compareInScanOrder(range, key, shown[at - 1]!) < 0))
     throw new Violation('a scan returns keys in order', result);
   if (shown.some((key) => !isInRange(key, range))) throw new Violation('a scan stays within its range', result);
 }

@@ -5,7 +5,7 @@ import type { State } from '../../../src/core/register/state.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import type { Observer } from './observer.js';
-import { isNone, type Ballot } from '../../../src/core/register/ballot.js';
+import { isNoBallot, type Ballot } from '../../../src/core/register/ballot.js';
 
 /** Wraps an observer so that events are also written to the transcript. */
 export function traced(observer: Observer, trace: (line: string) => void): Observer {
@@ -129,6 +129,6 @@ export function describeReply(reply: Reply): string {
 
 /** Formats a ballot as in `1700000000000000+2@n1/9f3a`. */
 export function formatBallot(ballot: Ballot): string {
-  if (isNone(ballot)) return 'none';
+  if (isNoBallot(ballot)) return 'none';
   return `${ballot.time}${ballot.sub > 0 ? `+${ballot.sub}` : ''}@${ballot.node}/${ballot.incarnation.slice(0, 4)}`;
 }

@@ -1,11 +1,13 @@
-import { HeaderState } from '../../../src/core/register/header-state.js';
+import { HeaderState } from '../../../src/core/register/header-only-state.js';
 import type { RecordHeader, ReplicaRecord } from '../../../src/core/register/register.js';
-import { compareIn, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { compareInScanOrder, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Done, RangePage, Store } from '../../../src/ports/store.js';
 
 /** Returns the first records of a range. */
 export function listRecords(records: ReadonlyMap<string, ReplicaRecord>, range: KeyRange, limit: number): RangePage {
-  const inOrder = [...records].filter(([key]) => isInRange(key, range)).sort(([a], [b]) => compareIn(range, a, b));
+  const inOrder = [...records]
+    .filter(([key]) => isInRange(key, range))
+    .sort(([a], [b]) => compareInScanOrder(range, a, b));
   const entries = inOrder.slice(0, limit).map(([key, record]) => ({ key, record }));
   return { entries, through: inOrder.length > limit ? entries.at(-1)!.key : null };
 }

@@ -4,7 +4,7 @@ import { ClusterClock } from '../../../src/client/cluster-clock.js';
 import { type Ballot } from '../../../src/core/register/ballot.js';
 import type { Level } from '../../../src/core/level.js';
 import { makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
-import { formOf, type Policy } from '../../../src/core/policy.js';
+import { replicationFormOf, type Policy } from '../../../src/core/policy.js';
 import type { MutateRequest, Request } from '../../../src/core/requests/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import { Attempts, type AttemptsOptions, type End } from '../plan/attempts.js';
@@ -122,7 +122,7 @@ export class SimClient {
     const value = new TextEncoder().encode(label);
     const mutation: Mutation =
       call.kind === 'delete' ? { kind: 'delete', expect } : { kind: 'put', value, encoding: 'bytes', ttlMs, expect };
-    const form = expect === null ? formOf(this.#policy, level) : 'consensus';
+    const form = expect === null ? replicationFormOf(this.#policy, level) : 'consensus';
     const id = this.#clock.mint(cluster.scheduler.nowMs);
     return {
       kind: 'mutate',

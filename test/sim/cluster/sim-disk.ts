@@ -14,7 +14,7 @@ import { hasComputedWrite } from '../../../src/core/register/operation.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { readBatch, type LoggedBatch } from '../../../src/node/log/batch-codec.js';
-import { STORED_COPY } from '../../../src/node/log/copy-positions.js';
+import { STORED_COPY_ENTRY_NAME } from '../../../src/node/log/bulk-copy-loss-check.js';
 import { openWalStore, type WalStoreOptions } from '../../../src/node/log/wal-recovery.js';
 import {
   floorEntry,
@@ -22,7 +22,7 @@ import {
   METADATA_ENTRIES_MAX,
   type PersistentMetadata,
 } from '../../../src/node/replica/persistent-metadata.js';
-import { replayOf } from '../../../src/node/replica/owner-path.js';
+import { createFrameReplay } from '../../../src/node/replica/owner-path.js';
 import type { WalDisk, Segment } from '../../../src/ports/wal-disk.js';
 import type {
   MetadataEntry,
@@ -40,7 +40,7 @@ import type { Host, Scheduler } from './scheduler.js';
 import { SimRecords, type DiskSpeed } from './sim-records.js';
 
 /** Derives record changes from the replication messages that the write-ahead log stores verbatim. */
-const FRAMES = replayOf({
+const FRAMES = createFrameReplay({
   ...replicationCodec,
   unpack(bytes) {
     const frame = replicationCodec.unpack(bytes);
@@ -243,7 +243,7 @@ export class SimDisk {
 
   /** The pages of a bulk copy are the only changes that become durable without the WAL. */
   #syncCopied({ records, metadata }: StoreBatch): void {
-    if (!metadata.some(({ space, name }) => space === 'log' && name === STORED_COPY)) return;
+    if (!metadata.some(({ space, name }) => space === 'log' && name === STORED_COPY_ENTRY_NAME)) return;
     for (const { key } of records)
       if (this.#synced.has(key)) throw new Violation('a copied page replaces no record', `${this.node} ${key}`);
     this.#metadata.change(metadata);

@@ -2,9 +2,9 @@
  * A client that scans the cluster repeatedly by merging `list` replies from every node, as the SDK does with nodes
  * that cannot coordinate a scan. Each key that the merge skips enters the history as a read that found no value.
  */
-import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import { Ring } from '../../../src/core/placement/ring.js';
-import { ScanMerge, uncovered } from '../../../src/core/scan/scan-merge.js';
+import { ScanMerge, findUncoveredReplicaSet } from '../../../src/core/scan/scan-merge.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import type { Prng } from '../plan/prng.js';
 import type { SimCluster } from './sim-cluster.js';
@@ -88,7 +88,8 @@ export class SimListing {
         left -= 1;
         if (left > 0) return;
         // If too many nodes failed, keys could be missing. Abort the scan, as the SDK does, and start over.
-        if (uncovered(this.#view.ring.replicaSets, this.#lost, 'QUORUM') !== undefined) this.#restart('refused');
+        if (findUncoveredReplicaSet(this.#view.ring.replicaSets, this.#lost, 'QUORUM') !== undefined)
+          this.#restart('refused');
         else this.#step();
       });
     }
@@ -100,7 +101,7 @@ export class SimListing {
     const { scheduler } = cluster;
     const node: SimNode = cluster.node(name);
     const before = this.#merge.throughOf(name);
-    const range = before === undefined ? RANGE : restAfter(RANGE, before);
+    const range = before === undefined ? RANGE : rangeAfterKey(RANGE, before);
     let isOver = false;
     const end = (reply: Reply | undefined): void => {
       if (isOver) return;

@@ -13,8 +13,8 @@ import type {
 import type { Observer } from '../checkers/observer.js';
 import type { Prng } from '../plan/prng.js';
 import type { Host, Scheduler } from './scheduler.js';
-import { isStep } from '../../../src/core/register/operation.js';
-import { replyFrameAt, requestFrameAt } from '../../../src/adapters/wire/older-states.js';
+import { isLockOrRelease } from '../../../src/core/register/operation.js';
+import { downgradeReplyFrame, downgradeRequestFrame } from '../../../src/adapters/wire/frame-downgrade.js';
 
 export interface NetworkOptions {
   /** The mean one-way delay of a frame. */
@@ -119,7 +119,7 @@ export class SimNetwork {
           this.#send(
             node,
             peer,
-            frame.kind === 'heartbeat' ? frame : requestFrameAt(this.#wireVersion(node, peer), frame),
+            frame.kind === 'heartbeat' ? frame : downgradeRequestFrame(this.#wireVersion(node, peer), frame),
           );
       },
       queuedBytes: () => 0,
@@ -210,7 +210,7 @@ export class SimNetwork {
       const epoch = link.to.epoch();
       const answer = (reply: ReplyFrame): void => {
         this.observer.replied(peer, node, frame, reply, epoch);
-        if (link.up) this.#answer(link, replyFrameAt(this.#wireVersion(node, peer), reply));
+        if (link.up) this.#answer(link, downgradeReplyFrame(this.#wireVersion(node, peer), reply));
       };
       if (this.options.byKey && hasSingleReply(frame)) answer(exceptingAll(frame));
       else link.to.receiver?.asked(link.from.process, position, this.wire.request(frame), answer);
@@ -294,7 +294,8 @@ export class SimNetwork {
 function nameOf(frame: RequestFrame | Heartbeat): FrameName {
   if (frame.kind === 'forward')
     for (const request of frame.messages)
-      if (request.kind === 'mutate' && isStep(request.operation.mutation)) return request.operation.mutation.kind;
+      if (request.kind === 'mutate' && isLockOrRelease(request.operation.mutation))
+        return request.operation.mutation.kind;
   return frame.kind;
 }
 

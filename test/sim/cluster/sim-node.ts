@@ -28,7 +28,11 @@ import { clockOf, type MachineClock } from './sim-clock.js';
 import type { SimDisk } from './sim-disk.js';
 import type { SimNetwork } from './sim-network.js';
 import type { Zones } from '../../../src/core/placement/zones.js';
-import { INITIAL_MEMBERSHIP_CONFIG, initialConfigOf, lostIn } from '../../../src/core/members/membership-config.js';
+import {
+  INITIAL_MEMBERSHIP_CONFIG,
+  initialConfigOf,
+  lostNodesIn,
+} from '../../../src/core/members/membership-config.js';
 
 export interface SimNodeOptions {
   readonly name: string;
@@ -155,7 +159,7 @@ export class SimNode {
     checkSavedSummary(
       store,
       this.disk,
-      () => new Ring({ ...(membershipConfig.layout ?? file), lost: lostIn(membershipConfig) }),
+      () => new Ring({ ...(membershipConfig.layout ?? file), lost: lostNodesIn(membershipConfig) }),
     );
     process.node = new Node({
       self,

@@ -4,7 +4,7 @@
  */
 import type { Level } from '../../../src/core/level.js';
 import type { PageReply, Reply, ScanRequest } from '../../../src/core/requests/request.js';
-import { compareIn, isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import { compareInScanOrder, isInRange, rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Moment, Recorder } from '../checkers/recorder.js';
 import { checkScan, omitsLinearizably } from '../checkers/scan-checker.js';
 import { Violation } from '../checkers/violation.js';
@@ -92,7 +92,7 @@ export class SimScan {
       this.#checkPage(request, reply);
       this.#record(label, began, request, reply);
       shown.push(...reply.keys);
-      if (reply.through !== null) return this.#next(progress, restAfter(rest, reply.through));
+      if (reply.through !== null) return this.#next(progress, rangeAfterKey(rest, reply.through));
       checkScan(range, shown, lasting);
       this.completed += 1;
       this.start();
@@ -148,5 +148,5 @@ export class SimScan {
 }
 
 function covers(request: KeyRange, { through }: PageReply, key: string): boolean {
-  return isInRange(key, request) && (through === null || compareIn(request, key, through) <= 0);
+  return isInRange(key, request) && (through === null || compareInScanOrder(request, key, through) <= 0);
 }

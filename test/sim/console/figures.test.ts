@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import type { Console } from '../../../src/console/console.js';
-import type { LevelTable, RowFigures } from '../../../src/console/figure-types.js';
+import type { LevelTable, RowFigures } from '../../../src/console/level-table-types.js';
 import { LEVELS, perLevel, type Level } from '../../../src/core/level.js';
 import type { Policy } from '../../../src/core/policy.js';
 import { keyOfScenario } from '../scenarios/scenario-plan.js';

@@ -9,7 +9,7 @@ import { Console } from '../../../src/console/console.js';
 import type { PinnedClient } from '../../../src/console/ports.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { Level } from '../../../src/core/level.js';
-import { clusterLive } from '../../../src/core/live/cluster-stats.js';
+import { buildClusterStats } from '../../../src/core/live/cluster-stats.js';
 import type { LiveSample } from '../../../src/core/live/live-sample.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Receipt } from '../../../src/core/receipt.js';
@@ -164,7 +164,7 @@ export class ObservedCluster {
     admin.policyNow = this.policy;
     admin.nodes = this.nodes.map((id) => ({ id, address: id }));
     admin.live = () =>
-      clusterLive(this.nodes.map((node) => ({ address: node, node, sample: this.#samples.get(node) })));
+      buildClusterStats(this.nodes.map((node) => ({ address: node, node, sample: this.#samples.get(node) })));
     admin.caller = (node) => this.#demoClient(node);
     const console = new Console({ ...depsFor(admin, clock), random: () => random.unit(), isStandalone: true });
     const onSample = (sample: LiveSample): void => {

@@ -1,6 +1,6 @@
 /** The cells of the level table, by the definitions in docs/experiments/console.md. Only number formats come from the console. */
 import type { Percentiles } from '../../../src/console/api.js';
-import type { Figure } from '../../../src/console/figure-types.js';
+import type { Figure } from '../../../src/console/level-table-types.js';
 import { milliseconds, percent, plural } from '../../../src/console/page/format.js';
 import type { Exchange } from './ledger.js';
 import type { Freshness } from './true-samples.js';

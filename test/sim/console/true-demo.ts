@@ -1,5 +1,5 @@
 /** The figures that the console must show for its demo load, computed from the calls of its clients. */
-import type { RowFigures } from '../../../src/console/figure-types.js';
+import type { RowFigures } from '../../../src/console/level-table-types.js';
 import { plural } from '../../../src/console/page/format.js';
 import type { Level } from '../../../src/core/level.js';
 import type { Call } from './ledger.js';

@@ -1,5 +1,5 @@
 /** The figures that the console must show for all traffic, computed from the ledger. */
-import type { Figure, RowFigures } from '../../../src/console/figure-types.js';
+import type { Figure, RowFigures } from '../../../src/console/level-table-types.js';
 import { plural } from '../../../src/console/page/format.js';
 import { LEVELS, perLevel, type Level } from '../../../src/core/level.js';
 import type { Attempt, Call, Exchange, Row } from './ledger.js';

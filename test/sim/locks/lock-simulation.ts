@@ -2,7 +2,7 @@
  * Runs real SDK clients on a simulated three-node cluster. Watches are not simulated, so clients poll for held locks.
  */
 import { setImmediate } from 'node:timers/promises';
-import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
 import { Client } from '../../../src/client/client.js';
@@ -95,7 +95,7 @@ export class LockSimulation {
     };
     const settings = settingsOf({ discover: via === undefined }, [{ address: `${via ?? 'n1'}:7401` }]);
     const codec = new MsgpackValueCodec();
-    return Client.open(settings, { transport, changes: NO_CHANGES, clock, random, codec, seal: hmacCursorSeal });
+    return Client.open(settings, { transport, changes: NO_CHANGES, clock, random, codec, seal: hmacCursorSigner });
   }
 
   #open(host: ClientHost, node: SimNode, events: PipeEvents): Pipe {

@@ -23,7 +23,7 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'a prepare that ignores higher ballots',
     file: 'core/register/register',
-    find: 'compareBallots(ballot, highest(record)) <= 0',
+    find: 'compareBallots(ballot, highestBallotOf(record)) <= 0',
     by: 'false',
   },
   {
@@ -47,8 +47,8 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'a WAL position skipped',
     file: 'node/log/write-ahead-log',
-    find: 'this.#durable = position;',
-    by: 'this.#durable = position + 1;',
+    find: 'this.#durablePosition = position;',
+    by: 'this.#durablePosition = position + 1;',
   },
   {
     name: 'a checkpoint ahead of the WAL',

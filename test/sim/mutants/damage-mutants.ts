@@ -12,7 +12,7 @@ export const DAMAGE_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[]
   {
     name: 'a damaged replica agreeing with any ballot',
     file: 'node/replica/replica',
-    find: "return isDamaged(entry.record) ? DAMAGED : { kind: 'found', accepted, state };",
+    find: "return isDamaged(entry.record) ? DAMAGED_RECORD_REPLY : { kind: 'found', accepted, state };",
     by: "return isDamaged(entry.record) ? SAME : { kind: 'found', accepted, state };",
     caughtBy: 'D33',
   },
@@ -66,7 +66,7 @@ export const DAMAGE_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[]
     // A replica that reads only the header would still list the key.
     and: [
       {
-        file: 'core/register/header-state',
+        file: 'core/register/header-only-state',
         find: 'this.version = state.version;',
         by: 'this.version = state.version; this.isDamaged = state.isDamaged;',
       },

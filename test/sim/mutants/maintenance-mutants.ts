@@ -11,7 +11,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'ballot floor that ignores promised ballots',
     file: 'core/repair/tombstone-gc',
-    find: 'const top = highest(record);',
+    find: 'const top = highestBallotOf(record);',
     by: 'const top = record.accepted;',
   },
   {
@@ -23,8 +23,8 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'ballot floor ignored for a key with only a promise',
     file: 'core/register/register',
-    find: 'if (!isNone(record.accepted) || isNone(floor)) return record;',
-    by: 'if (!isNone(record.accepted) || isNone(floor)) return record; if (compareBallots(record.promised, floor) > 0) return { ...record, maxOpTime: 0 };',
+    find: 'if (!isNoBallot(record.accepted) || isNoBallot(floor)) return record;',
+    by: 'if (!isNoBallot(record.accepted) || isNoBallot(floor)) return record; if (compareBallots(record.promised, floor) > 0) return { ...record, maxOpTime: 0 };',
   },
   {
     name: 'tombstones purged without asking all replicas',

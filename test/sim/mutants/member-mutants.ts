@@ -3,7 +3,7 @@ import type { Mutant, Patch } from './mutant.js';
 
 const LEAVES_WITH_ALL: Patch = {
   file: 'core/placement/ring',
-  find: 'return replicas.includes(leaving(node));',
+  find: 'return replicas.includes(leavingPlaceholder(node));',
   by: 'return false;',
 };
 
@@ -15,8 +15,8 @@ const PROMISES_NOT_SETTLED: readonly Patch[] = [
   },
   {
     file: 'node/members/majority-record',
-    find: 'const isSettledLocally = !isNone(accepted) && sameBallot(promised, accepted)',
-    by: 'const isSettledLocally = !isNone(accepted)',
+    find: 'const isSettledLocally = !isNoBallot(accepted) && sameBallot(promised, accepted)',
+    by: 'const isSettledLocally = !isNoBallot(accepted)',
   },
 ];
 
@@ -37,12 +37,12 @@ const START_MUTANTS: readonly Mutant[] = [
     name: 'startup catch-up (rule 2d) skipped',
     file: 'node/members/member-lifecycle',
     find: 'return this.#learn(false);',
-    by: 'return this.#vote();',
+    by: 'return this.#becomeVoter();',
   },
   {
     name: 'startup catch-up (rule 2d) skipped for an outgoing replica',
     file: 'node/members/local-membership',
-    find: 'keeps(arc, node);',
+    find: 'isArcStoredOn(arc, node);',
     by: 'arc.replicas.includes(node) || arc.learners.includes(node);',
   },
   {
@@ -60,8 +60,8 @@ const START_MUTANTS: readonly Mutant[] = [
   {
     name: 'catch-up drops records below the ballot floor',
     file: 'core/register/replica-catch-up',
-    find: 'const record = atFloor(before, floor);',
-    by: "const none = { time: 0, node: '', incarnation: '', sub: 0 }; const record = atFloor(compareBallots(before.accepted, floor) > 0 ? before : { promised: none, accepted: none, state: null, maxOpTime: 0 }, floor);",
+    find: 'const record = raiseToFloor(before, floor);',
+    by: "const none = { time: 0, node: '', incarnation: '', sub: 0 }; const record = raiseToFloor(compareBallots(before.accepted, floor) > 0 ? before : { promised: none, accepted: none, state: null, maxOpTime: 0 }, floor);",
   },
   {
     name: 'startup WAL check waits for only a majority',
@@ -72,7 +72,7 @@ const START_MUTANTS: readonly Mutant[] = [
   {
     name: 'acknowledgements from before a restart accepted',
     file: 'node/peers/peer-wal-positions',
-    find: 'return this.#present.get(node) === incarnation;',
+    find: 'return this.#incarnationByPeer.get(node) === incarnation;',
     by: 'return true;',
   },
   {
@@ -94,8 +94,8 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the learner votes early',
     file: 'node/members/rebalancer',
-    find: 'get #permille() {',
-    by: 'get #permille() { return 1000;',
+    find: 'get #progressPermille() {',
+    by: 'get #progressPermille() { return 1000;',
   },
   {
     name: 'votes not restored although another voter is dead',
@@ -113,8 +113,8 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a learner copies from only one voter',
     file: 'node/members/member-lifecycle',
-    find: 'if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#learnt]))',
-    by: 'if (isReplacement && this.#learnt.size > 0)',
+    find: 'if (isReplacement && ring.hasMajorities(this.voterId.node, [...this.#syncedPeers]))',
+    by: 'if (isReplacement && this.#syncedPeers.size > 0)',
     and: [COPIED_UNSETTLED],
   },
   { name: 'a local record copied instead of the committed one', ...COPIED_UNSETTLED },
@@ -134,13 +134,13 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a learner keeps a stale record below the ballot floor',
     file: 'core/register/replica-catch-up',
-    find: 'isNone(accepted) ? floor : accepted) > 0;',
+    find: 'isNoBallot(accepted) ? floor : accepted) > 0;',
     by: 'accepted) > 0;',
     and: [
       {
         file: 'node/members/majority-record',
         find: 'if (rounds === 0)',
-        by: 'if (isNone(accepted)) return done({ accepted, state, maxOpTime }); if (rounds === 0)',
+        by: 'if (isNoBallot(accepted)) return done({ accepted, state, maxOpTime }); if (rounds === 0)',
       },
     ],
   },

@@ -47,7 +47,7 @@ const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: 'absolute clock bound',
     file: 'core/register/register',
-    find: 'if (ballot.time <= highest(record).time + STEP_ABOVE) return null;',
+    find: 'if (ballot.time <= highestBallotOf(record).time + BALLOT_STEP_MAX_MICROS) return null;',
     by: '',
   },
   {
@@ -68,8 +68,8 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
   {
     name: 'failed compare-and-set not recorded',
     file: 'core/register/mutation',
-    find: 'record(draft, op, { applied, existed, afterLww }, context);',
-    by: 'if (applied) record(draft, op, { applied, existed, afterLww }, context);',
+    find: 'recordInWindow(draft, op, { applied, existed, afterLww }, context);',
+    by: 'if (applied) recordInWindow(draft, op, { applied, existed, afterLww }, context);',
   },
   {
     name: 'deduplication window lost on delete',

@@ -27,7 +27,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'write order: a newer state left out of a round at ALL',
     file: 'core/register/proposer',
-    find: 'this.#isBackdated ? this.#superseded : 0',
+    find: 'this.#isBackdated ? this.#supersededMask : 0',
     by: '0',
   },
   {
@@ -99,20 +99,20 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'fast read by version',
     file: 'core/register/quorum-read',
-    find: 'if (sameBallot(accepted, this.#best))',
-    by: 'if (sameBallot(accepted, this.#best) || (state !== null && state.version.time === this.#bestState?.version.time))',
+    find: 'if (sameBallot(accepted, this.#highestBallot))',
+    by: 'if (sameBallot(accepted, this.#highestBallot) || (state !== null && state.version.time === this.#highestState?.version.time))',
   },
   {
     name: 'an unrelated newer state counted as a vote for a read repair',
     file: 'core/register/quorum-read',
-    find: 'buildsOn(reply.accepted, this.#best)',
-    by: 'compareBallots(reply.accepted, this.#best) > 0',
+    find: 'buildsOn(reply.accepted, this.#highestBallot)',
+    by: 'compareBallots(reply.accepted, this.#highestBallot) > 0',
   },
   {
     name: 'a read that does not commit',
     file: 'core/register/quorum-read',
-    find: 'if (!consistent || this.#bestState === null)',
-    by: 'if (this.#best !== undefined)',
+    find: 'if (!consistent || this.#highestState === null)',
+    by: 'if (this.#highestBallot !== undefined)',
   },
   {
     name: 'a failed compare-and-set that does not commit',
@@ -135,14 +135,14 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: '"failed" after a nacked accept',
     file: 'core/register/proposer',
-    find: 'return this.#sent[operation] === true;',
+    find: 'return this.#mayHaveApplied[operation] === true;',
     by: 'return false;',
   },
   {
     name: '"superseded" counted as accepted',
     file: 'core/register/proposer',
-    find: 'this.#superseded |= bit;',
-    by: 'this.#accepted |= bit;',
+    find: 'this.#supersededMask |= bit;',
+    by: 'this.#acceptedMask |= bit;',
   },
   {
     name: 'owner path without the owner check',
@@ -159,8 +159,8 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'owner path sent before the local install',
     file: 'node/replica/group-commit',
-    find: 'else this.#install(change);',
-    by: 'else this.#arm();',
+    find: 'else this.#applyToCache(change);',
+    by: 'else this.#scheduleWrite();',
   },
   {
     name: 'LWW write retried at or below its ballot',

@@ -76,7 +76,7 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
     name: 'an early reply to a look-up',
     scenario: 'a look-up that prevents a write waits for the record',
     file: 'node/idempotency/deferred-outcomes',
-    find: 'isLookUp(request.operation.mutation)',
+    find: 'isOutcomeLookup(request.operation.mutation)',
     by: 'false',
   },
   {

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js';
 export const SCAN_MUTANTS: readonly Mutant[] = [
   {
     name: 'a backup that takes a record without the listed ballot',
-    file: 'node/scan/agreed-records',
+    file: 'node/scan/backup-range-read',
     find: 'listed === ballotText(record.accepted)',
     by: 'true',
   },

@@ -150,7 +150,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a lock answered by rule 6f',
     scenario: 'S6',
     file: 'node/writes/mutation-call',
-    find: '|| isStep(pending.request.operation.mutation)',
+    find: '|| isLockOrRelease(pending.request.operation.mutation)',
     by: '',
   },
   {

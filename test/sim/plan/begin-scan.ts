@@ -1,5 +1,5 @@
 /** Writes the keys that every scan must return and the tombstones between them, then starts the scanning clients. */
-import { formOf } from '../../../src/core/policy.js';
+import { replicationFormOf } from '../../../src/core/policy.js';
 import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
 import type { MutateRequest, Reply, Request } from '../../../src/core/requests/request.js';
 import type { Ring } from '../../../src/core/placement/ring.js';
@@ -84,6 +84,6 @@ function writeTombstones(keys: readonly string[], deps: ScanDeps): void {
 function writeOf(key: string, mutation: Mutation, { plan, cluster, ring }: ScanDeps): MutateRequest | undefined {
   const id = cluster.node(ring.primary(key)).mint(key);
   if (id === undefined) return undefined;
-  const operation = makeOperation(id, formOf(plan.policy, 'ALL'), mutation);
+  const operation = makeOperation(id, replicationFormOf(plan.policy, 'ALL'), mutation);
   return { kind: 'mutate', key, level: 'ALL', timeoutMs: WRITE_MS, operation, idempotencyKey: null };
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { decodeIdempotencyRecord, idempotencyRecordKey } from '../../../src/core/idempotency/idempotency-record.js';
 import { outcomeToRecord } from '../../../src/core/requests/idempotency-outcome.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
-import { LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
+import { OUTCOME_LOOKUP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { DEFERRED_OUTCOMES_MAX } from '../../../src/node/idempotency/deferred-outcomes.js';
 import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
@@ -105,7 +105,7 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
     const run = new InterruptedWrites(() => put('6'));
     run.interrupt();
     for (const write of run.writes) {
-      run.repeat({ ...write, mutation: LOOK_UP }, 'n1');
+      run.repeat({ ...write, mutation: OUTCOME_LOOKUP }, 'n1');
       assert(isRecorded(run, write.key));
     }
   },

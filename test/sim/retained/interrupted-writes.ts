@@ -1,7 +1,7 @@
 /** Starts writes with idempotency keys one after another, so that a single fault interrupts one at every stage. */
 import assert from 'node:assert/strict';
 import type { Policy } from '../../../src/core/policy.js';
-import { makeOperation, type Form, type Mutation } from '../../../src/core/register/operation.js';
+import { makeOperation, type ReplicationForm, type Mutation } from '../../../src/core/register/operation.js';
 import { sameVersion, type Version } from '../../../src/core/register/version.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { Ring } from '../../../src/core/placement/ring.js';
@@ -93,7 +93,7 @@ export class InterruptedWrites {
   }
 
   /** Stores 100 in every key, so often that all earlier writes leave the window. */
-  flood(via: string, form: Form = 'consensus'): void {
+  flood(via: string, form: ReplicationForm = 'consensus'): void {
     let left = FLOOD * this.writes.length;
     for (const { key } of this.writes)
       for (let i = 0; i < FLOOD; i += 1)
@@ -119,7 +119,7 @@ export class InterruptedWrites {
     key: string,
     mutation: Mutation,
     idempotencyKey: string | null = null,
-    form: Form = 'consensus',
+    form: ReplicationForm = 'consensus',
   ): Request {
     const operation = makeOperation(this.cluster.node(via).mint(key)!, form, mutation);
     return { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey, timeoutMs: TIMEOUT_MS };

@@ -1,7 +1,7 @@
 /** Directed checks of retained outcomes (docs/protocol.md rule 20). Each throws if it fails. */
 import assert from 'node:assert/strict';
 import { makeIncrement } from '../../../src/core/register/counter.js';
-import { fingerprintOf, LOOK_UP, type Mutation } from '../../../src/core/register/operation.js';
+import { fingerprintOf, OUTCOME_LOOKUP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Version } from '../../../src/core/register/version.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { EARLY_REPLY_CHECKS } from './early-reply-checks.js';
@@ -64,7 +64,7 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
     run.interrupt();
     run.flood('n1');
     for (const write of run.writes) {
-      const found = codeOf(run.repeat({ ...write, mutation: LOOK_UP }));
+      const found = codeOf(run.repeat({ ...write, mutation: OUTCOME_LOOKUP }));
       assert.equal(found, write.created === undefined ? 'CONDITION_FAILED' : 'mutated');
       const reply = run.repeat(write);
       assert.equal(reply.kind === 'mutated' ? reply.counter : undefined, write.created && 7);

@@ -49,7 +49,7 @@
 import { makeOperation, readsState, type Expectation } from '../../../src/core/register/operation.js';
 import type { DiskLevel } from '../../../src/core/storage/disk-space.js';
 import { ALL_RIGHTS } from '../../../src/core/access/permissions.js';
-import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
+import { isPolicy, replicationFormOf, type Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
 import { SCENARIO_SCAN, ScenarioKeys, writeOtherKeys, writeTombstones } from './scenario-keys.js';
@@ -374,7 +374,7 @@ class Scenario {
     const time = EPOCH + Math.round((this.#cluster.scheduler.nowMs + offset) * 1_000);
     const incarnation = Buffer.from(label.padEnd(8, '.')).toString('hex').slice(0, 16);
     const { policyState } = this.#cluster.node(after('via', words) ?? 'n1');
-    const form = readsState(mutation) ? 'consensus' : formOf(policyState?.policy ?? this.#policy, level);
+    const form = readsState(mutation) ? 'consensus' : replicationFormOf(policyState?.policy ?? this.#policy, level);
     const operation = makeOperation({ time, node: `client-${label}`, incarnation, sub: 0 }, form, mutation);
     return { kind: 'mutate', key, level, timeoutMs, operation, idempotencyKey: after('op-id', words) ?? null };
   }

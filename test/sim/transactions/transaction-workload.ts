@@ -2,7 +2,12 @@
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { isAddition } from '../../../src/core/register/counter.js';
 import { decodeInteger } from '../../../src/core/register/stored-integer.js';
-import { LOOK_UP, makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
+import {
+  OUTCOME_LOOKUP,
+  makeOperation,
+  type Expectation,
+  type Mutation,
+} from '../../../src/core/register/operation.js';
 import type { MutateRequest, Reply, Request, ValueReply } from '../../../src/core/requests/request.js';
 import { slotKey } from '../../../src/core/transaction/slot.js';
 import { failedKeyOf, isMismatch, sumsByKey } from '../../../src/core/transaction/transaction-replies.js';
@@ -204,7 +209,7 @@ export class TransactionWorkload {
 
   #resolve(write: Write, done: (reply: Reply) => void): void {
     const { request, step } = write;
-    const lookUp = request.operation.mutation.kind === 'transaction' ? transactionOf('resolve', []) : LOOK_UP;
+    const lookUp = request.operation.mutation.kind === 'transaction' ? transactionOf('resolve', []) : OUTCOME_LOOKUP;
     const operation = makeOperation(
       request.idempotencyKey === null ? request.operation.id : this.#newId(),
       'consensus',

@@ -1,5 +1,5 @@
 /** Sends one idempotency key to several simulated nodes at once, while other clients keep the key busy. */
-import { LOOK_UP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
+import { OUTCOME_LOOKUP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import { putOperation } from '../../core/register/operations.js';
@@ -26,7 +26,7 @@ export class BusyKey {
     for (const replica of puts) this.#send(replica, this.#put(idempotencyKey), idempotencyKey, collect);
     if (lookUps.length > 0) this.#run(10);
     for (const replica of lookUps)
-      this.#send(replica, makeOperation(this.#put('').id, 'consensus', LOOK_UP), idempotencyKey, collect);
+      this.#send(replica, makeOperation(this.#put('').id, 'consensus', OUTCOME_LOOKUP), idempotencyKey, collect);
     this.#run(1_000, () => replies.length === puts.length + lookUps.length);
     return replies;
   }

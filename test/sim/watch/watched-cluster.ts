@@ -1,6 +1,6 @@
 /** Runs the real SDK, with change streams, against simulated nodes on simulated time. */
 import { setImmediate } from 'node:timers/promises';
-import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
+import { hmacCursorSigner } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
@@ -47,7 +47,7 @@ export class WatchedCluster {
   connect(blocked: ReadonlySet<string> = new Set(), options: ClientOptions = {}): Promise<Client> {
     const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
     const transports = { transport: this.#pipes(blocked), changes: this.wrapChanges(this.#changes(blocked)) };
-    const deps = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
+    const deps = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSigner };
     const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
     return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...deps, warn }));
   }

@@ -22,17 +22,17 @@ import type { InspectReport } from '../../../ports/inspect.js';
 import type { Credentials } from '../../../ports/tls.js';
 import type { UserChange } from '../../../ports/access.js';
 import type { ValueCodec } from '../../../ports/value-codec.js';
-import { answeredError, fromGrpc } from '../grpc-errors.js';
-import { CallEnd } from '../client-session.js';
+import { errorFromTrailers, fromGrpc } from '../grpc-errors.js';
+import { GrpcStatusError } from '../client-session.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
 import { AdminConnection } from './admin-connection.js';
-import { afterLookup } from './channel-target.js';
+import { runAfterDnsLookup } from './channel-target.js';
 import type { Membership } from '../../../core/placement/ring.js';
 import type { MarkReport, MarkRequest } from '../../../core/transaction/mark-change.js';
 
 /** Admin methods that may change state, so a lost response leaves their outcome unknown. */
-const INDEFINITE_METHODS: readonly Method[] = ['ChangePolicy', 'Conflicts', 'ChangeMembers', 'ChangeUser'];
+const STATE_CHANGING_METHODS: readonly Method[] = ['ChangePolicy', 'Conflicts', 'ChangeMembers', 'ChangeUser'];
 
 /** Calls one node's Admin gRPC service. Failed calls reject with a FulcrumError. */
 export class AdminClient implements AdminCalls {
@@ -48,7 +48,7 @@ export class AdminClient implements AdminCalls {
   }
 
   async status(timeoutMs: number): Promise<NodeReport> {
-    const report = await this.#ask<NodeReport>('Status', {}, timeoutMs);
+    const report = await this.#callMethod<NodeReport>('Status', {}, timeoutMs);
     const members = withoutEmptyZones(report.members);
     const { goal, next } = members;
     return {
@@ -62,59 +62,60 @@ export class AdminClient implements AdminCalls {
     timeoutMs: number,
     onStep: (step: PolicyStep) => void = () => undefined,
   ): Promise<PolicyStep> {
-    return this.#ask('ChangePolicy', { policy }, timeoutMs, onStep);
+    return this.#callMethod('ChangePolicy', { policy }, timeoutMs, onStep);
   }
 
   async conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage> {
-    const { conflicts, next } = await this.#ask<ConflictsReply>('Conflicts', { after, limit }, timeoutMs);
-    return { conflicts: conflicts.map((one) => this.#reported(one)), next };
+    const { conflicts, next } = await this.#callMethod<ConflictsReply>('Conflicts', { after, limit }, timeoutMs);
+    return { conflicts: conflicts.map((one) => this.#decodeConflict(one)), next };
   }
 
   ballots(from: string, timeoutMs: number): Promise<BallotPage> {
-    return this.#ask('Ballots', { from }, timeoutMs);
+    return this.#callMethod('Ballots', { from }, timeoutMs);
   }
 
   records(request: RecordsRequest, timeoutMs: number): Promise<RecordReport> {
-    return this.#ask('Records', request, timeoutMs);
+    return this.#callMethod('Records', request, timeoutMs);
   }
 
   async marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport> {
     try {
-      return await this.#ask('Marks', request, timeoutMs);
+      return await this.#callMethod('Marks', request, timeoutMs);
     } catch (error) {
       // A cluster with a node of an older release cannot have transactions.
       const { cause } = error as Error;
-      if (cause instanceof CallEnd && cause.code === status.UNIMPLEMENTED) return { isEnabled: false, results: [] };
+      if (cause instanceof GrpcStatusError && cause.code === status.UNIMPLEMENTED)
+        return { isEnabled: false, results: [] };
       throw error;
     }
   }
 
   /** Reads the node's own copy of a key, and the key's placement. */
   async inspect(key: string, timeoutMs: number): Promise<InspectReport> {
-    const { copy, ...placement } = await this.#ask<InspectReply>('Inspect', { key }, timeoutMs);
+    const { copy, ...placement } = await this.#callMethod<InspectReply>('Inspect', { key }, timeoutMs);
     if (copy === null) return { ...placement, copy };
     const { value: bytes, encoding, ...rest } = copy;
-    const value = copy.content === 'value' ? this.#decoded(bytes, encoding) : undefined;
+    const value = copy.content === 'value' ? this.#decodeValue(bytes, encoding) : undefined;
     return { ...placement, copy: { ...rest, value, valueBytes: bytes.length } };
   }
 
   scrub(timeoutMs: number, onStep: (step: ScrubStep) => void): Promise<ScrubStep> {
-    return this.#ask('Scrub', {}, timeoutMs, onStep);
+    return this.#callMethod('Scrub', {}, timeoutMs, onStep);
   }
 
   async changeMembers(change: ConfigChange, timeoutMs: number): Promise<void> {
     const { kind, ...rest } = change;
-    await this.#ask('ChangeMembers', { action: kind.toUpperCase().replace('-', '_'), ...rest }, timeoutMs);
+    await this.#callMethod('ChangeMembers', { action: kind.toUpperCase().replace('-', '_'), ...rest }, timeoutMs);
   }
 
   users(timeoutMs: number): Promise<UserReport> {
-    return this.#ask('Users', {}, timeoutMs);
+    return this.#callMethod('Users', {}, timeoutMs);
   }
 
   async changeUser({ action, ...rest }: UserChange, timeoutMs: number): Promise<string> {
     const { grants, ...named } = { grants: undefined, ...rest };
     const request = { action: action.toUpperCase(), ...named, ...grants };
-    const { token } = await this.#ask<{ readonly token: string }>('ChangeUser', request, timeoutMs);
+    const { token } = await this.#callMethod<{ readonly token: string }>('ChangeUser', request, timeoutMs);
     return token;
   }
 
@@ -123,9 +124,9 @@ export class AdminClient implements AdminCalls {
   }
 
   /** Calls a method and returns its last reply. `onStep` receives every reply. */
-  #ask<T>(method: Method, request: object, timeoutMs: number, onStep?: (reply: T) => void): Promise<T> {
+  #callMethod<T>(method: Method, request: object, timeoutMs: number, onStep?: (reply: T) => void): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE[method]!;
-    return afterLookup(this.#address, async () => {
+    return runAfterDnsLookup(this.#address, async () => {
       if (this.#connection.isClosed)
         throw permanentRefusal('UNAVAILABLE', `The connection to ${this.#address} is closed. Nothing was sent.`);
       let last: T | undefined;
@@ -135,10 +136,11 @@ export class AdminClient implements AdminCalls {
           onStep?.(last);
         };
         await this.#connection.call(path, requestSerialize(request), timeoutMs, received, method === 'Scrub');
-        if (last === undefined) throw method === 'ChangePolicy' ? this.#unanswered() : new Error('no reply was sent');
+        if (last === undefined)
+          throw method === 'ChangePolicy' ? this.#noPolicyReplyError() : new Error('no reply was sent');
         return last;
       } catch (error) {
-        throw this.#errorOf(error, !INDEFINITE_METHODS.includes(method));
+        throw this.#errorOf(error, !STATE_CHANGING_METHODS.includes(method));
       }
     });
   }
@@ -148,29 +150,29 @@ export class AdminClient implements AdminCalls {
    * node did not report the outcome.
    */
   #errorOf(error: unknown, definite: boolean): FulcrumError {
-    if (!(error instanceof CallEnd)) return fromGrpc(error, this.#address, definite);
+    if (!(error instanceof GrpcStatusError)) return fromGrpc(error, this.#address, definite);
     if (error.code === status.UNIMPLEMENTED) {
       const message = `The node at ${this.#address} runs an older release without this call. Nothing was done. Upgrade the node.`;
       return permanentRefusal('UNAVAILABLE', message, error);
     }
-    return answeredError(error) ?? fromGrpc(error, this.#address, definite);
+    return errorFromTrailers(error) ?? fromGrpc(error, this.#address, definite);
   }
 
-  #unanswered(): FulcrumError {
+  #noPolicyReplyError(): FulcrumError {
     const message = `${this.#address} reported no progress on the policy change, which may still be running. Check the current policy.`;
     return new FulcrumError({ code: 'UNAVAILABLE', message, definite: false, retryable: true });
   }
 
-  #reported({ discarded, winner, ...rest }: ConflictMessage): ReportedConflict {
-    return { ...rest, discarded: this.#side(discarded), winner: this.#side(winner) };
+  #decodeConflict({ discarded, winner, ...rest }: ConflictMessage): ReportedConflict {
+    return { ...rest, discarded: this.#decodeConflictSide(discarded), winner: this.#decodeConflictSide(winner) };
   }
 
-  #side({ value, encoding, ...rest }: SideMessage): ReportedSide {
+  #decodeConflictSide({ value, encoding, ...rest }: ConflictSideMessage): ReportedSide {
     const isComplete = !rest.deleted && value.length === rest.valueBytes;
-    return { ...rest, value: isComplete ? this.#decoded(value, encoding) : undefined };
+    return { ...rest, value: isComplete ? this.#decodeValue(value, encoding) : undefined };
   }
 
-  #decoded(value: Buffer, encoding: string): unknown {
+  #decodeValue(value: Buffer, encoding: string): unknown {
     try {
       return this.#codec.decode(value, encoding.toLowerCase() as ValueEncoding);
     } catch {
@@ -198,18 +200,18 @@ type Method =
   | 'Users'
   | 'ChangeUser';
 
-interface SideMessage extends Omit<ReportedSide, 'value'> {
+interface ConflictSideMessage extends Omit<ReportedSide, 'value'> {
   readonly value: Buffer;
   readonly encoding: string;
 }
 
 interface ConflictMessage extends Omit<ReportedConflict, 'discarded' | 'winner'> {
-  readonly discarded: SideMessage;
-  readonly winner: SideMessage;
+  readonly discarded: ConflictSideMessage;
+  readonly winner: ConflictSideMessage;
 }
 
 interface InspectReply extends Omit<InspectReport, 'copy'> {
-  readonly copy: (Omit<ReportedCopy, 'value' | 'valueBytes'> & Pick<SideMessage, 'value' | 'encoding'>) | null;
+  readonly copy: (Omit<ReportedCopy, 'value' | 'valueBytes'> & Pick<ConflictSideMessage, 'value' | 'encoding'>) | null;
 }
 
 interface ConflictsReply {

@@ -4,7 +4,7 @@ import { PIPE_LOST_AFTER_MS } from '../../../core/defaults.js';
 import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
 import type { Timer } from '../../../ports/clock.js';
 import { setRealTimer } from '../../system/real-timers.js';
-import { CallEnd, GrpcClientSession } from '../client-session.js';
+import { GrpcStatusError, GrpcClientSession } from '../client-session.js';
 import type { DialSettings } from '../tls.js';
 
 /** Node fires a timer with a longer delay at once. */
@@ -50,7 +50,7 @@ export class AdminConnection {
       const session = this.#connect();
       let timer: Timer | undefined;
       const expire = (): void =>
-        call.end(new CallEnd(status.DEADLINE_EXCEEDED, `Deadline exceeded after ${timeoutMs} ms`));
+        call.end(new GrpcStatusError(status.DEADLINE_EXCEEDED, `Deadline exceeded after ${timeoutMs} ms`));
       const call: PendingCall = {
         session,
         restartTimer: () => {
@@ -61,7 +61,7 @@ export class AdminConnection {
           if (!this.#calls.delete(call)) return;
           timer?.cancel();
           this.#usedAtMs = Date.now();
-          const isAnswered = why instanceof CallEnd && 'grpc-status' in why.trailers;
+          const isAnswered = why instanceof GrpcStatusError && 'grpc-status' in why.trailers;
           if (!isAnswered) stream.cancel();
           this.#release(session, isAnswered);
           if (isAnswered && why.code === status.OK) resolve();
@@ -94,7 +94,8 @@ export class AdminConnection {
     this.#isClosed = true;
     if (this.#session !== undefined) this.#release(this.#session, false);
     for (const call of this.#calls)
-      if (!call.session.isUp) call.end(new CallEnd(status.UNAVAILABLE, 'the client was closed before it connected'));
+      if (!call.session.isUp)
+        call.end(new GrpcStatusError(status.UNAVAILABLE, 'the client was closed before it connected'));
   }
 
   #connect(): GrpcClientSession {

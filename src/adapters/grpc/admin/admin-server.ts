@@ -17,8 +17,8 @@ import { changeMembersHandler } from './member-server.js';
 import { scrubHandler } from './scrub-server.js';
 import { markRequestProblem, type MarkRequest } from '../../../core/transaction/mark-change.js';
 
-const CONFLICTS_DEFAULT = 100;
-const CONFLICTS_MAX = 1_000;
+const CONFLICT_PAGE_SIZE_DEFAULT = 100;
+const CONFLICT_PAGE_SIZE_MAX = 1_000;
 
 interface ChangePolicyRequest {
   readonly policy: string;
@@ -80,9 +80,9 @@ function changePolicyHandler(admin: AdminService) {
 
 function conflictsHandler(admin: AdminService) {
   return ({ request }: ServerUnaryCall<ConflictsRequest, object>, answer: sendUnaryData<object>): void => {
-    const limit = request.limit === 0 ? CONFLICTS_DEFAULT : request.limit;
-    if (limit > CONFLICTS_MAX) {
-      answer(refusal('INVALID_ARGUMENT', `limit must be at most ${CONFLICTS_MAX}, not ${limit}`));
+    const limit = request.limit === 0 ? CONFLICT_PAGE_SIZE_DEFAULT : request.limit;
+    if (limit > CONFLICT_PAGE_SIZE_MAX) {
+      answer(refusal('INVALID_ARGUMENT', `limit must be at most ${CONFLICT_PAGE_SIZE_MAX}, not ${limit}`));
       return;
     }
     admin.conflicts(request.after, limit, (error, conflicts, next) => {
@@ -175,15 +175,15 @@ function membersMessage(memberStatus: MemberStatus, { layout, ...stats }: Member
 function conflictMessage({ key, discarded, winner, certain, heldBy, seenAt }: Conflict): object {
   return {
     key,
-    discarded: sideMessage(discarded),
-    winner: sideMessage(winner),
+    discarded: conflictSideMessage(discarded),
+    winner: conflictSideMessage(winner),
     certain,
     heldBy,
     seenAtMs: Math.floor(seenAt / 1_000),
   };
 }
 
-function sideMessage({ version, ballot, encoding, value, valueBytes }: ConflictSide): object {
+function conflictSideMessage({ version, ballot, encoding, value, valueBytes }: ConflictSide): object {
   return {
     version: formatVersion(version),
     writer: ballot.node,

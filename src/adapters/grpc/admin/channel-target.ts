@@ -11,9 +11,9 @@ const RESOLVE_INTERVAL_MS = 1_000;
 
 class SharedResolver implements experimental.Resolver {
   #timer: NodeJS.Timeout | undefined;
-  #isWanted = false;
+  #isResolveQueued = false;
   /** Increases with `destroy`, after which the channel may use the resolver again. */
-  #generation = 0;
+  #destroyCount = 0;
 
   constructor(
     private readonly target: experimental.GrpcUri,
@@ -25,16 +25,16 @@ class SharedResolver implements experimental.Resolver {
   }
 
   updateResolution(): void {
-    this.#isWanted = this.#timer !== undefined;
-    if (this.#isWanted) return;
+    this.#isResolveQueued = this.#timer !== undefined;
+    if (this.#isResolveQueued) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
-      if (this.#isWanted) this.updateResolution();
+      if (this.#isResolveQueued) this.updateResolution();
     }, RESOLVE_INTERVAL_MS).unref();
     const { host, port } = parseAddress(this.target.path)!;
-    const generation = this.#generation;
+    const generation = this.#destroyCount;
     const report = (result: Parameters<experimental.ResolverListener>[0]): void => {
-      if (generation === this.#generation) this.listener(result, {}, null, '');
+      if (generation === this.#destroyCount) this.listener(result, {}, null, '');
     };
     resolveHost(host).then(
       (found) => report({ ok: true, value: found.map(({ address }) => ({ addresses: [{ host: address, port }] })) }),
@@ -46,7 +46,7 @@ class SharedResolver implements experimental.Resolver {
   destroy(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.#generation += 1;
+    this.#destroyCount += 1;
   }
 }
 
@@ -59,7 +59,7 @@ export function channelTarget(address: string): string {
 }
 
 /** Runs `call` once the host name is resolved, so that the look-up does not count against the call's deadline. */
-export function afterLookup<T>(address: string, call: () => Promise<T>): Promise<T> {
+export function runAfterDnsLookup<T>(address: string, call: () => Promise<T>): Promise<T> {
   const lookup = requiredLookup(hostOf(address));
   if (lookup === undefined) return call();
   return lookup.then(call, (cause: unknown) => {

@@ -6,7 +6,7 @@ import type { Credentials } from '../../../ports/tls.js';
 import { fromGrpc, describeGrpcError } from '../grpc-errors.js';
 import { CHAOS_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
-import { afterLookup, channelTarget } from './channel-target.js';
+import { runAfterDnsLookup, channelTarget } from './channel-target.js';
 
 const CALL_TIMEOUT_MS = 5_000;
 
@@ -29,14 +29,14 @@ function call(
       { deadline: Date.now() + CALL_TIMEOUT_MS },
       (error: ServiceError | null, state?: ChaosState) => {
         if (error === null) resolve(state!);
-        else reject(refusedBy(address, error));
+        else reject(toFulcrumError(address, error));
       },
     );
   }).finally(() => client.close());
 }
 
 /** Converts a gRPC error. Setting a fault is idempotent, so a call without a response is retryable. */
-function refusedBy(address: string, error: ServiceError): FulcrumError {
+function toFulcrumError(address: string, error: ServiceError): FulcrumError {
   const { code } = fromGrpc(error, address, false);
   const retryable = code !== 'INVALID_ARGUMENT';
   return new FulcrumError(
@@ -46,13 +46,13 @@ function refusedBy(address: string, error: ServiceError): FulcrumError {
 }
 
 export function chaosState(address: string, credentials?: Credentials): Promise<ChaosState> {
-  return afterLookup(address, () => call(address, 'State', {}, credentials));
+  return runAfterDnsLookup(address, () => call(address, 'State', {}, credentials));
 }
 
 export function setClock(address: string, fault: ClockFault, credentials?: Credentials): Promise<ChaosState> {
-  return afterLookup(address, () => call(address, 'SetClock', fault, credentials));
+  return runAfterDnsLookup(address, () => call(address, 'SetClock', fault, credentials));
 }
 
 export function setDisk(address: string, fault: DiskFault, credentials?: Credentials): Promise<ChaosState> {
-  return afterLookup(address, () => call(address, 'SetDisk', fault, credentials));
+  return runAfterDnsLookup(address, () => call(address, 'SetDisk', fault, credentials));
 }

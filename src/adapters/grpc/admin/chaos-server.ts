@@ -8,7 +8,7 @@ const OFFSET_MS_MAX = 365 * 24 * 3_600_000;
 const DRIFT_PPM_MAX = 1_000_000;
 const WRITE_DELAY_MS_MAX = 60_000;
 
-const NOT_FOR_CHAOS =
+const CHAOS_DISABLED_MESSAGE =
   'clock and disk fault injection is not enabled on this node. Nothing was changed; ' +
   'start the cluster with "fulcrum up --chaos", or in a test with the library fulcrum-kv/chaos';
 
@@ -19,7 +19,7 @@ type Faults = ClockFault & DiskFault;
 export function chaosHandlers(chaos: NodeChaos | undefined): Record<string, UntypedHandleCall> {
   const handler = (change: (node: NodeChaos, request: Faults) => string | undefined): UntypedHandleCall => {
     const handle = ({ request }: ServerUnaryCall<Faults, ChaosState>, answer: sendUnaryData<ChaosState>): void => {
-      if (chaos === undefined) return answer(refusal('CONDITION_FAILED', NOT_FOR_CHAOS));
+      if (chaos === undefined) return answer(refusal('CONDITION_FAILED', CHAOS_DISABLED_MESSAGE));
       const problem = change(chaos, request);
       if (problem === undefined) answer(null, chaos.state());
       else answer(refusal('INVALID_ARGUMENT', `${problem}. Nothing was changed.`));

@@ -1,5 +1,5 @@
 /** Subscribes to live statistics from every node and reconnects after failures. */
-import { clusterLive, type ClusterLive } from '../../../core/live/cluster-stats.js';
+import { buildClusterStats, type ClusterLive } from '../../../core/live/cluster-stats.js';
 import { LIVE_PERIOD_MS, RECONNECT_BACKOFF_MAX_MS } from '../../../core/defaults.js';
 import { isAccessDenied, type FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
@@ -26,9 +26,9 @@ class Subscription {
   failure: FulcrumError | undefined;
   readonly #clock: Clock;
   readonly #dialer: Dialer;
-  #end: (() => void) | undefined;
-  #retry: Timer | undefined;
-  #heard: { readonly sample: LiveSample; readonly atMs: number } | undefined;
+  #unsubscribe: (() => void) | undefined;
+  #retryTimer: Timer | undefined;
+  #lastSample: { readonly sample: LiveSample; readonly atMs: number } | undefined;
 
   constructor(
     readonly address: string,
@@ -44,34 +44,35 @@ class Subscription {
 
   /** The node's latest sample, or undefined if there is no recent one. */
   get sample(): LiveSample | undefined {
-    if (this.#heard === undefined || this.#clock.monotonicMs() - this.#heard.atMs > SILENT_AFTER_MS) return undefined;
-    return this.#heard.sample;
+    if (this.#lastSample === undefined || this.#clock.monotonicMs() - this.#lastSample.atMs > SILENT_AFTER_MS)
+      return undefined;
+    return this.#lastSample.sample;
   }
 
   get knownAs(): string | undefined {
-    return this.#heard?.sample.node ?? this.node;
+    return this.#lastSample?.sample.node ?? this.node;
   }
 
   stop(): void {
-    this.#retry?.cancel();
-    this.#end?.();
+    this.#retryTimer?.cancel();
+    this.#unsubscribe?.();
   }
 
   #watch(): void {
     const watcher: NodeWatcher = {
       onSample: (sample) => {
-        this.#heard = { sample, atMs: this.#clock.monotonicMs() };
+        this.#lastSample = { sample, atMs: this.#clock.monotonicMs() };
         this.failure = undefined;
         this.onSample?.(sample);
       },
       onEnd: (reason) => {
         this.failure = reason;
-        this.#retry = this.#clock.setTimer(RECONNECT_BACKOFF_MAX_MS / 4, () => {
+        this.#retryTimer = this.#clock.setTimer(RECONNECT_BACKOFF_MAX_MS / 4, () => {
           this.#watch();
         });
       },
     };
-    this.#end = watchNode(this.address, watcher, this.#dialer);
+    this.#unsubscribe = watchNode(this.address, watcher, this.#dialer);
   }
 }
 
@@ -105,7 +106,9 @@ export class ClusterWatch {
 
   /** Returns a cluster snapshot built from each node's latest sample. */
   now(): ClusterLive {
-    return clusterLive(this.#subscriptions.map(({ address, knownAs, sample }) => ({ address, node: knownAs, sample })));
+    return buildClusterStats(
+      this.#subscriptions.map(({ address, knownAs, sample }) => ({ address, node: knownAs, sample })),
+    );
   }
 
   stop(): void {

@@ -2,9 +2,9 @@
 import type { Credentials } from '../../../ports/tls.js';
 import { createDialer } from '../tls.js';
 import { AdminConnection } from './admin-connection.js';
-import { afterLookup } from './channel-target.js';
+import { runAfterDnsLookup } from './channel-target.js';
 
-const CHECK = '/grpc.health.v1.Health/Check';
+const HEALTH_CHECK_PATH = '/grpc.health.v1.Health/Check';
 /** The encoding of a HealthCheckResponse whose status is SERVING. */
 const SERVING = Buffer.from([0x08, 0x01]);
 
@@ -13,7 +13,9 @@ export async function isServing(address: string, credentials: Credentials, timeo
   const connection = new AdminConnection(address, createDialer(credentials)(address));
   let reply: Buffer | undefined;
   try {
-    await afterLookup(address, () => connection.call(CHECK, Buffer.alloc(0), timeoutMs, (bytes) => (reply = bytes)));
+    await runAfterDnsLookup(address, () =>
+      connection.call(HEALTH_CHECK_PATH, Buffer.alloc(0), timeoutMs, (bytes) => (reply = bytes)),
+    );
     return reply?.equals(SERVING) === true;
   } catch {
     return false;

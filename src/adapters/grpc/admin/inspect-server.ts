@@ -2,7 +2,7 @@
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import { damagedKey, reservedKey } from '../../../core/requests/refusals.js';
 import { isDamaged } from '../../../core/register/damaged-record.js';
-import { isReserved } from '../../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../../core/idempotency/idempotency-record.js';
 import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import type { Micros } from '../../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../../core/register/register.js';
@@ -30,7 +30,7 @@ export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGu
         address: nodes.find(({ id }) => id === node)?.address ?? addresses[node]?.clients,
         isLearner: !voters.includes(node),
       }));
-      answer(null, { node: process.node, replicas, copy: copyMessage(record, clock), lock: lockOf(record) });
+      answer(null, { node: process.node, replicas, copy: localCopyMessage(record, clock), lock: lockOf(record) });
     });
   };
 }
@@ -38,7 +38,7 @@ export function inspectHandler({ admin, hello }: AdminHandlerDeps, guard: AuthGu
 function keyRefusal(key: string): CallStatus | undefined {
   const problem = keyProblem(key);
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
-  return isReserved(key) ? failure(reservedKey().error) : undefined;
+  return isReservedKey(key) ? failure(reservedKey().error) : undefined;
 }
 
 function lockOf({ state }: ReplicaRecord): ReportedLock | undefined {
@@ -47,7 +47,7 @@ function lockOf({ state }: ReplicaRecord): ReportedLock | undefined {
   return write === null ? 'check' : write.value === null ? 'delete' : 'put';
 }
 
-function copyMessage({ accepted, state }: ReplicaRecord, now: Micros): object | undefined {
+function localCopyMessage({ accepted, state }: ReplicaRecord, now: Micros): object | undefined {
   if (state === null || state.version.time === 0) return undefined;
   const { version, value, encoding, expiresAt } = state;
   const content = value === null ? 'deleted' : state.isExpired(now) ? 'expired' : 'value';

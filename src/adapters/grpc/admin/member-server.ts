@@ -32,7 +32,7 @@ const NODE_NAME = new RegExp(NAME_PATTERN);
 
 export function changeMembersHandler(admin: AdminService) {
   return ({ request }: ServerUnaryCall<ChangeRequest, object>, answer: sendUnaryData<object>): void => {
-    const change = changeOf(request);
+    const change = parseMemberChange(request);
     if (typeof change === 'string') return answer(refusal('INVALID_ARGUMENT', `${change}. Nothing was changed.`));
     admin.changeMembers(change, (refused) => {
       if (refused === undefined) answer(null, {});
@@ -51,7 +51,7 @@ function errorOf({ code, reason }: RefusedChange, { kind }: ConfigChange): Error
 }
 
 /** Returns the parsed change, or an error message if the request is invalid. */
-function changeOf({ action, node, at, replicas, lost, zone, zones }: ChangeRequest): ConfigChange | string {
+function parseMemberChange({ action, node, at, replicas, lost, zone, zones }: ChangeRequest): ConfigChange | string {
   switch (action) {
     case 'ADD': {
       if (!NODE_NAME.test(node)) return `${JSON.stringify(node)} is not a valid node name`;

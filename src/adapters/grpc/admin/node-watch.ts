@@ -4,7 +4,7 @@ import type { FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
-import { PLAIN, type Dialer } from '../tls.js';
+import { PLAINTEXT_DIALER, type Dialer } from '../tls.js';
 import { channelTarget } from './channel-target.js';
 
 export interface NodeWatcher {
@@ -14,7 +14,7 @@ export interface NodeWatcher {
 }
 
 /** Returns a function that cancels the subscription and its callbacks. The open stream keeps the process alive. */
-export function watchNode(address: string, watcher: NodeWatcher, dialer: Dialer = PLAIN): () => void {
+export function watchNode(address: string, watcher: NodeWatcher, dialer: Dialer = PLAINTEXT_DIALER): () => void {
   const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Watch']!;
   const { credentials: channel, options } = dialer(address);
   const client = new Client(channelTarget(address), channel, options);

@@ -21,7 +21,7 @@ export function userHandlers(service: UserService | undefined): Record<string, U
   };
   const change = ({ request }: ServerUnaryCall<ChangeRequest, object>, answer: sendUnaryData<object>): void => {
     if (service === undefined) return answer(none);
-    const asked = changeOf(request);
+    const asked = parseUserChange(request);
     if (asked === undefined)
       return answer(refusal('INVALID_ARGUMENT', 'action must be ADD, REMOVE, ROTATE or OPEN. Nothing was changed.'));
     service.changeUser(asked, (error, token = '') => {
@@ -32,7 +32,7 @@ export function userHandlers(service: UserService | undefined): Record<string, U
   return { Users: list as UntypedHandleCall, ChangeUser: change as UntypedHandleCall };
 }
 
-function changeOf({ name, action, read, write, admin }: ChangeRequest): UserChange | undefined {
+function parseUserChange({ name, action, read, write, admin }: ChangeRequest): UserChange | undefined {
   switch (action) {
     case 'ADD':
       return { action: 'add', name, grants: { read, write, admin } };

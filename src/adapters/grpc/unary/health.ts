@@ -4,18 +4,21 @@
  */
 import { status, type MethodDefinition, type Server, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { HealthImplementation } from 'grpc-health-check';
-import { asIs } from '../frame-stream.js';
+import { passBytesThrough } from '../frame-stream.js';
 
 const SERVICE = 'grpc.health.v1.Health';
 const METHODS = ['Check', 'Watch', 'List'] as const;
-/** A request holds one service name. A watch keeps it, an error repeats it, and neither needs authentication. */
+/**
+ * Size limit of a health request, which holds only a service name. It is low because callers are unauthenticated, and
+ * the name is retained by watches and echoed in errors.
+ */
 const REQUEST_BYTES_MAX = 1_024;
 
 /** The service definition and handlers captured from the health library. Handler names are lowercase. */
 interface LoadedHealth {
   readonly health: HealthImplementation;
   readonly service: Readonly<Record<string, MethodDefinition<unknown, unknown>>>;
-  readonly handlers: Readonly<Record<string, (call: Call, answer?: Answer) => void>>;
+  readonly handlers: Readonly<Record<string, (call: Call, answer?: ResponseCallback) => void>>;
 }
 
 interface Call {
@@ -23,19 +26,19 @@ interface Call {
   emit(event: 'error', error: object): void;
 }
 
-type Answer = (error: object | null, message?: unknown) => void;
+type ResponseCallback = (error: object | null, message?: unknown) => void;
 
 export class Health {
   #isServing = false;
-  #making: Promise<LoadedHealth> | undefined;
-  #made: LoadedHealth | undefined;
+  #serviceLoading: Promise<LoadedHealth> | undefined;
+  #loadedService: LoadedHealth | undefined;
 
   /** @param services - the service names to report on; '' means the whole server */
   constructor(private readonly services: readonly string[]) {}
 
   setServing(isServing: boolean): void {
     this.#isServing = isServing;
-    if (this.#made !== undefined) this.#publishStatus(this.#made.health);
+    if (this.#loadedService !== undefined) this.#publishStatus(this.#loadedService.health);
   }
 
   addToServer(server: Pick<Server, 'addService'>): void {
@@ -50,15 +53,15 @@ export class Health {
       path: `/${SERVICE}/${name}`,
       requestStream: false,
       responseStream: name === 'Watch',
-      requestSerialize: asIs as (value: unknown) => Buffer,
-      requestDeserialize: asIs,
-      responseSerialize: (message) => this.#made!.service[name]!.responseSerialize(message),
-      responseDeserialize: asIs,
+      requestSerialize: passBytesThrough as (value: unknown) => Buffer,
+      requestDeserialize: passBytesThrough,
+      responseSerialize: (message) => this.#loadedService!.service[name]!.responseSerialize(message),
+      responseDeserialize: passBytesThrough,
     };
   }
 
   #handler(name: string): UntypedHandleCall {
-    const handle = async (call: Call, answer?: Answer): Promise<void> => {
+    const handle = async (call: Call, answer?: ResponseCallback): Promise<void> => {
       const refuse = (code: status, details: string): void => {
         if (answer === undefined) call.emit('error', { code, details });
         else answer({ code, details });
@@ -66,26 +69,26 @@ export class Health {
       if ((call.request as Buffer).length > REQUEST_BYTES_MAX)
         return refuse(status.RESOURCE_EXHAUSTED, `a health request is at most ${REQUEST_BYTES_MAX} bytes`);
       try {
-        const { service, handlers } = await (this.#making ??= this.#make());
+        const { service, handlers } = await (this.#serviceLoading ??= this.#loadService());
         call.request = service[name]!.requestDeserialize(call.request as Buffer);
         handlers[name.toLowerCase()]!(call, answer);
       } catch (error) {
         // Loading can fail for lack of file descriptors, so the next request tries again.
-        if (this.#made === undefined) this.#making = undefined;
+        if (this.#loadedService === undefined) this.#serviceLoading = undefined;
         refuse(status.INTERNAL, String(error));
       }
     };
-    return (call: Call, answer?: Answer) => void handle(call, answer);
+    return (call: Call, answer?: ResponseCallback) => void handle(call, answer);
   }
 
-  async #make(): Promise<LoadedHealth> {
+  async #loadService(): Promise<LoadedHealth> {
     const { HealthImplementation, service } = await import('grpc-health-check');
     const health = new HealthImplementation();
     const added: LoadedHealth['handlers'][] = [];
     health.addToServer({ addService: (_: unknown, handlers: LoadedHealth['handlers']) => added.push(handlers) });
     this.#publishStatus(health);
-    this.#made = { health, service: service as unknown as LoadedHealth['service'], handlers: added[0]! };
-    return this.#made;
+    this.#loadedService = { health, service: service as unknown as LoadedHealth['service'], handlers: added[0]! };
+    return this.#loadedService;
   }
 
   #publishStatus(health: HealthImplementation): void {

@@ -3,7 +3,7 @@
  * and is rarely used.
  */
 import type { MethodDefinition, Server, ServerDuplexStream, ServiceDefinition, UntypedHandleCall } from '@grpc/grpc-js';
-import { asIs, type FrameCall } from '../frame-stream.js';
+import { passBytesThrough, type DuplexFrameStream } from '../frame-stream.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { frameRefusal } from '../grpc-errors.js';
 import { PROTO_OPTIONS } from '../grpc-services.js';
@@ -12,15 +12,18 @@ import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 
 const VERSIONS = ['v1', 'v1alpha'] as const;
 const METHOD = 'ServerReflectionInfo';
-/** A request holds a few names. The reply repeats it, and needs no authentication. */
+/**
+ * Size limit of a reflection request, which holds only a few names. It is low because callers are unauthenticated and
+ * each reply echoes the request.
+ */
 const REQUEST_BYTES_MAX = 16 * 1024;
 
 type ServiceRegistry = Pick<Server, 'addService'>;
-type Info = MethodDefinition<unknown, unknown>;
+type ReflectionMethod = MethodDefinition<unknown, unknown>;
 
 /** The method definition and handler captured from the reflection library. */
 interface Reflection {
-  readonly info: Info;
+  readonly info: ReflectionMethod;
   readonly handle: (stream: Stream) => void;
 }
 
@@ -35,10 +38,10 @@ export function addReflection(server: ServiceRegistry): void {
   let made: Promise<ReadonlyMap<string, Reflection>> | undefined;
   for (const version of VERSIONS) {
     const path = `/grpc.reflection.${version}.ServerReflection/${METHOD}`;
-    const serve = (call: FrameCall): void => {
+    const serve = (call: DuplexFrameStream): void => {
       made ??= makeReflection();
       made.then(
-        (services) => answer(call, services.get(path)!),
+        (services) => serveReflectionStream(call, services.get(path)!),
         (error: unknown) => {
           // Loading can fail for lack of file descriptors, so the next request tries again.
           made = undefined;
@@ -55,10 +58,10 @@ function bytesService(path: string): ServiceDefinition {
     path,
     requestStream: true,
     responseStream: true,
-    requestSerialize: asIs,
-    requestDeserialize: asIs,
-    responseSerialize: asIs,
-    responseDeserialize: asIs,
+    requestSerialize: passBytesThrough,
+    requestDeserialize: passBytesThrough,
+    responseSerialize: passBytesThrough,
+    responseDeserialize: passBytesThrough,
   };
   return { [METHOD]: definition };
 }
@@ -73,7 +76,7 @@ async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
   const services = new Map<string, Reflection>();
   const collector: ServiceRegistry = {
     addService: (definition, handlers) => {
-      const info = definition[METHOD] as Info;
+      const info = definition[METHOD] as ReflectionMethod;
       services.set(info.path, { info, handle: handlers[METHOD] as unknown as Reflection['handle'] });
     },
   };
@@ -82,7 +85,7 @@ async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
 }
 
 /** Serves one reflection stream. A malformed request ends the stream, and later requests are ignored. */
-function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Reflection): void {
+function serveReflectionStream(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Reflection): void {
   let isRefused = false;
   call.on('drain', () => call.resume());
   handle({
@@ -91,7 +94,7 @@ function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Refl
       else
         call.on('data', (bytes: Buffer) => {
           if (isRefused) return;
-          const message = parsed(info, bytes);
+          const message = parseReflectionRequest(info, bytes);
           isRefused = message instanceof CodecError;
           if (isRefused) call.emit('error', frameRefusal(message));
           else listener(message);
@@ -107,7 +110,7 @@ function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Refl
   });
 }
 
-function parsed(info: Info, bytes: Buffer): unknown {
+function parseReflectionRequest(info: ReflectionMethod, bytes: Buffer): unknown {
   if (bytes.length > REQUEST_BYTES_MAX)
     return new OversizedMessage(`a reflection request is at most ${REQUEST_BYTES_MAX} bytes`);
   try {

@@ -16,7 +16,7 @@ export const JSON_BYTES_MAX = 4_000_000;
  * Conversion of a value to JSON is aborted once its estimated size exceeds this many bytes. The exact size is checked
  * afterwards.
  */
-const ESTIMATE_MAX = 8 * 1024 * 1024;
+const ESTIMATED_JSON_BYTES_MAX = 8 * 1024 * 1024;
 
 const codec = new ServerValueCodec();
 
@@ -36,14 +36,14 @@ export function jsonFromStored(stored: Uint8Array, budget = new DecodeBudget(pro
   try {
     value = codec.decode(stored, 'msgpack', budget);
   } catch (cause) {
-    throw unconvertible(`The stored value cannot be decoded as MessagePack (${messageOf(cause)})`);
+    throw jsonConversionError(`The stored value cannot be decoded as MessagePack (${messageOf(cause)})`);
   }
-  const json = Buffer.from(JSON.stringify(toJson(value, new JsonSizeBudget(ESTIMATE_MAX))));
+  const json = Buffer.from(JSON.stringify(toJson(value, new JsonSizeBudget(ESTIMATED_JSON_BYTES_MAX))));
   if (json.length > JSON_BYTES_MAX)
-    throw unconvertible(`The stored value is ${json.length} bytes as JSON (maximum: ${JSON_BYTES_MAX})`);
+    throw jsonConversionError(`The stored value is ${json.length} bytes as JSON (maximum: ${JSON_BYTES_MAX})`);
   return json;
 }
 
-function unconvertible(problem: string): Error {
+function jsonConversionError(problem: string): Error {
   return invalidArgument(`${problem}. It is unchanged. Read it without accept_encoding.`);
 }

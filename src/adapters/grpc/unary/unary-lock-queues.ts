@@ -1,5 +1,10 @@
 /** Removes lock queues from the replies of the unary Scan and List calls. */
-import { isLockQueue, lockQueuesAmong, mayBeLockQueue, type ReadStored } from '../../../core/requests/lock-queue.js';
+import {
+  isLockQueue,
+  lockQueuesAmong,
+  mayBeLockQueue,
+  type StoredValueReader,
+} from '../../../core/requests/lock-queue.js';
 import type { Reply, Request } from '../../../core/requests/request.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 
@@ -7,7 +12,7 @@ import type { Caller, Kv } from '../../../ports/kv.js';
 export function executeHidingLockQueues(kv: Kv, request: Request, done: (reply: Reply) => void, caller: Caller): void {
   if (request.kind !== 'scan' && request.kind !== 'list') return kv.execute(request, done, caller);
   const level = request.kind === 'scan' ? request.level : 'ONE';
-  const read: ReadStored = (key) =>
+  const read: StoredValueReader = (key) =>
     new Promise((resolve, reject) => {
       const settle = (reply: Reply): void =>
         reply.kind === 'value' ? resolve(reply) : reject(new Error('the key could not be read'));

@@ -3,14 +3,14 @@ import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import type { DecodeBudget } from '../../../core/values/decode-budget.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
-import { boundProblem, narrowed, restAfter, type KeyRange } from '../../../core/scan/key-range.js';
+import { boundProblem, intersectRanges, rangeAfterKey, type KeyRange } from '../../../core/scan/key-range.js';
 import { isLevel, type Level } from '../../../core/level.js';
 import {
   KEEP_EXPIRY,
   makeOperation,
   readsState,
   type Expectation,
-  type Form,
+  type ReplicationForm,
   type Mutation,
 } from '../../../core/register/operation.js';
 import { formatOperationId, parseOperationId, type OperationIdentity } from '../../../core/register/operation-id.js';
@@ -72,10 +72,10 @@ export interface UnaryList {
 }
 
 /** Chooses the operation ID, transaction slot and write mode for a request without an ID. */
-export interface Minter {
+export interface OperationDefaults {
   mint(key: string): Ballot;
   readonly chooseSlot: ChooseSlot;
-  formOf(level: Level | null): Form;
+  formOf(level: Level | null): ReplicationForm;
 }
 
 const LIST_LIMIT_DEFAULT = 1_000;
@@ -86,7 +86,7 @@ const GUARANTEE_NAMES: Record<Guarantee, string> = {
   eventual: 'EVENTUAL',
 };
 
-export function getRequest(message: UnaryGet): Request {
+export function toGetRequest(message: UnaryGet): Request {
   const { allowStale, knownVersion = '' } = message;
   const known = knownVersion === '' ? undefined : versionOf('known_version', knownVersion);
   return {
@@ -108,8 +108,8 @@ export function ttlOf({ keepExpiry, ttlMs }: Pick<UnaryPut, 'keepExpiry' | 'ttlM
   return keepExpiry ? KEEP_EXPIRY : ttlMs;
 }
 
-export function putRequest(message: UnaryPut, minter: Minter): Request {
-  return mutateRequest(
+export function toPutRequest(message: UnaryPut, minter: OperationDefaults): Request {
+  return toMutateRequest(
     message,
     { kind: 'put', ...storedValueOf(message, ttlOf(message)), expect: expectationOf(message) },
     minter,
@@ -129,18 +129,18 @@ export function storedValueOf(
   return { value: new Uint8Array(bytes), encoding, ttlMs };
 }
 
-export function deleteRequest(message: UnaryMutation, minter: Minter): Request {
-  return mutateRequest(message, { kind: 'delete', expect: expectationOf(message) }, minter);
+export function toDeleteRequest(message: UnaryMutation, minter: OperationDefaults): Request {
+  return toMutateRequest(message, { kind: 'delete', expect: expectationOf(message) }, minter);
 }
 
-export function incrementRequest(message: UnaryIncrement, minter: Minter): Request {
+export function toIncrementRequest(message: UnaryIncrement, minter: OperationDefaults): Request {
   const increment = makeIncrement(message.by ?? 1, message, message.ttlMs);
   const problem = incrementProblem(increment);
   if (problem !== undefined) throw new CodecError(problem);
-  return mutateRequest(message, increment, minter);
+  return toMutateRequest(message, increment, minter);
 }
 
-export function listRequest(message: UnaryList): Request {
+export function toListRequest(message: UnaryList): Request {
   if (message.limit > FRAME_OPERATIONS_MAX) throw new CodecError(`limit is at most ${FRAME_OPERATIONS_MAX}`);
   return {
     kind: 'list',
@@ -155,7 +155,7 @@ export function remainingRange({ after, from, to, reverse }: UnaryList): KeyRang
   const problem = boundProblem('after', after);
   if (problem !== undefined) throw new CodecError(problem);
   const range = { from, to, reverse };
-  return after === '' ? range : narrowed(range, restAfter({ from: '', to: '', reverse }, after));
+  return after === '' ? range : intersectRanges(range, rangeAfterKey({ from: '', to: '', reverse }, after));
 }
 
 export function getReplyMessage(reply: ValueReply): Record<string, unknown> {
@@ -190,12 +190,12 @@ export function operationIdOf(request: Request): string {
   return request.kind === 'mutate' ? formatOperationId(request.operation) : '';
 }
 
-function mutateRequest(message: UnaryMutation, mutation: Mutation, minter: Minter): Request {
+function toMutateRequest(message: UnaryMutation, mutation: Mutation, minter: OperationDefaults): Request {
   const { key } = message;
   const idempotencyKey = message.operationName || null;
   const byMajority = readsState(mutation) || idempotencyKey !== null;
   const level = byMajority ? majorityLevel(levelOf(message.level)) : levelOf(message.level);
-  const again = message.operationId === '' ? undefined : knownOperation(message.operationId);
+  const again = message.operationId === '' ? undefined : parseOperationIdOrThrow(message.operationId);
   const form = again?.form ?? (byMajority ? 'consensus' : minter.formOf(level));
   const operation = makeOperation(again?.id ?? minter.mint(key), form, mutation);
   return { kind: 'mutate', key, level, operation, idempotencyKey, timeoutMs: timeoutOf(message) };
@@ -211,7 +211,7 @@ function majorityLevel(level: Level | null): Level {
   return level ?? 'QUORUM';
 }
 
-export function knownOperation(text: string): OperationIdentity {
+export function parseOperationIdOrThrow(text: string): OperationIdentity {
   const operation = parseOperationId(text);
   if (operation === undefined) {
     throw new CodecError('operation_id was not issued by this cluster; leave it empty for a new operation');

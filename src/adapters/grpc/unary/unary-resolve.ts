@@ -1,11 +1,11 @@
 /** The unary Resolve call, which determines a write's outcome with the same lookups as the SDK's `client.resolve`. */
 import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import type { Ballot } from '../../../core/register/ballot.js';
-import { LOOK_UP, makeOperation } from '../../../core/register/operation.js';
+import { OUTCOME_LOOKUP, makeOperation } from '../../../core/register/operation.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../../core/requests/request.js';
 import { NO_VERSION } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
-import { knownOperation, receiptMessage, timeoutOf } from './unary-messages.js';
+import { parseOperationIdOrThrow, receiptMessage, timeoutOf } from './unary-messages.js';
 
 export interface UnaryResolve {
   readonly key: string;
@@ -23,7 +23,7 @@ export interface ResolveLookup {
 /** The next step after asking replicas whether a write was applied: ask more replicas, respond, or fail. */
 type LookupResult = ResolveLookup | { readonly message: object } | { readonly error: ErrorReply };
 
-export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): ResolveLookup {
+export function toResolveLookup(message: UnaryResolve, mint: (key: string) => Ballot): ResolveLookup {
   const { operationId, operationName } = message;
   if ((operationId === '') === (operationName === '')) {
     throw new CodecError('set exactly one of operation_id and operation_name');
@@ -32,8 +32,8 @@ export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): 
   const problem = keyProblem(key);
   if (problem !== undefined) throw new CodecError(problem);
   const [idempotencyKey, writeRef] =
-    operationName === '' ? [null, knownOperation(operationId)] : [operationName, undefined];
-  const operation = makeOperation(writeRef?.id ?? mint(key), 'consensus', LOOK_UP);
+    operationName === '' ? [null, parseOperationIdOrThrow(operationId)] : [operationName, undefined];
+  const operation = makeOperation(writeRef?.id ?? mint(key), 'consensus', OUTCOME_LOOKUP);
   return {
     request: { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey, timeoutMs: timeoutOf(message) },
     isLww: writeRef !== undefined && writeRef.form !== 'consensus',
@@ -44,7 +44,7 @@ export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): 
  * Interprets the replicas' answer to whether a write was applied. If a majority has not seen a last-writer-wins write,
  * returns a second query to all replicas, because any one of them may hold the write.
  */
-export function afterLookup({ request, isLww }: ResolveLookup, reply: Reply): LookupResult {
+export function interpretLookupReply({ request, isLww }: ResolveLookup, reply: Reply): LookupResult {
   if (reply.kind === 'mutated') return { message: { outcome: 'APPLIED', receipt: receiptMessage(reply) } };
   const isLast = !isLww || request.level === 'ALL';
   if (reply.kind !== 'error') return { message: UNKNOWN };

@@ -3,7 +3,7 @@ import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/gr
 import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
-import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
+import { defaultLevel, replicationFormOf, type Policy } from '../../../core/policy.js';
 import {
   requestProblem,
   type SnapshotReply,
@@ -25,34 +25,34 @@ import type { FairScheduler } from '../fair-scheduler.js';
 import { REPLY_DROPPED, type UnreadReplies } from '../reply-queue.js';
 import {
   acceptsJson,
-  deleteRequest,
+  toDeleteRequest,
   getReplyMessage,
-  getRequest,
-  incrementRequest,
+  toGetRequest,
+  toIncrementRequest,
   jsonReplyMessage,
   listReplyMessage,
-  listRequest,
+  toListRequest,
   mutateReplyMessage,
   operationIdOf,
-  putRequest,
-  type Minter,
+  toPutRequest,
+  type OperationDefaults,
   type UnaryGet,
   type UnaryIncrement,
   type UnaryPut,
 } from './unary-messages.js';
 import { executeHidingLockQueues } from './unary-lock-queues.js';
-import { executeNewWrite } from './unary-new-write.js';
-import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
-import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
+import { executeNewWrite } from './unary-write-retry.js';
+import { interpretLookupReply, toResolveLookup, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
+import { scanReplyMessage, toScanRequest, type UnaryScan } from './unary-scan.js';
 import { callerError } from '../../../core/requests/refusals.js';
 import {
   asReadError,
-  commitRequest,
-  commitUses,
+  toCommitRequest,
+  keyUsesOfCommit,
   executeCommit,
-  resolveRequest,
+  toResolveRequest,
   snapshotReplyMessage,
-  snapshotRequest,
+  toSnapshotRequest,
   type UnaryTransaction,
 } from './unary-transaction.js';
 
@@ -65,12 +65,12 @@ type UnaryCall = ServerUnaryCall<UnparsedRequest<AnyMessage>, object>;
  * Sends a unary response. Its size, `bytes`, counts against the memory limit for undelivered replies until the call
  * ends.
  */
-type Answer = (error: CallStatus | null, message?: object, bytes?: number) => void;
+type SendResponse = (error: CallStatus | null, message?: object, bytes?: number) => void;
 
-type Executor<R> = (what: R, caller: Caller, answer: Answer) => void;
+type Executor<R> = (what: R, caller: Caller, answer: SendResponse) => void;
 
 /** Lists the keys of a message that carries values. Their permissions are checked before any value is converted. */
-type UsesOf = (message: AnyMessage) => readonly (readonly [use: KeyUse, key: string])[];
+type ListKeyUses = (message: AnyMessage) => readonly (readonly [use: KeyUse, key: string])[];
 
 interface UnaryServerOptions {
   readonly kv: Kv;
@@ -84,42 +84,48 @@ interface UnaryServerOptions {
 
 export class UnaryServer {
   readonly #kv: Kv;
-  readonly #minter: Minter;
-  readonly #turns: FairScheduler;
-  readonly #unread: UnreadReplies;
+  readonly #operationDefaults: OperationDefaults;
+  readonly #scheduler: FairScheduler;
+  readonly #unreadReplies: UnreadReplies;
   readonly #guard: AuthGuard;
 
   constructor({ kv, policy, mint, chooseSlot, turns, unread, guard }: UnaryServerOptions) {
     this.#guard = guard;
     this.#kv = kv;
-    this.#turns = turns;
-    this.#unread = unread;
-    this.#minter = { mint, chooseSlot, formOf: (level) => formOf(policy(), level ?? defaultLevel(policy())) };
+    this.#scheduler = turns;
+    this.#unreadReplies = unread;
+    this.#operationDefaults = {
+      mint,
+      chooseSlot,
+      formOf: (level) => replicationFormOf(policy(), level ?? defaultLevel(policy())),
+    };
   }
 
   get handlers(): Record<string, UntypedHandleCall> {
     return {
-      Get: this.#read(getRequest),
-      Put: this.#handler(
-        (message) => putRequest(message, this.#minter),
+      Get: this.#createReadHandler(toGetRequest),
+      Put: this.#createRequestHandler(
+        (message) => toPutRequest(message, this.#operationDefaults),
         ({ key }) => [['put', key]],
       ),
-      Delete: this.#handler((message) => deleteRequest(message, this.#minter)),
-      Increment: this.#handler((message) => incrementRequest(message, this.#minter)),
-      Scan: this.#read(scanRequest),
-      List: this.#handler(listRequest),
-      Resolve: this.#resolve((message) => lookupOf(message, (key) => this.#minter.mint(key))),
-      Commit: this.#commit(),
-      Snapshot: this.#snapshot(),
-      ResolveTransaction: this.#resolve((message) => ({
-        request: resolveRequest(message, this.#minter),
+      Delete: this.#createRequestHandler((message) => toDeleteRequest(message, this.#operationDefaults)),
+      Increment: this.#createRequestHandler((message) => toIncrementRequest(message, this.#operationDefaults)),
+      Scan: this.#createReadHandler(toScanRequest),
+      List: this.#createRequestHandler(toListRequest),
+      Resolve: this.#createResolveHandler((message) =>
+        toResolveLookup(message, (key) => this.#operationDefaults.mint(key)),
+      ),
+      Commit: this.#createCommitHandler(),
+      Snapshot: this.#createSnapshotHandler(),
+      ResolveTransaction: this.#createResolveHandler((message) => ({
+        request: toResolveRequest(message, this.#operationDefaults),
         isLww: false,
       })),
     };
   }
 
-  #handler(toRequest: (message: AnyMessage) => Request, usesOf?: UsesOf): UntypedHandleCall {
-    return this.#handle(
+  #createRequestHandler(toRequest: (message: AnyMessage) => Request, usesOf?: ListKeyUses): UntypedHandleCall {
+    return this.#createGuardedHandler(
       (message, deadline) => ({
         request: withDeadline(toRequest(message), deadline),
         isNew: message.operationId === '',
@@ -129,31 +135,31 @@ export class UnaryServer {
     );
   }
 
-  #read(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
-    return this.#handle(
+  #createReadHandler(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
+    return this.#createGuardedHandler(
       (message, deadline) => ({ request: withDeadline(toRequest(message), deadline), asJson: acceptsJson(message) }),
       ({ request, asJson }, caller, answer) => this.#execute(request, caller, answer, { asJson }),
     );
   }
 
-  #commit(): UntypedHandleCall {
-    return this.#handle(
+  #createCommitHandler(): UntypedHandleCall {
+    return this.#createGuardedHandler(
       (message, deadline) => ({
-        request: withDeadline(commitRequest(message, this.#minter), deadline),
+        request: withDeadline(toCommitRequest(message, this.#operationDefaults), deadline),
         isNew: message.operationId === '',
       }),
       (commit, caller, answer) => {
         const execute: Kv['execute'] = (request, done) => this.#kv.execute(request, done, caller);
-        executeCommit({ execute, mint: (key) => this.#minter.mint(key) }, commit, answer);
+        executeCommit({ execute, mint: (key) => this.#operationDefaults.mint(key) }, commit, answer);
       },
-      commitUses,
+      keyUsesOfCommit,
     );
   }
 
-  #snapshot(): UntypedHandleCall {
-    return this.#handle(
+  #createSnapshotHandler(): UntypedHandleCall {
+    return this.#createGuardedHandler(
       (message, deadline) => ({
-        request: withDeadline(snapshotRequest(message, this.#minter), deadline),
+        request: withDeadline(toSnapshotRequest(message, this.#operationDefaults), deadline),
         keys: message.keys,
         asJson: acceptsJson(message),
       }),
@@ -167,23 +173,23 @@ export class UnaryServer {
     );
   }
 
-  #resolve(parse: (message: AnyMessage) => ResolveLookup): UntypedHandleCall {
+  #createResolveHandler(parse: (message: AnyMessage) => ResolveLookup): UntypedHandleCall {
     const toLookup = (message: AnyMessage, deadline: Date | number): ResolveLookup => {
       const { request, isLww } = parse(message);
       return { request: withDeadline(request, deadline), isLww };
     };
-    return this.#handle(toLookup, (lookup, caller, answer) => this.#lookup(lookup, caller, answer));
+    return this.#createGuardedHandler(toLookup, (lookup, caller, answer) => this.#lookup(lookup, caller, answer));
   }
 
-  #handle<R>(
+  #createGuardedHandler<R>(
     toWork: (message: AnyMessage, deadline: Date | number) => R,
     execute: Executor<R>,
-    usesOf?: UsesOf,
+    usesOf?: ListKeyUses,
   ): UntypedHandleCall {
-    const handle = (call: UnaryCall, caller: Caller & { readonly who: Identity }, answer: Answer): void => {
+    const handle = (call: UnaryCall, caller: Caller & { readonly who: Identity }, answer: SendResponse): void => {
       try {
         const message = call.request.parse();
-        const denied = usesOf && this.#denial(caller.who, usesOf(message));
+        const denied = usesOf && this.#checkKeyPermissions(caller.who, usesOf(message));
         if (denied === undefined) execute(toWork(message, call.getDeadline()), caller, answer);
         else answer(denied);
       } catch (error) {
@@ -194,15 +200,15 @@ export class UnaryServer {
       const who = this.#guard.identify(call);
       if ('details' in who) return answer(who);
       const caller = { ...callerOf(call.metadata.get(CLIENT_HEADER)[0]?.toString(), call.getPeer()), who };
-      this.#turns.run(caller.connection, () => {
-        this.#turns.countCall(caller.connection);
-        handle(call, caller, this.#counted(call, caller, answer));
+      this.#scheduler.run(caller.connection, () => {
+        this.#scheduler.countCall(caller.connection);
+        handle(call, caller, this.#withReplyMemoryLimit(call, caller, answer));
       });
     };
     return inTurn as UntypedHandleCall;
   }
 
-  #denial(who: Identity, uses: ReturnType<UsesOf>): CallStatus | undefined {
+  #checkKeyPermissions(who: Identity, uses: ReturnType<ListKeyUses>): CallStatus | undefined {
     for (const [use, key] of uses) {
       const problem = keyProblem(key);
       if (problem !== undefined) throw new CodecError(problem);
@@ -212,20 +218,20 @@ export class UnaryServer {
     return undefined;
   }
 
-  #counted(call: UnaryCall, { connection }: Caller, answer: sendUnaryData<object>): Answer {
+  #withReplyMemoryLimit(call: UnaryCall, { connection }: Caller, answer: sendUnaryData<object>): SendResponse {
     return (error, message, bytes = 0) => {
       if (bytes > 0 && !call.cancelled) {
-        if (!this.#unread.hasCapacityFor(connection))
+        if (!this.#unreadReplies.hasCapacityFor(connection))
           return answer(statusOf({ kind: 'error', error: REPLY_DROPPED }, ''));
-        this.#unread.count(connection, bytes);
+        this.#unreadReplies.count(connection, bytes);
         // grpc-js emits `cancelled` whenever a call ends, even successfully.
-        call.once('cancelled', () => this.#unread.count(connection, -bytes));
+        call.once('cancelled', () => this.#unreadReplies.count(connection, -bytes));
       }
       answer(error, message);
     };
   }
 
-  #execute(request: Request, caller: Caller, answer: Answer, { asJson = false, isNew = false }): void {
+  #execute(request: Request, caller: Caller, answer: SendResponse, { asJson = false, isNew = false }): void {
     const problem = requestProblem(request);
     if (problem !== undefined) throw new CodecError(problem);
     const absentKey =
@@ -239,13 +245,13 @@ export class UnaryServer {
     };
     const execute: Kv['execute'] = (attempt, then) => executeHidingLockQueues(this.#kv, attempt, then, caller);
     if (isNew && request.kind === 'mutate' && request.idempotencyKey === null)
-      executeNewWrite({ execute, mint: (key) => this.#minter.mint(key) }, request, done);
+      executeNewWrite({ execute, mint: (key) => this.#operationDefaults.mint(key) }, request, done);
     else execute(request, done);
   }
 
-  #lookup(lookup: ResolveLookup, caller: Caller, answer: Answer): void {
+  #lookup(lookup: ResolveLookup, caller: Caller, answer: SendResponse): void {
     const done = (reply: Reply): void => {
-      const looked = afterLookup(lookup, reply);
+      const looked = interpretLookupReply(lookup, reply);
       if ('request' in looked) this.#lookup(looked, caller, answer);
       else if ('error' in looked) answer(statusOf(looked.error, ''));
       else answer(null, looked.message);
@@ -254,7 +260,7 @@ export class UnaryServer {
   }
 }
 
-function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: Answer): void {
+function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: SendResponse): void {
   let message: { readonly value: Uint8Array };
   try {
     message = jsonReplyMessage(reply, stored);
@@ -264,7 +270,7 @@ function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: Answer): vo
   answer(null, message, message.value.length);
 }
 
-function answerWithPage(build: () => ReturnType<typeof scanReplyMessage>, answer: Answer): void {
+function answerWithPage(build: () => ReturnType<typeof scanReplyMessage>, answer: SendResponse): void {
   let page: ReturnType<typeof scanReplyMessage>;
   try {
     page = build();

@@ -7,7 +7,7 @@ import { isAddition, makeIncrement } from '../../../core/register/counter.js';
 import { makeOperation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply, SnapshotReply } from '../../../core/requests/request.js';
-import { itemUse, type KeyUse } from '../../../core/access/required-rights.js';
+import { transactionItemUse, type KeyUse } from '../../../core/access/required-rights.js';
 import { slotKey, slotNumber } from '../../../core/transaction/slot.js';
 import { formatTransactionHandle, parseTransactionHandle } from '../../../core/transaction/transaction-handle.js';
 import { transactionProblem } from '../../../core/requests/transaction-limits.js';
@@ -28,10 +28,10 @@ import {
   storedValueOf,
   timeoutOf,
   ttlOf,
-  type Minter,
+  type OperationDefaults,
   type UnaryPut,
 } from './unary-messages.js';
-import type { NewWriteDeps } from './unary-new-write.js';
+import type { NewWriteDeps } from './unary-write-retry.js';
 import { callerError, timeout } from '../../../core/requests/refusals.js';
 
 interface UnaryItem extends Pick<UnaryPut, 'key' | 'ifAbsent' | 'ifVersion' | 'encoding' | 'ttlMs' | 'keepExpiry'> {
@@ -50,34 +50,39 @@ export interface UnaryTransaction {
 }
 
 /** Counts the items, and returns what the commit does with each key. */
-export function commitUses({ items }: UnaryTransaction): [KeyUse, string][] {
+export function keyUsesOfCommit({ items }: UnaryTransaction): [KeyUse, string][] {
   checkCount('items', items);
   return items.map((item) => [
-    item.increment !== undefined ? 'increment' : itemUse('commit', item.value !== undefined || item.delete === true),
+    item.increment !== undefined
+      ? 'increment'
+      : transactionItemUse('commit', item.value !== undefined || item.delete === true),
     item.key,
   ]);
 }
 
-/** Converts the values. Check the result of {@link commitUses} first. */
-export function commitRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
+/** Converts the values. Check the result of {@link keyUsesOfCommit} first. */
+export function toCommitRequest(message: UnaryTransaction, minter: OperationDefaults): MutateRequest {
   const budget = new DecodeBudget(process);
   const items = message.items.map((item) => itemOf(item, budget));
   return requestOf(message, transactionOf('commit', items), minter);
 }
 
-export function snapshotRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
+export function toSnapshotRequest(message: UnaryTransaction, minter: OperationDefaults): MutateRequest {
   checkCount('keys', message.keys);
   const items = message.keys.map((key) => ({ key, expect: null, write: null }));
   return requestOf(message, transactionOf('snapshot', items), minter);
 }
 
-export function resolveRequest(message: UnaryTransaction, minter: Minter): MutateRequest {
+export function toResolveRequest(message: UnaryTransaction, minter: OperationDefaults): MutateRequest {
   if ((message.operationId === '') === (message.operationName === ''))
     throw new CodecError('set exactly one of operation_id and operation_name');
   return requestOf(message, transactionOf('resolve', []), minter);
 }
 
-/** If `isNew`, no other attempt can have the operation's id, so the commit gets another one after TOO_OLD. */
+/**
+ * Executes a commit. `isNew` means that this node created the operation ID, so no other attempt uses it and the commit
+ * can be retried under a new ID after TOO_OLD.
+ */
 export function executeCommit(
   { execute, mint }: NewWriteDeps,
   { request, isNew }: { readonly request: MutateRequest; readonly isNew: boolean },
@@ -149,8 +154,11 @@ function jsonOf(key: string, stored: Uint8Array, budget: DecodeBudget): Uint8Arr
   }
 }
 
-/** The operation ID contains the slot, so that every retry and look-up uses the same one, through any node. */
-function requestOf(message: UnaryTransaction, transaction: Transaction, minter: Minter): MutateRequest {
+/**
+ * Builds the request for a transaction. The operation ID includes the slot number, so every retry and look-up reaches
+ * the same slot through any node.
+ */
+function requestOf(message: UnaryTransaction, transaction: Transaction, minter: OperationDefaults): MutateRequest {
   const problem = transactionProblem(transaction);
   if (problem !== undefined) throw new CodecError(problem);
   const { operationId = '', operationName = '' } = message;

@@ -2,14 +2,14 @@
 import type { ChangeTransport } from '../../../ports/changes.js';
 import type { Credentials } from '../../../ports/tls.js';
 import { loadModule } from '../../system/load-module.js';
-import { paced } from './paced-transport.js';
+import { limitConcurrentOpens } from './paced-transport.js';
 
 export function lazyChangeTransport(credentials?: Credentials): ChangeTransport {
   let loading: Promise<ChangeTransport> | undefined;
   return {
     follow: (address, range, since, listener, node) => {
       loading ??= loadModule('watches', import('./watch-client.js')).then(({ GrpcChangeTransport }) =>
-        paced(new GrpcChangeTransport(credentials)),
+        limitConcurrentOpens(new GrpcChangeTransport(credentials)),
       );
       let isOver = false;
       let end = (): void => undefined;

@@ -5,14 +5,14 @@ import type { ChangeListener, ChangeTransport } from '../../../ports/changes.js'
  * Maximum watch streams being opened concurrently. The limit is per node, so that an unresponsive node does not delay
  * the others.
  */
-const OPENING_MAX = 64;
+const CONCURRENT_OPENS_MAX = 64;
 
 interface Queue {
   readonly waiting: Set<() => void>;
   readonly opening: Set<() => void>;
 }
 
-export function paced(transport: ChangeTransport): ChangeTransport {
+export function limitConcurrentOpens(transport: ChangeTransport): ChangeTransport {
   const queues = new Map<string, Queue>();
   return {
     follow: (address, range, since, listener, node) => {
@@ -24,7 +24,7 @@ export function paced(transport: ChangeTransport): ChangeTransport {
       const release = (): void => {
         // Open queued streams in a microtask, so that a caller that is cancelling many watches can cancel the queued
         // ones before they open.
-        if (queue.opening.delete(open)) queueMicrotask(() => drain(queue));
+        if (queue.opening.delete(open)) queueMicrotask(() => openQueuedStreams(queue));
       };
       const releasing: ChangeListener = {
         page: (page) => {
@@ -37,7 +37,7 @@ export function paced(transport: ChangeTransport): ChangeTransport {
         },
       };
       queue.waiting.add(open);
-      drain(queue);
+      openQueuedStreams(queue);
       return () => {
         queue.waiting.delete(open);
         release();
@@ -47,9 +47,9 @@ export function paced(transport: ChangeTransport): ChangeTransport {
   };
 }
 
-function drain({ waiting, opening }: Queue): void {
+function openQueuedStreams({ waiting, opening }: Queue): void {
   for (const open of waiting) {
-    if (opening.size >= OPENING_MAX) return;
+    if (opening.size >= CONCURRENT_OPENS_MAX) return;
     waiting.delete(open);
     opening.add(open);
     open();

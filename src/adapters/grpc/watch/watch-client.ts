@@ -7,7 +7,7 @@ import type { Credentials } from '../../../ports/tls.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { KV_SERVICE } from '../grpc-services.js';
-import { NO_LONGER_USER } from '../auth-guard.js';
+import { ACCESS_REVOKED_MESSAGE } from '../auth-guard.js';
 import { createDialer } from '../tls.js';
 import { ConnectionPool } from './connection-pool.js';
 
@@ -51,7 +51,7 @@ export class GrpcChangeTransport implements ChangeTransport {
         if (!isOpen) this.#pool.retire(connection);
         // While still loading the user list, nodes of older releases reject new streams with the "user was removed"
         // message. Treat that as temporary; an invalid token produces a different message.
-        const isStarting = !isOpen && messageOf(error).includes(NO_LONGER_USER);
+        const isStarting = !isOpen && messageOf(error).includes(ACCESS_REVOKED_MESSAGE);
         end(isStarting ? new Error('the node is starting') : fromGrpc(error, address, true));
       },
     });

@@ -1,11 +1,11 @@
 /** Serves the Watch call of proto/kv.proto, which streams changes to the keys that the caller may read. */
 import type { ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import { KEY_WATCHERS_MAX } from '../../../core/defaults.js';
-import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/access/permissions.js';
+import { ALL_RIGHTS, readableSubranges, type Grants } from '../../../core/access/permissions.js';
 import { rangeProblem } from '../../../core/scan/key-range.js';
-import type { ChangedRange, ChangePage, ChangeSource, Following } from '../../../ports/changes.js';
+import type { ChangedRange, ChangePage, ChangeSource, ChangeSubscription } from '../../../ports/changes.js';
 import { refusal, type CallStatus } from '../grpc-errors.js';
-import { NO_LONGER_USER, type AuthGuard } from '../auth-guard.js';
+import { ACCESS_REVOKED_MESSAGE, type AuthGuard } from '../auth-guard.js';
 import { parseRequest } from '../request-parsing.js';
 import { isLogOf } from '../../../core/watch/gap-detection.js';
 import { WIRE_VERSION_HEADER } from '../frame-stream.js';
@@ -28,18 +28,20 @@ export function watchHandler(changes: ChangeSource, guard: AuthGuard, self: () =
   const handle = (call: WatchCall): void => {
     const who = guard.identify(call);
     const why =
-      'details' in who ? who : (parseRequest(call) ?? problemOf(call.request, watchers) ?? resumeProblem(call, self));
+      'details' in who
+        ? who
+        : (parseRequest(call) ?? validateWatchRequest(call.request, watchers) ?? resumeProblem(call, self));
     if (why !== undefined || 'details' in who) return void call.emit('error', why);
     const { grants } = who;
     if (grants === undefined) return void call.emit('error', refusal('UNAVAILABLE', USERS_NOT_LOADED));
     if (isForbidden(call.request, grants)) return void call.emit('error', refusal('PERMISSION_DENIED', FORBIDDEN));
-    const following = follow(call, changes, grants);
+    const following = streamChanges(call, changes, grants);
     const end = (status: CallStatus): void => {
       following.stop();
       call.emit('error', status);
     };
     guard.watch(call, () => {
-      if (who.grants === undefined) end(refusal('UNAUTHENTICATED', NO_LONGER_USER));
+      if (who.grants === undefined) end(refusal('UNAUTHENTICATED', ACCESS_REVOKED_MESSAGE));
       else if (who.grants !== grants)
         end(refusal('UNAVAILABLE', "this user's permissions have changed: reopen the watch"));
     });
@@ -53,7 +55,7 @@ export function watchHandler(changes: ChangeSource, guard: AuthGuard, self: () =
   return handle as UntypedHandleCall;
 }
 
-function problemOf(request: KeyWatchMessage, watchers: number): CallStatus | undefined {
+function validateWatchRequest(request: KeyWatchMessage, watchers: number): CallStatus | undefined {
   const problem = rangeProblem({ ...request, reverse: false });
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
   return watchers >= KEY_WATCHERS_MAX ? refusal('OVERLOADED', TOO_MANY_WATCHERS) : undefined;
@@ -75,13 +77,13 @@ function resumeProblem({ request: since, metadata }: WatchCall, self: () => stri
 
 function isForbidden({ from, to }: ChangedRange, grants: Grants): boolean {
   const range = { from, to, reverse: false };
-  return readableParts(grants, range).length === 0 && readableParts(ALL_RIGHTS, range).length > 0;
+  return readableSubranges(grants, range).length === 0 && readableSubranges(ALL_RIGHTS, range).length > 0;
 }
 
-function follow(call: WatchCall, changes: ChangeSource, grants: Grants): Following {
+function streamChanges(call: WatchCall, changes: ChangeSource, grants: Grants): ChangeSubscription {
   const { from, to, log, position } = call.request;
   const following = changes.follow({
-    ranges: readableParts(grants, { from, to, reverse: false }),
+    ranges: readableSubranges(grants, { from, to, reverse: false }),
     since: log === '' ? undefined : { log, position },
     take: (page) => call.write(page),
     end: (reason) => void call.emit('error', refusal('UNAVAILABLE', reason)),

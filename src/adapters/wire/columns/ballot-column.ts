@@ -15,7 +15,14 @@ import { CodecError } from '../codec-error.js';
 import { Dictionary } from './dictionary.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
-import { indexAt, readIndexes, readUints, writeIndexes, writeNothing, writeUints } from './number-column.js';
+import {
+  indexAt,
+  readIndexes,
+  readUints,
+  writeIndexes,
+  writeEmptyDictionaryList,
+  writeUints,
+} from './number-column.js';
 
 /** Maximum size of the process dictionary, whose indexes are 16 bits. */
 const PROCESSES_MAX = 0x1_0000;
@@ -24,7 +31,7 @@ const NODE_NAME_BYTES_MAX = NODE_NAME_LENGTH_MAX * 3;
 
 export function writeBallots(writer: FrameWriter, ballots: readonly Ballot[]): void {
   const count = ballots.length;
-  if (count === 0) return writeNothing(writer, 2);
+  if (count === 0) return writeEmptyDictionaryList(writer, 2);
   const processes = new Dictionary<ProcessId>(sameProcess, (process) => `${process.incarnation}${process.node}`);
   const indexes = ballots.map((ballot) => processes.indexOf(ballot));
   writer.array(processes.entries.length * 2);
@@ -47,7 +54,7 @@ export function readBallots(reader: FrameReader, count: number, allowNone: boole
     const { node, incarnation } = processes[indexAt(reader, indexes, i)]!;
     const time = reader.getFloat(times + i * 8);
     const sub = subs[i]!;
-    ballots[i] = node === '' ? none(time, sub) : { time: checkTime(time), node, incarnation, sub };
+    ballots[i] = node === '' ? checkEmptyBallot(time, sub) : { time: checkTime(time), node, incarnation, sub };
   }
   return ballots;
 }
@@ -90,7 +97,7 @@ function readProcessOrNone(reader: FrameReader): ProcessId {
   return NO_BALLOT;
 }
 
-function none(time: number, sub: number): Ballot {
+function checkEmptyBallot(time: number, sub: number): Ballot {
   if (time !== 0 || sub !== 0) throw new CodecError('the frame contains a ballot without a node name');
   return NO_BALLOT;
 }

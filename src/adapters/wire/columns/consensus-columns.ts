@@ -3,7 +3,7 @@
  * any other message uses the general encoding in message-codec.ts.
  */
 import { keyProblem } from '../../../core/limits/key-value-limits.js';
-import { isNone, NO_BALLOT, sameBallot } from '../../../core/register/ballot.js';
+import { isNoBallot, NO_BALLOT, sameBallot } from '../../../core/register/ballot.js';
 import type { AcceptMessage, PeerReply, PrepareMessage } from '../../../core/register/peer-message.js';
 import { CodecError } from '../codec-error.js';
 import type { FrameReader } from '../frame-reader.js';
@@ -15,11 +15,12 @@ import { readTexts, writeTexts } from './variable-length-columns.js';
 type Proposal = PrepareMessage | AcceptMessage;
 
 /**
- * Whether the columns can represent the message. They have no `skewEvidence`, and use NO_BALLOT for a missing `base`.
+ * Whether the message can be encoded in columns. There is no column for `skewEvidence`, and a `base` of NO_BALLOT would
+ * be decoded as a missing `base`.
  */
 export function fitsColumns(message: Proposal): boolean {
   if (message.skewEvidence !== undefined) return false;
-  return message.kind === 'prepare' || message.base === undefined || !isNone(message.base);
+  return message.kind === 'prepare' || message.base === undefined || !isNoBallot(message.base);
 }
 
 export function writePrepares(writer: FrameWriter, messages: readonly Proposal[]): void {
@@ -49,7 +50,7 @@ export function readAccepts(reader: FrameReader, count: number): AcceptMessage[]
   return keys.map((key, i) => {
     const { at, length } = reader.openColumn();
     const state = readState(reader.getBytes(at, length));
-    const base = isNone(bases[i]!) ? undefined : bases[i];
+    const base = isNoBallot(bases[i]!) ? undefined : bases[i];
     return { kind: 'accept', key, ballot: ballots[i]!, state, skewEvidence: undefined, base };
   });
 }

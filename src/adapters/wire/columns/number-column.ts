@@ -8,13 +8,13 @@ export const UINT_MAX = 0xffff_ffff;
 
 /** Writes unsigned 32-bit integers, as a single number if all are equal. */
 export function writeUints(writer: FrameWriter, values: readonly number[]): void {
-  if (values.length > 0 && risesBy(0, values)) return writer.number(values[0]!);
+  if (values.length > 0 && hasConstantStep(0, values)) return writer.number(values[0]!);
   const at = writer.column(values.length * 4);
   for (let i = 0; i < values.length; i += 1) writer.putUint(at + i * 4, values[i]!);
 }
 
 export function readUints(reader: FrameReader, count: number, max = UINT_MAX): number[] {
-  if (count > 0 && !reader.atColumn()) return rising(0, reader.uint(max), count);
+  if (count > 0 && !reader.atColumn()) return arithmeticSequence(0, reader.uint(max), count);
   const values = new Array<number>(count);
   const at = reader.column(count * 4);
   for (let i = 0; i < count; i += 1) {
@@ -74,14 +74,14 @@ export function indexAt(reader: FrameReader, indexes: number, i: number): number
 /** Writes a count and one integer per message. For consecutive integers, only the first is written. */
 export function writeNumbers(writer: FrameWriter, numbers: readonly number[]): void {
   writer.number(numbers.length);
-  if (risesBy(1, numbers)) writer.number(numbers[0] ?? 0);
+  if (hasConstantStep(1, numbers)) writer.number(numbers[0] ?? 0);
   else writeIntegers(writer, numbers);
 }
 
 /** Reads the output of {@link writeNumbers}, rejecting values above `max`. */
 export function readNumbers(reader: FrameReader, max: number): number[] {
   const count = reader.uint(FRAME_OPERATIONS_MAX);
-  if (!reader.atColumn()) return rising(1, reader.uint(max - Math.max(0, count - 1)), count);
+  if (!reader.atColumn()) return arithmeticSequence(1, reader.uint(max - Math.max(0, count - 1)), count);
   const numbers = readIntegers(reader, count);
   const wrong = numbers.find((number) => number > max);
   if (wrong !== undefined)
@@ -89,12 +89,12 @@ export function readNumbers(reader: FrameReader, max: number): number[] {
   return numbers;
 }
 
-function risesBy(step: number, numbers: readonly number[]): boolean {
+function hasConstantStep(step: number, numbers: readonly number[]): boolean {
   for (let i = 1; i < numbers.length; i += 1) if (numbers[i] !== numbers[i - 1]! + step) return false;
   return true;
 }
 
-function rising(step: number, first: number, count: number): number[] {
+function arithmeticSequence(step: number, first: number, count: number): number[] {
   const numbers = new Array<number>(count);
   for (let i = 0; i < count; i += 1) numbers[i] = first + i * step;
   return numbers;
@@ -104,7 +104,7 @@ function rising(step: number, first: number, count: number): number[] {
  * Encodes an empty list in the dictionary format: an empty dictionary, nil for the indexes, and `columns` empty
  * columns.
  */
-export function writeNothing(writer: FrameWriter, columns: number): void {
+export function writeEmptyDictionaryList(writer: FrameWriter, columns: number): void {
   writer.array(0);
   writer.nil();
   for (let i = 0; i < columns; i += 1) writer.column(0);

@@ -1,5 +1,5 @@
 /** Columnar encoding of replies to client requests, used on SDK streams and for forwarded requests. */
-import { isNone, NO_BALLOT, type Ballot, type Micros } from '../../../core/register/ballot.js';
+import { isNoBallot, NO_BALLOT, type Ballot, type Micros } from '../../../core/register/ballot.js';
 import type { ErrorDetails } from '../../../core/errors.js';
 import type { ReceiptShape } from '../../../core/receipt.js';
 import {
@@ -35,31 +35,31 @@ import { readVersions, writeVersions } from './version-column.js';
 import { readCounters, readSums, writeCounters, writeSums } from './counter-column.js';
 import type { CounterResult } from '../../../core/register/counter.js';
 import {
-  BEHIND,
+  BEHIND_SESSION,
   CONTENDED,
-  COUNTER,
-  ERROR,
+  HAS_COUNTER,
+  KIND_ERROR,
   EXISTED,
   EXISTED_BITS,
   EXISTED_KNOWN,
   EXPIRES,
   FLAGS_MAX,
-  FLOOR,
+  HAS_BALLOT_FLOOR,
   HAS_RECEIPT,
   HAS_VERSION,
-  ITEM_COUNTER,
-  KEYS,
+  HAS_ITEM_COUNTER,
+  KIND_KEYS,
   KIND_BITS,
   MSGPACK,
-  MUTATED,
+  KIND_MUTATED,
   PAGE,
-  PRESENT,
-  SUMS,
+  VALUE_PRESENT,
+  HAS_SUMS,
   UNCHANGED,
-  VALUE,
-  VERSION_APART,
-  countBits,
-  type Counts,
+  KIND_VALUE,
+  EXPLICIT_VERSION,
+  countReplyFields,
+  type ReplyFieldCounts,
 } from './reply-flags.js';
 
 /** Collects the optional fields of a batch of replies, in one array per field. */
@@ -85,7 +85,7 @@ class SparseColumns {
 
 export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): void {
   const sparse = new SparseColumns();
-  const words = replies.map((reply) => gather(reply, sparse));
+  const words = replies.map((reply) => gatherReply(reply, sparse));
   writeUints(writer, words);
   writeBallots(writer, sparse.ballots);
   writeVersions(writer, sparse.versions);
@@ -105,25 +105,25 @@ export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): vo
 }
 
 export function readReplies(reader: FrameReader, count: number): Reply[] {
-  return repliesOf(reader, readUints(reader, count, FLAGS_MAX));
+  return readRepliesWithFlags(reader, readUints(reader, count, FLAGS_MAX));
 }
 
 /** Reads the items of a page. Only values are allowed, so pages cannot nest. */
 function readItems(reader: FrameReader, count: number): ValueReply[] {
   const bits = readUints(reader, count, 0xff);
-  if (bits.some((word) => (word & (KIND_BITS | PRESENT | UNCHANGED)) !== (VALUE | PRESENT)))
+  if (bits.some((word) => (word & (KIND_BITS | VALUE_PRESENT | UNCHANGED)) !== (KIND_VALUE | VALUE_PRESENT)))
     throw new CodecError('an item of the page has no value');
-  return repliesOf(reader, bits) as ValueReply[];
+  return readRepliesWithFlags(reader, bits) as ValueReply[];
 }
 
-function repliesOf(reader: FrameReader, bits: readonly number[]): Reply[] {
-  const columns = new ReplyColumns(reader, countBits(bits));
+function readRepliesWithFlags(reader: FrameReader, bits: readonly number[]): Reply[] {
+  const columns = new ReplyColumnReader(reader, countReplyFields(bits));
   const replies = new Array<Reply>(bits.length);
   for (let i = 0; i < bits.length; i += 1) replies[i] = columns.next(bits[i]!);
   return replies;
 }
 
-function gather(reply: Reply, sparse: SparseColumns): number {
+function gatherReply(reply: Reply, sparse: SparseColumns): number {
   switch (reply.kind) {
     case 'value':
       return gatherValue(reply, sparse);
@@ -131,30 +131,30 @@ function gather(reply: Reply, sparse: SparseColumns): number {
       gatherReceipt(reply, sparse);
       if (reply.sums !== undefined) sparse.sums.push(reply.sums);
       return (
-        MUTATED |
-        (reply.sums === undefined ? 0 : SUMS) |
-        counterBits(reply, sparse) |
+        KIND_MUTATED |
+        (reply.sums === undefined ? 0 : HAS_SUMS) |
+        gatherCounter(reply, sparse) |
         (reply.contended === true ? CONTENDED : 0) |
-        versionBits(reply, sparse) |
+        gatherVersion(reply, sparse) |
         existedBits(reply.existed)
       );
     case 'keys':
       sparse.lists.push(reply);
-      return KEYS;
+      return KIND_KEYS;
     case 'page':
       sparse.pages.push(reply);
-      return KEYS | PAGE;
+      return KIND_KEYS | PAGE;
     case 'snapshot':
       sparse.pages.push(snapshotAsPage(reply));
-      return KEYS | PAGE;
+      return KIND_KEYS | PAGE;
     case 'error':
       sparse.errors.push(reply.error);
       if (reply.version !== undefined) sparse.versions.push(reply.version);
       return (
-        ERROR |
-        failureBits(reply, sparse) |
+        KIND_ERROR |
+        gatherFailure(reply, sparse) |
         (reply.version === undefined ? 0 : HAS_VERSION) |
-        receiptBits(reply, sparse) |
+        gatherErrorReceipt(reply, sparse) |
         existedBits(reply.existed)
       );
   }
@@ -164,43 +164,43 @@ function gatherValue(reply: ValueReply, sparse: SparseColumns): number {
   const { value, encoding, unchanged, behind, expiresAt, floor } = reply;
   gatherReceipt(reply, sparse);
   if (expiresAt !== undefined) sparse.expiries.push(expiresAt);
-  const flags = (behind === true ? BEHIND : 0) | (expiresAt === undefined ? 0 : EXPIRES);
+  const flags = (behind === true ? BEHIND_SESSION : 0) | (expiresAt === undefined ? 0 : EXPIRES);
   if (floor !== undefined) {
     sparse.floors.push(floor.ballot);
     sparse.epochs.push(floor.epoch);
   }
-  const bits = VALUE | versionBits(reply, sparse) | flags | (floor === undefined ? 0 : FLOOR);
-  if (unchanged !== undefined) return bits | UNCHANGED | (unchanged === 'found' ? PRESENT : 0);
+  const bits = KIND_VALUE | gatherVersion(reply, sparse) | flags | (floor === undefined ? 0 : HAS_BALLOT_FLOOR);
+  if (unchanged !== undefined) return bits | UNCHANGED | (unchanged === 'found' ? VALUE_PRESENT : 0);
   if (value === null) return bits;
   sparse.values.push(value);
-  return bits | PRESENT | (encoding === 'msgpack' ? MSGPACK : 0);
+  return bits | VALUE_PRESENT | (encoding === 'msgpack' ? MSGPACK : 0);
 }
 
 /**
  * Adds a reply's version to the frame and returns the flag that marks it as present. Returns 0 instead if the receiver
  * can derive the version from the reply's ballot, which is usual.
  */
-function versionBits({ version, accepted }: ValueReply | MutateReply, sparse: SparseColumns): number {
+function gatherVersion({ version, accepted }: ValueReply | MutateReply, sparse: SparseColumns): number {
   if (isVersionOf(version, accepted)) return 0;
   sparse.versions.push(version);
-  return VERSION_APART;
+  return EXPLICIT_VERSION;
 }
 
 function isVersionOf({ time, incarnation, sub, index }: Version, accepted: Ballot): boolean {
-  if (time === 0) return isNone(accepted);
+  if (time === 0) return isNoBallot(accepted);
   return time === accepted.time && sub === accepted.sub && index === 0 && incarnation === accepted.incarnation;
 }
 
-function counterBits({ counter }: MutateReply | ErrorReply, sparse: SparseColumns): number {
+function gatherCounter({ counter }: MutateReply | ErrorReply, sparse: SparseColumns): number {
   if (counter === undefined) return 0;
   sparse.counters.push(counter);
-  return COUNTER;
+  return HAS_COUNTER;
 }
 
-function failureBits(reply: ErrorReply, sparse: SparseColumns): number {
-  if (reply.failedItem === undefined) return counterBits(reply, sparse);
+function gatherFailure(reply: ErrorReply, sparse: SparseColumns): number {
+  if (reply.failedItem === undefined) return gatherCounter(reply, sparse);
   sparse.counters.push(reply.failedItem);
-  return counterBits(reply, sparse) === 0 ? COUNTER : COUNTER | ITEM_COUNTER;
+  return gatherCounter(reply, sparse) === 0 ? HAS_COUNTER : HAS_COUNTER | HAS_ITEM_COUNTER;
 }
 
 function existedBits(existed: boolean | null | undefined): number {
@@ -208,36 +208,39 @@ function existedBits(existed: boolean | null | undefined): number {
   return existed ? EXISTED_BITS : EXISTED_KNOWN;
 }
 
-function existedIn(bits: number): boolean | undefined {
+function decodeExistedFlag(bits: number): boolean | undefined {
   return (bits & EXISTED_KNOWN) === 0 ? undefined : (bits & EXISTED) !== 0;
 }
 
-function receiptBits({ receipt, accepted = NO_BALLOT, serverMicros = 0 }: ErrorReply, sparse: SparseColumns): number {
+function gatherErrorReceipt(
+  { receipt, accepted = NO_BALLOT, serverMicros = 0 }: ErrorReply,
+  sparse: SparseColumns,
+): number {
   if (receipt === undefined) return 0;
   gatherReceipt({ receipt, accepted, serverMicros }, sparse);
   return HAS_RECEIPT;
 }
 
-function gatherReceipt({ receipt, accepted, serverMicros }: Answered, sparse: SparseColumns): void {
+function gatherReceipt({ receipt, accepted, serverMicros }: ReceiptFields, sparse: SparseColumns): void {
   sparse.ballots.push(accepted);
   sparse.positions.push(sparse.receipts.indexOf(receipt));
   sparse.micros.push(Math.min(Math.max(Math.round(serverMicros), 0), UINT_MAX));
 }
 
-interface Answered {
+interface ReceiptFields {
   readonly receipt: ReceiptShape;
   readonly accepted: Ballot;
   readonly serverMicros: number;
 }
 
 /** Rebuilds replies in order, reading from the columns that each reply's flags select. */
-class ReplyColumns {
+class ReplyColumnReader {
   readonly #reader: FrameReader;
   readonly #ballots: readonly Ballot[];
   readonly #versions: readonly Version[];
   readonly #receipts: readonly ReceiptShape[];
-  readonly #positions: number;
-  readonly #micros: readonly number[];
+  readonly #receiptIndexesOffset: number;
+  readonly #serverMicros: readonly number[];
   readonly #values: readonly Uint8Array[];
   readonly #expiries: readonly Micros[];
   readonly #errors: readonly ErrorDetails[];
@@ -245,26 +248,26 @@ class ReplyColumns {
   readonly #pages: readonly (PageReply | SnapshotReply)[];
   readonly #counters: readonly CounterResult[];
   readonly #sums: readonly (readonly number[])[];
-  readonly #floors: readonly Ballot[];
+  readonly #ballotFloors: readonly Ballot[];
   readonly #epochs: readonly number[];
-  #floor = 0;
-  #counter = 0;
-  #sum = 0;
-  #version = 0;
-  #answer = 0;
-  #value = 0;
-  #expiry = 0;
-  #error = 0;
-  #list = 0;
-  #page = 0;
+  #floorIndex = 0;
+  #counterIndex = 0;
+  #sumIndex = 0;
+  #versionIndex = 0;
+  #receiptRowIndex = 0;
+  #valueIndex = 0;
+  #expiryIndex = 0;
+  #errorIndex = 0;
+  #listIndex = 0;
+  #pageIndex = 0;
 
-  constructor(reader: FrameReader, counts: Counts) {
+  constructor(reader: FrameReader, counts: ReplyFieldCounts) {
     this.#reader = reader;
     this.#ballots = readBallots(reader, counts.answered, true);
     this.#versions = readVersions(reader, counts.versions);
     this.#receipts = readReceipts(reader, counts.answered);
-    this.#positions = readIndexes(reader, counts.answered, this.#receipts.length);
-    this.#micros = readUints(reader, counts.answered);
+    this.#receiptIndexesOffset = readIndexes(reader, counts.answered, this.#receipts.length);
+    this.#serverMicros = readUints(reader, counts.answered);
     this.#values = readByteArrays(reader, counts.values);
     this.#expiries = counts.expiries === 0 ? [] : readIntegers(reader, counts.expiries);
     this.#counters = readCounters(reader, counts.counters);
@@ -272,33 +275,33 @@ class ReplyColumns {
     this.#errors = readErrors(reader, counts.errors);
     this.#lists = readLists(reader, counts.lists);
     this.#pages = counts.pages === 0 ? [] : Array.from({ length: counts.pages }, () => readPage(reader, readItems));
-    this.#floors = counts.floors === 0 ? [] : readBallots(reader, counts.floors, true);
+    this.#ballotFloors = counts.floors === 0 ? [] : readBallots(reader, counts.floors, true);
     this.#epochs = counts.floors === 0 ? [] : readIntegers(reader, counts.floors);
   }
 
   next(bits: number): Reply {
     switch (bits & KIND_BITS) {
-      case VALUE:
-        return (bits & FLOOR) === 0 ? this.#valueReply(bits) : this.#withFloor(this.#valueReply(bits));
-      case MUTATED:
+      case KIND_VALUE:
+        return (bits & HAS_BALLOT_FLOOR) === 0 ? this.#valueReply(bits) : this.#withFloor(this.#valueReply(bits));
+      case KIND_MUTATED:
         return this.#withResults(
           bits,
           (bits & CONTENDED) === 0 ? this.#mutateReply(bits) : { ...this.#mutateReply(bits), contended: true as const },
         );
-      case KEYS:
-        return (bits & PAGE) === 0 ? this.#lists[this.#list++]! : this.#pages[this.#page++]!;
+      case KIND_KEYS:
+        return (bits & PAGE) === 0 ? this.#lists[this.#listIndex++]! : this.#pages[this.#pageIndex++]!;
       default:
         return this.#withFailure(bits, this.#errorReply(bits));
     }
   }
 
   #withResults(bits: number, reply: MutateReply): Reply {
-    const counted = withCounter(reply, this.#nextCounter(bits & COUNTER));
-    return (bits & SUMS) === 0 ? counted : { ...counted, sums: this.#sums[this.#sum++]! };
+    const counted = withCounter(reply, this.#nextCounter(bits & HAS_COUNTER));
+    return (bits & HAS_SUMS) === 0 ? counted : { ...counted, sums: this.#sums[this.#sumIndex++]! };
   }
 
   #withFailure(bits: number, reply: ErrorReply): Reply {
-    const [first, second] = [this.#nextCounter(bits & COUNTER), this.#nextCounter(bits & ITEM_COUNTER)];
+    const [first, second] = [this.#nextCounter(bits & HAS_COUNTER), this.#nextCounter(bits & HAS_ITEM_COUNTER)];
     if (typeof first === 'number' && reply.error.code === 'CONDITION_FAILED')
       return withCounter({ ...reply, failedItem: first }, second);
     if (second !== undefined) throw new CodecError('the reply has the result of an item, but names no item');
@@ -306,46 +309,46 @@ class ReplyColumns {
   }
 
   #nextCounter(flag: number): CounterResult | undefined {
-    return flag === 0 ? undefined : this.#counters[this.#counter++];
+    return flag === 0 ? undefined : this.#counters[this.#counterIndex++];
   }
 
   #withFloor(reply: ValueReply): ValueReply {
-    const at = this.#floor++;
-    return { ...reply, floor: { ballot: this.#floors[at]!, epoch: this.#epochs[at]! } };
+    const at = this.#floorIndex++;
+    return { ...reply, floor: { ballot: this.#ballotFloors[at]!, epoch: this.#epochs[at]! } };
   }
 
   #valueReply(bits: number): ValueReply {
-    const at = this.#answer++;
+    const at = this.#receiptRowIndex++;
     return {
       kind: 'value',
-      value: (bits & (PRESENT | UNCHANGED)) === PRESENT ? this.#values[this.#value++]! : null,
+      value: (bits & (VALUE_PRESENT | UNCHANGED)) === VALUE_PRESENT ? this.#values[this.#valueIndex++]! : null,
       encoding: (bits & MSGPACK) === 0 ? 'bytes' : 'msgpack',
       version: this.#versionAt(bits, at),
       accepted: this.#ballots[at]!,
-      unchanged: (bits & UNCHANGED) === 0 ? undefined : (bits & PRESENT) === 0 ? 'absent' : 'found',
-      behind: (bits & BEHIND) === 0 ? undefined : true,
-      expiresAt: (bits & EXPIRES) === 0 ? undefined : this.#expiries[this.#expiry++]!,
+      unchanged: (bits & UNCHANGED) === 0 ? undefined : (bits & VALUE_PRESENT) === 0 ? 'absent' : 'found',
+      behind: (bits & BEHIND_SESSION) === 0 ? undefined : true,
+      expiresAt: (bits & EXPIRES) === 0 ? undefined : this.#expiries[this.#expiryIndex++]!,
       receipt: this.#receiptAt(at),
-      serverMicros: this.#micros[at]!,
+      serverMicros: this.#serverMicros[at]!,
     };
   }
 
   #mutateReply(bits: number): MutateReply {
-    const at = this.#answer++;
+    const at = this.#receiptRowIndex++;
     return {
       kind: 'mutated',
       version: this.#versionAt(bits, at),
       accepted: this.#ballots[at]!,
-      existed: existedIn(bits) ?? null,
+      existed: decodeExistedFlag(bits) ?? null,
       receipt: this.#receiptAt(at),
-      serverMicros: this.#micros[at]!,
+      serverMicros: this.#serverMicros[at]!,
     };
   }
 
   #errorReply(bits: number): ErrorReply {
-    const error = this.#errors[this.#error++]!;
-    const version = (bits & HAS_VERSION) === 0 ? undefined : this.#versions[this.#version++]!;
-    const existed = existedIn(bits);
+    const error = this.#errors[this.#errorIndex++]!;
+    const version = (bits & HAS_VERSION) === 0 ? undefined : this.#versions[this.#versionIndex++]!;
+    const existed = decodeExistedFlag(bits);
     const reply = {
       kind: 'error',
       error,
@@ -353,18 +356,18 @@ class ReplyColumns {
       ...(existed === undefined ? {} : { existed }),
     } as const;
     if ((bits & HAS_RECEIPT) === 0) return reply;
-    const at = this.#answer++;
+    const at = this.#receiptRowIndex++;
     const accepted = this.#ballots[at]!;
-    return { ...reply, receipt: this.#receiptAt(at), accepted, serverMicros: this.#micros[at]! };
+    return { ...reply, receipt: this.#receiptAt(at), accepted, serverMicros: this.#serverMicros[at]! };
   }
 
   #versionAt(bits: number, at: number): Version {
-    if ((bits & VERSION_APART) !== 0) return this.#versions[this.#version++]!;
+    if ((bits & EXPLICIT_VERSION) !== 0) return this.#versions[this.#versionIndex++]!;
     const accepted = this.#ballots[at]!;
-    return isNone(accepted) ? NO_VERSION : versionOf(accepted, 0);
+    return isNoBallot(accepted) ? NO_VERSION : versionOf(accepted, 0);
   }
 
   #receiptAt(at: number): ReceiptShape {
-    return this.#receipts[indexAt(this.#reader, this.#positions, at)]!;
+    return this.#receipts[indexAt(this.#reader, this.#receiptIndexesOffset, at)]!;
   }
 }

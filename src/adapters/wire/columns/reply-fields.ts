@@ -13,7 +13,7 @@ import { FRAME_OPERATIONS_MAX, KEY_BYTES_MAX } from '../../../core/defaults.js';
 import type { ListReply } from '../../../core/requests/request.js';
 import { readTexts, writeTexts } from './variable-length-columns.js';
 
-const RECEIPT_FIELDS = 16;
+const RECEIPT_FIELD_COUNT = 16;
 const REPLICAS_MAX = 255;
 const ROUNDS_MAX = 0xffff;
 
@@ -34,11 +34,11 @@ export function readReceipts(reader: FrameReader, countMax: number): ReceiptShap
 }
 
 /** Writes an enum value as its index in `words`. */
-export function writeWord<T>(writer: FrameWriter, words: readonly T[], word: T): void {
+export function writeEnum<T>(writer: FrameWriter, words: readonly T[], word: T): void {
   writer.number(words.indexOf(word));
 }
 
-export function readWord<T>(reader: FrameReader, words: readonly T[]): T {
+export function readEnum<T>(reader: FrameReader, words: readonly T[]): T {
   return words[reader.uint(words.length - 1)]!;
 }
 
@@ -50,11 +50,11 @@ function readNodeNames(reader: FrameReader): string[] {
 }
 
 function writeReceipt(writer: FrameWriter, shape: ReceiptShape): void {
-  writer.array(RECEIPT_FIELDS);
-  writeWord(writer, OPERATION_KINDS, shape.operation);
-  writeWord(writer, LEVELS, shape.level);
-  writeWord(writer, POLICIES, shape.policy);
-  writeWord(writer, GUARANTEES, shape.guarantee);
+  writer.array(RECEIPT_FIELD_COUNT);
+  writeEnum(writer, OPERATION_KINDS, shape.operation);
+  writeEnum(writer, LEVELS, shape.level);
+  writeEnum(writer, POLICIES, shape.policy);
+  writeEnum(writer, GUARANTEES, shape.guarantee);
   writer.number(shape.acks);
   writer.number(shape.required);
   writer.texts(shape.replicas);
@@ -70,12 +70,12 @@ function writeReceipt(writer: FrameWriter, shape: ReceiptShape): void {
 }
 
 function readReceipt(reader: FrameReader): ReceiptShape {
-  reader.tuple(RECEIPT_FIELDS);
+  reader.tuple(RECEIPT_FIELD_COUNT);
   return {
-    operation: readWord(reader, OPERATION_KINDS),
-    level: readWord(reader, LEVELS),
-    policy: readWord(reader, POLICIES),
-    guarantee: readWord(reader, GUARANTEES),
+    operation: readEnum(reader, OPERATION_KINDS),
+    level: readEnum(reader, LEVELS),
+    policy: readEnum(reader, POLICIES),
+    guarantee: readEnum(reader, GUARANTEES),
     acks: reader.uint(REPLICAS_MAX),
     required: reader.uint(REPLICAS_MAX),
     replicas: readNodeNames(reader),
@@ -91,7 +91,7 @@ function readReceipt(reader: FrameReader): ReceiptShape {
   };
 }
 
-const ERROR_FIELDS = 9;
+const ERROR_FIELD_COUNT = 9;
 const MESSAGE_CHARACTERS_MAX = 4_096;
 const MESSAGE_BYTES_MAX = MESSAGE_CHARACTERS_MAX * 3;
 /** The wire format has no `reason` field, so the decoder recognizes these refusals by their fixed messages. */
@@ -100,8 +100,8 @@ const REFUSALS_WITH_REASON = [stopping().error, scanUnsupported().error, increme
 export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]): void {
   writer.array(errors.length);
   for (const error of errors) {
-    writer.array(ERROR_FIELDS);
-    writeWord(writer, ERROR_CODES, error.code);
+    writer.array(ERROR_FIELD_COUNT);
+    writeEnum(writer, ERROR_CODES, error.code);
     writer.text(error.message.slice(0, MESSAGE_CHARACTERS_MAX));
     writer.bool(error.definite);
     writer.optional(error.required);
@@ -122,9 +122,9 @@ export function readErrors(reader: FrameReader, count: number): ErrorDetails[] {
 }
 
 function readError(reader: FrameReader): ErrorDetails {
-  reader.tuple(ERROR_FIELDS);
+  reader.tuple(ERROR_FIELD_COUNT);
   const error = {
-    code: readWord(reader, ERROR_CODES),
+    code: readEnum(reader, ERROR_CODES),
     message: reader.text(MESSAGE_BYTES_MAX),
     definite: reader.bool(),
     required: reader.optionalUint(UINT_MAX),

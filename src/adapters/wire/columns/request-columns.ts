@@ -6,7 +6,7 @@ import {
   isTransactional,
   KEEP_EXPIRY,
   type Expectation,
-  type Form,
+  type ReplicationForm,
   type Mutation,
   type Operation,
 } from '../../../core/register/operation.js';
@@ -29,7 +29,7 @@ import { readSigned, writeSigned } from './counter-column.js';
 import type { Increment } from '../../../core/register/counter.js';
 import {
   ACQUIRE,
-  AFTER,
+  HAS_SESSION_STATE,
   DELETE,
   EXPECT_ABSENT,
   EXPECT_VERSION,
@@ -39,7 +39,7 @@ import {
   GET,
   INCREMENT,
   KIND_BITS,
-  KNOWN,
+  HAS_KNOWN_VERSION,
   KNOWN_BITS,
   LIST,
   MSGPACK,
@@ -52,25 +52,25 @@ import {
   RETRY,
   REVERSE,
   SCAN,
-  STALE,
+  ALLOW_STALE,
   TENTATIVE,
   TRANSACTIONAL,
   VALIDATION,
   countFields,
   levelBits,
   levelOf,
-  type Counts,
+  type RequestFieldCounts,
 } from './request-flags.js';
-import { decodeTransactional, encodeTransactional } from '../transaction-codec.js';
+import { decodeTransactionMutation, encodeTransactionMutation } from '../transaction-codec.js';
 
 const INCREMENT_FIELDS = ['by', 'min', 'max'] as const;
 const CLIENT_ID_LENGTH_MAX = 64;
 
-const FORMS: readonly Form[] = ['consensus', 'blind', 'lww'];
+const REPLICATION_FORMS: readonly ReplicationForm[] = ['consensus', 'blind', 'lww'];
 /** Upper limit that keeps a TTL in microseconds a safe integer. */
 const TTL_MS_MAX = 8_000_000_000_000;
 /** The TTL column value that means "keep the current expiry". */
-const KEPT = 0;
+const KEEP_EXPIRY_ON_WIRE = 0;
 
 /** Collects the optional fields of a batch of requests, in one array per field. */
 class SparseColumns {
@@ -90,7 +90,7 @@ class SparseColumns {
 
 export function writeRequests(writer: FrameWriter, requests: readonly Request[]): void {
   const sparse = new SparseColumns();
-  const bits = requests.map((request) => gather(request, sparse) | (request.isRetry === true ? RETRY : 0));
+  const bits = requests.map((request) => gatherRequest(request, sparse) | (request.isRetry === true ? RETRY : 0));
   writeUints(writer, bits);
   const keys = requests.map((request) => (isRangeRequest(request) ? request.from : request.key));
   writeTexts(writer, keys);
@@ -121,7 +121,7 @@ export function readRequests(reader: FrameReader, count: number): Request[] {
   const bits = readUints(reader, count, KNOWN_BITS | RESERVATION_BITS | RETRY);
   const keys = readTexts(reader, count);
   const timeouts = readUints(reader, count);
-  const columns = new RequestColumns(reader, countFields(bits));
+  const columns = new RequestColumnReader(reader, countFields(bits));
   const requests = new Array<Request>(count);
   for (let i = 0; i < count; i += 1) {
     const request = columns.next(bits[i]!, keys[i]!, timeouts[i]!);
@@ -132,7 +132,7 @@ export function readRequests(reader: FrameReader, count: number): Request[] {
   return requests;
 }
 
-function gather(request: Request, sparse: SparseColumns): number {
+function gatherRequest(request: Request, sparse: SparseColumns): number {
   if (request.kind === 'mutate') return gatherMutation(request, sparse) | gatherReservation(request, sparse);
   if (request.kind === 'get') return gatherGet(request, sparse) | gatherReservation(request, sparse);
   sparse.limits.push(Math.min(request.limit, UINT_MAX));
@@ -151,13 +151,13 @@ function gatherReservation({ reservation }: Request, sparse: SparseColumns): num
 }
 
 function gatherGet({ level, allowStale, known, after, validation }: GetRequest, sparse: SparseColumns): number {
-  let bits = GET | levelBits(level) | (allowStale ? STALE : 0);
+  let bits = GET | levelBits(level) | (allowStale ? ALLOW_STALE : 0);
   if (validation !== undefined) bits |= validation === 'wait' ? VALIDATION : VALIDATION | NO_WAIT;
   if (known !== undefined) sparse.versions.push(known);
-  if (after === undefined) return bits | (known === undefined ? 0 : KNOWN);
+  if (after === undefined) return bits | (known === undefined ? 0 : HAS_KNOWN_VERSION);
   sparse.versions.push(after.version);
   sparse.seenBallots.push(after.accepted);
-  return bits | (known === undefined ? 0 : KNOWN) | AFTER;
+  return bits | (known === undefined ? 0 : HAS_KNOWN_VERSION) | HAS_SESSION_STATE;
 }
 
 function gatherMutation(
@@ -171,21 +171,21 @@ function gatherMutation(
   if (idempotencyKey !== null) sparse.identifiers.push(idempotencyKey);
   const bits =
     levelBits(level) |
-    (FORMS.indexOf(operation.form) << FORM_SHIFT) |
+    (REPLICATION_FORMS.indexOf(operation.form) << FORM_SHIFT) |
     gatherExpectation(mutation.expect, sparse) |
     (idempotencyKey === null ? 0 : IDEMPOTENCY_KEY) |
     (hasFirstReads === true ? FIRST_READS : 0) |
-    (above === undefined ? 0 : AFTER);
+    (above === undefined ? 0 : HAS_SESSION_STATE);
   return gatherPayload(mutation, bits, sparse);
 }
 
 function gatherPayload(mutation: Mutation, bits: number, sparse: SparseColumns): number {
   if (mutation.kind === 'delete') return DELETE | bits;
   if (isTransactional(mutation)) {
-    sparse.values.push(encodeTransactional(mutation));
+    sparse.values.push(encodeTransactionMutation(mutation));
     return PUT | TRANSACTIONAL | bits;
   }
-  if (mutation.ttlMs !== 0) sparse.ttls.push(mutation.ttlMs === KEEP_EXPIRY ? KEPT : mutation.ttlMs);
+  if (mutation.ttlMs !== 0) sparse.ttls.push(mutation.ttlMs === KEEP_EXPIRY ? KEEP_EXPIRY_ON_WIRE : mutation.ttlMs);
   if (mutation.kind === 'increment') {
     sparse.increments.push(mutation);
     return PUT | INCREMENT | bits | (mutation.ttlMs === 0 ? 0 : EXPIRES);
@@ -203,45 +203,45 @@ function gatherExpectation(expect: Expectation | null, sparse: SparseColumns): n
 }
 
 /** Rebuilds requests in order, reading from the columns that each request's flags select. */
-class RequestColumns {
-  readonly #operations: readonly Ballot[];
+class RequestColumnReader {
+  readonly #operationIds: readonly Ballot[];
   readonly #fingerprints: readonly number[];
   readonly #values: readonly Uint8Array[];
   readonly #ttls: readonly number[];
   readonly #versions: readonly Version[];
   readonly #identifiers: readonly string[];
   readonly #limits: readonly number[];
-  readonly #members: readonly number[];
-  readonly #ends: readonly string[];
+  readonly #epochsOrGraceMs: readonly number[];
+  readonly #rangeEnds: readonly string[];
   readonly #seenBallots: readonly Ballot[];
   readonly #amounts: readonly number[];
   readonly #minimums: readonly number[];
   readonly #maximums: readonly number[];
-  #increment = 0;
-  #seenBallot = 0;
-  #mutation = 0;
-  #value = 0;
-  #ttl = 0;
-  #version = 0;
-  #identifier = 0;
-  #list = 0;
+  #incrementIndex = 0;
+  #seenBallotIndex = 0;
+  #mutationIndex = 0;
+  #valueIndex = 0;
+  #ttlIndex = 0;
+  #versionIndex = 0;
+  #identifierIndex = 0;
+  #listIndex = 0;
 
-  constructor(reader: FrameReader, counts: Counts) {
-    this.#operations = readBallots(reader, counts.mutations, false);
+  constructor(reader: FrameReader, counts: RequestFieldCounts) {
+    this.#operationIds = readBallots(reader, counts.mutations, false);
     this.#fingerprints = readUints(reader, counts.mutations);
     this.#values = readByteArrays(reader, counts.puts);
     this.#ttls = readIntegers(reader, counts.ttls);
     this.#versions = readVersions(reader, counts.versions);
     this.#identifiers = readTexts(reader, counts.identifiers);
     this.#limits = readUints(reader, counts.lists);
-    this.#members = readUints(reader, counts.lists);
-    this.#ends = readTexts(reader, counts.lists);
+    this.#epochsOrGraceMs = readUints(reader, counts.lists);
+    this.#rangeEnds = readTexts(reader, counts.lists);
     this.#seenBallots = readBallots(reader, counts.seenBallots, false);
     this.#amounts = readSigned(reader, counts.increments);
     this.#minimums = readSigned(reader, counts.increments);
     this.#maximums = readSigned(reader, counts.increments);
     if (this.#ttls.some((ttl) => ttl > TTL_MS_MAX)) throw new CodecError("the request's time to live is out of range");
-    if (this.#operations.some((id) => id.sub !== 0))
+    if (this.#operationIds.some((id) => id.sub !== 0))
       throw new CodecError('the operation ID is invalid: its sub-counter must be 0');
   }
 
@@ -250,55 +250,56 @@ class RequestColumns {
     if (kind === LIST) return this.#listRequest(bits, key, timeoutMs);
     const level = levelOf(bits);
     if (kind === GET) return this.#getRequest(bits, key, timeoutMs);
-    const idempotencyKey = (bits & IDEMPOTENCY_KEY) === 0 ? null : this.#identifiers[this.#identifier++]!;
-    const above = (bits & AFTER) === 0 ? undefined : this.#seenBallots[this.#seenBallot++]!;
-    const operation = this.#operation(kind, bits);
+    const idempotencyKey = (bits & IDEMPOTENCY_KEY) === 0 ? null : this.#identifiers[this.#identifierIndex++]!;
+    const above = (bits & HAS_SESSION_STATE) === 0 ? undefined : this.#seenBallots[this.#seenBallotIndex++]!;
+    const operation = this.#nextOperation(kind, bits);
     const request = { kind: 'mutate', key, level, operation, idempotencyKey, above, timeoutMs } as const;
     return (bits & FIRST_READS) === 0 ? request : { ...request, hasFirstReads: true as const };
   }
 
   reservation(bits: number): Reservation {
-    const client = this.#identifiers[this.#identifier++]!;
+    const client = this.#identifiers[this.#identifierIndex++]!;
     if (client.length > CLIENT_ID_LENGTH_MAX) throw new CodecError("the reservation's client ID is too long");
     if ((bits & RESERVATION_BITS) === OBSERVE) return { client, action: 'observe' };
     return { client, action: (bits & ACQUIRE) === 0 ? 'release' : 'acquire' };
   }
 
   #getRequest(bits: number, key: string, timeoutMs: number): GetRequest {
-    const known = (bits & KNOWN) === 0 ? undefined : this.#versions[this.#version++]!;
-    const after = (bits & AFTER) === 0 ? undefined : this.#nextSeen();
-    const allowStale = (bits & STALE) !== 0;
+    const known = (bits & HAS_KNOWN_VERSION) === 0 ? undefined : this.#versions[this.#versionIndex++]!;
+    const after = (bits & HAS_SESSION_STATE) === 0 ? undefined : this.#nextSeenState();
+    const allowStale = (bits & ALLOW_STALE) !== 0;
     const request = { kind: 'get', key, level: levelOf(bits), allowStale, known, after, timeoutMs } as const;
     return (bits & VALIDATION) === 0
       ? request
       : { ...request, validation: (bits & NO_WAIT) === 0 ? 'wait' : 'no-wait' };
   }
 
-  #nextSeen(): SeenState {
-    return { accepted: this.#seenBallots[this.#seenBallot++]!, version: this.#versions[this.#version++]! };
+  #nextSeenState(): SeenState {
+    return { accepted: this.#seenBallots[this.#seenBallotIndex++]!, version: this.#versions[this.#versionIndex++]! };
   }
 
   #listRequest(bits: number, from: string, timeoutMs: number): Request {
-    const at = this.#list++;
+    const at = this.#listIndex++;
     const reverse = (bits & REVERSE) !== 0;
-    const members = this.#members[at]! || undefined;
-    const [to, limit] = [this.#ends[at]!, this.#limits[at]!];
+    const members = this.#epochsOrGraceMs[at]! || undefined;
+    const [to, limit] = [this.#rangeEnds[at]!, this.#limits[at]!];
     if ((bits & SCAN) === 0) return { kind: 'list', from, to, reverse, limit, members, timeoutMs };
     const returns = SCAN_RESULTS[(bits >> FORM_SHIFT) & 3]!;
     return { kind: 'scan', from, to, reverse, level: levelOf(bits), limit, returns, graceMs: members, timeoutMs };
   }
 
-  #operation(kind: number, bits: number): Operation {
-    const form = FORMS[(bits >> FORM_SHIFT) & 3];
+  #nextOperation(kind: number, bits: number): Operation {
+    const form = REPLICATION_FORMS[(bits >> FORM_SHIFT) & 3];
     if (form === undefined) throw new CodecError('the request has an unknown write mode');
-    const at = this.#mutation++;
-    const mutation = kind === PUT ? this.#put(bits) : ({ kind: 'delete', expect: this.#expectation(bits) } as const);
-    return { id: this.#operations[at]!, form, mutation, fingerprint: this.#fingerprints[at]! };
+    const at = this.#mutationIndex++;
+    const mutation =
+      kind === PUT ? this.#nextPut(bits) : ({ kind: 'delete', expect: this.#nextExpectation(bits) } as const);
+    return { id: this.#operationIds[at]!, form, mutation, fingerprint: this.#fingerprints[at]! };
   }
 
   #nextIncrement(bits: number): Increment {
-    const at = this.#increment++;
-    const ttlMs = (bits & EXPIRES) === 0 ? 0 : this.#ttls[this.#ttl++]!;
+    const at = this.#incrementIndex++;
+    const ttlMs = (bits & EXPIRES) === 0 ? 0 : this.#ttls[this.#ttlIndex++]!;
     return {
       kind: 'increment',
       by: this.#amounts[at]!,
@@ -309,23 +310,24 @@ class RequestColumns {
     };
   }
 
-  #put(bits: number): Mutation {
+  #nextPut(bits: number): Mutation {
     if ((bits & INCREMENT) !== 0) return this.#nextIncrement(bits);
-    if ((bits & TRANSACTIONAL) !== 0) return decodeTransactional(this.#values[this.#value++]!, this.#expectation(bits));
+    if ((bits & TRANSACTIONAL) !== 0)
+      return decodeTransactionMutation(this.#values[this.#valueIndex++]!, this.#nextExpectation(bits));
     const put = {
       kind: 'put',
-      value: this.#values[this.#value++]!,
+      value: this.#values[this.#valueIndex++]!,
       encoding: (bits & MSGPACK) === 0 ? 'bytes' : 'msgpack',
-      ttlMs: (bits & EXPIRES) === 0 ? 0 : this.#ttls[this.#ttl++]! || KEEP_EXPIRY,
-      expect: this.#expectation(bits),
+      ttlMs: (bits & EXPIRES) === 0 ? 0 : this.#ttls[this.#ttlIndex++]! || KEEP_EXPIRY,
+      expect: this.#nextExpectation(bits),
     } as const;
     if ((bits & TENTATIVE) === 0) return put;
     const { value, encoding, ttlMs, expect } = put;
     return { kind: 'put', value, encoding, ttlMs, expect, isTentative: true };
   }
 
-  #expectation(bits: number): Expectation | null {
+  #nextExpectation(bits: number): Expectation | null {
     if ((bits & EXPECT_ABSENT) !== 0) return 'absent';
-    return (bits & EXPECT_VERSION) === 0 ? null : this.#versions[this.#version++]!;
+    return (bits & EXPECT_VERSION) === 0 ? null : this.#versions[this.#versionIndex++]!;
   }
 }

@@ -8,7 +8,7 @@ import { utf8Bytes, type FrameWriter } from '../frame-writer.js';
  * ASCII strings are decoded in chunks of about this length and then sliced, which takes 15 ns each instead of 80 ns. A
  * slice retains its chunk, so the length limits the memory that one key can pin.
  */
-const RUN_CHARACTERS = 256;
+const TEXT_CHUNK_CHARACTERS = 256;
 
 /** Placeholder for a string that is not valid UTF-8. It is a lone surrogate, so key validation rejects it later. */
 const NOT_UTF8 = '\ud800';
@@ -29,20 +29,20 @@ export function writeTexts(writer: FrameWriter, texts: readonly string[]): void 
 }
 
 export function readTexts(reader: FrameReader, count: number): string[] {
-  const column = openItems(reader, count);
-  if (!reader.isAscii(column.at, column.at + column.length)) return readEach(reader, column);
-  return cutRuns(reader, column, RUN_CHARACTERS, copyText, cutText);
+  const column = readColumnLayout(reader, count);
+  if (!reader.isAscii(column.at, column.at + column.length)) return readUtf8Texts(reader, column);
+  return readItemsInChunks(reader, column, TEXT_CHUNK_CHARACTERS, copyText, sliceText);
 }
 
 function copyText(reader: FrameReader, from: number, to: number): string {
   return reader.getLatin1(from, to);
 }
 
-function cutText(run: string, from: number, to: number): string {
+function sliceText(run: string, from: number, to: number): string {
   return run.slice(from, to);
 }
 
-function readEach(reader: FrameReader, { lengths, count, at: start }: Items): string[] {
+function readUtf8Texts(reader: FrameReader, { lengths, count, at: start }: ColumnLayout): string[] {
   const texts = new Array<string>(count);
   let at = start;
   for (let i = 0; i < count; i += 1) {
@@ -58,7 +58,7 @@ function readEach(reader: FrameReader, { lengths, count, at: start }: Items): st
  * Values are views of chunks of about this size, copied from the frame. A retained value therefore pins one chunk
  * rather than the whole frame.
  */
-const RUN_BYTES = 8 * 1024;
+const VALUE_CHUNK_BYTES = 8 * 1024;
 
 export function writeByteArrays(writer: FrameWriter, values: readonly Uint8Array[]): void {
   let total = 0;
@@ -78,10 +78,10 @@ export function writeByteArrays(writer: FrameWriter, values: readonly Uint8Array
 
 /** Reads byte arrays. They are copied from the frame, so the caller may retain them. */
 export function readByteArrays(reader: FrameReader, count: number): Uint8Array[] {
-  return cutRuns(reader, openItems(reader, count), RUN_BYTES, copyBytes, cutBytes);
+  return readItemsInChunks(reader, readColumnLayout(reader, count), VALUE_CHUNK_BYTES, copyBytes, sliceBytes);
 }
 
-function cutBytes(run: ArrayBuffer, from: number, to: number): Uint8Array {
+function sliceBytes(run: ArrayBuffer, from: number, to: number): Uint8Array {
   return new Uint8Array(run, from, to - from);
 }
 
@@ -92,7 +92,7 @@ function copyBytes(reader: FrameReader, from: number, to: number): ArrayBuffer {
   return copy.buffer;
 }
 
-interface Items {
+interface ColumnLayout {
   readonly count: number;
   /** Offset in the frame of the array that holds each item's length. */
   readonly lengths: number;
@@ -101,7 +101,7 @@ interface Items {
   readonly length: number;
 }
 
-function openItems(reader: FrameReader, count: number): Items {
+function readColumnLayout(reader: FrameReader, count: number): ColumnLayout {
   const lengths = reader.column(count * 4);
   const { at, length } = reader.openColumn();
   let sum = 0;
@@ -112,9 +112,9 @@ function openItems(reader: FrameReader, count: number): Items {
 }
 
 /** Copies chunks of about `max` bytes from the frame and slices them into items. */
-function cutRuns<R, T>(
+function readItemsInChunks<R, T>(
   reader: FrameReader,
-  { count, lengths, at: start }: Items,
+  { count, lengths, at: start }: ColumnLayout,
   max: number,
   copy: (reader: FrameReader, from: number, to: number) => R,
   cut: (run: R, from: number, to: number) => T,

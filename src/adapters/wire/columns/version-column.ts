@@ -14,12 +14,12 @@ import {
   readUints,
   writeIndexes,
   writeIntegers,
-  writeNothing,
+  writeEmptyDictionaryList,
   writeUints,
 } from './number-column.js';
 
 export function writeVersions(writer: FrameWriter, versions: readonly Version[]): void {
-  if (versions.length === 0) return writeNothing(writer, 3);
+  if (versions.length === 0) return writeEmptyDictionaryList(writer, 3);
   const incarnations = new Dictionary<string>(sameText, (incarnation) => incarnation);
   const positions = versions.map((version) => incarnations.indexOf(version.incarnation));
   writer.texts(incarnations.entries);

@@ -9,10 +9,10 @@ import { hostOf } from '../../../core/cluster-file/address.js';
 import type { Topology } from '../../../core/cluster-file/topology.js';
 import { ROOT } from '../../../core/access/permissions.js';
 import { invalidArgument } from '../../../core/errors.js';
-import { addCluster, wholeNumber, type ClusterOptions } from '../../arguments.js';
+import { addClusterOptions, integerParser, type ClusterOptions } from '../../arguments.js';
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
 import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 
 interface CertsOptions extends ClusterOptions {
@@ -43,21 +43,21 @@ export function setup(command: Command): void {
       text.split(',').map((host) => host.trim()),
     )
     .addHelpText('after', example('certs create', 'certs create --for 10.0.0.1,10.0.0.2,10.0.0.3'))
-    .action(perform(createAll));
+    .action(commandAction(createCertificates));
   subcommand(command, 'client <name>', 'create a client certificate for a user')
     .addHelpText('after', example('certs client ada --days 90'))
-    .action(perform(addClient));
+    .action(commandAction(createClientCert));
   subcommand(command, 'renew', 'renew all certificates with their existing keys; no restart is needed')
     .addHelpText('after', example('certs renew --cluster cluster.json'))
-    .action(perform(renew));
+    .action(commandAction(renew));
   command
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('certs create --for 10.0.0.1,10.0.0.2,10.0.0.3', 'certs client ada', 'certs renew'));
 }
 
 function subcommand(command: Command, line: string, about: string): Command {
-  const days = wholeNumber(1, DAYS_MAX);
-  return addCluster(command.command(line).description(about)).option(
+  const days = integerParser(1, DAYS_MAX);
+  return addClusterOptions(command.command(line).description(about)).option(
     '--days <number>',
     'number of days for which the certificates are valid',
     days,
@@ -65,8 +65,8 @@ function subcommand(command: Command, line: string, about: string): Command {
   );
 }
 
-async function createAll(options: CreateOptions, output: Output): Promise<void> {
-  const file = pathOf(options);
+async function createCertificates(options: CreateOptions, output: Output): Promise<void> {
+  const file = clusterFilePath(options);
   const cluster = await readClusterFile(file);
   const nodes = hostsOf(cluster?.topology, options.for);
   const folder = new CertificateFolder(file);
@@ -86,8 +86,8 @@ async function createAll(options: CreateOptions, output: Output): Promise<void> 
   );
 }
 
-async function addClient(name: string, options: CertsOptions, output: Output): Promise<void> {
-  const file = pathOf(options);
+async function createClientCert(name: string, options: CertsOptions, output: Output): Promise<void> {
+  const file = clusterFilePath(options);
   const folder = new CertificateFolder(file);
   const isNode = (await readClusterFile(file))?.topology.nodes.some(({ id }) => id === name) === true;
   const problem = /^[\w][\w.@-]{0,63}$/.test(name) && name !== 'ca' ? undefined : 'is not a valid user name';
@@ -101,14 +101,14 @@ async function addClient(name: string, options: CertsOptions, output: Output): P
 }
 
 async function renew(options: CertsOptions, output: Output): Promise<void> {
-  const renewed = await new CertificateFolder(pathOf(options)).renew(options.days);
+  const renewed = await new CertificateFolder(clusterFilePath(options)).renew(options.days);
   output.result(
     { renewed },
     `renewed ${renewed.join(', ')}: copy each certificate to the machine that uses it; no restart is needed`,
   );
 }
 
-function pathOf(options: ClusterOptions): string {
+function clusterFilePath(options: ClusterOptions): string {
   return clusterPath(options.cluster ?? FOLDER_DEFAULT);
 }
 
@@ -127,10 +127,12 @@ function hostsOf(topology: Topology | undefined, given: readonly string[] | unde
     const remedy = 'List IP addresses or ASCII host names, without ports.';
     throw invalidArgument(`${JSON.stringify(invalid)} in --for is not a host. Nothing was changed. ${remedy}`);
   }
-  return new Map(ids.map((id, index) => [id, [...(given ? [given[index]!] : []), ...inFile(topology, id)]]));
+  return new Map(
+    ids.map((id, index) => [id, [...(given ? [given[index]!] : []), ...hostsInClusterFile(topology, id)]]),
+  );
 }
 
-function inFile(topology: Topology | undefined, id: string): string[] {
+function hostsInClusterFile(topology: Topology | undefined, id: string): string[] {
   const dialled = topology?.nodes.map(({ dial = {} }) => dial[id]) ?? [];
   const own = topology?.nodes
     .filter((node) => node.id === id)

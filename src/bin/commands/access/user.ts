@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { Grants } from '../../../core/access/permissions.js';
 import type { Admin } from '../../../index.js';
-import { addNodes, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 
@@ -13,9 +13,10 @@ const HELP_DETAILS = `
 A local cluster needs no authentication until you add the first user. From then
 on every client must authenticate, even after the last user is removed, until
 you run "user open". Anyone who can read cluster.secret has root access.`;
-const LAST = 'There are no users left, so only root has access. Run `fulcrum user open` to turn authentication off.';
-const OPEN = 'Anyone who can reach a node has full access.';
-const EXPOSED = 'Only root has access.';
+const NO_USERS_LEFT_MESSAGE =
+  'There are no users left, so only root has access. Run `fulcrum user open` to turn authentication off.';
+const OPEN_ACCESS_MESSAGE = 'Anyone who can reach a node has full access.';
+const ROOT_ONLY_MESSAGE = 'Only root has access.';
 
 export function setup(command: Command): void {
   const add = subcommand(command, 'add <name>', 'add a user and print its token, which is shown only once');
@@ -26,36 +27,36 @@ export function setup(command: Command): void {
   ] as const) {
     add.option(`--${right} <prefix>`, `${what} (repeatable; "" means all keys)`, collect);
   }
-  add.addHelpText('after', example('user add ada --read shop/ --write shop/carts/')).action(perform(addUser));
+  add.addHelpText('after', example('user add ada --read shop/ --write shop/carts/')).action(commandAction(addUser));
   subcommand(command, 'list', 'list users and their permissions')
     .addHelpText('after', example('user list'))
-    .action(perform(list));
+    .action(commandAction(list));
   subcommand(command, 'remove <name>', 'remove a user and close its open streams')
     .addHelpText('after', example('user remove ada'))
-    .action(perform(remove));
+    .action(commandAction(remove));
   subcommand(command, 'rotate <name>', "revoke a user's token and print a new one")
     .addHelpText('after', example('user rotate ada'))
-    .action(perform(rotate));
+    .action(commandAction(rotate));
   subcommand(command, 'open', 'turn authentication off; all users must be removed first')
     .addHelpText('after', example('user open'))
-    .action(perform(open));
+    .action(commandAction(disableAuthentication));
   command
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('user add ada --read shop/ --write shop/carts/', 'user list', 'user remove ada'));
 }
 
 function subcommand(command: Command, line: string, about: string): Command {
-  return addNodes(command.command(line).description(about));
+  return addConnectionOptions(command.command(line).description(about));
 }
 
 function collect(prefix: string, prefixes: readonly string[] = []): readonly string[] {
   return [...prefixes, prefix];
 }
 
-/** Runs a change, and warns of the nodes that the majority cannot tell. */
+/** Applies a change to the users, and warns about unreachable nodes, which keep the old users until they reconnect. */
 function changeUsers<T>(options: NodesOptions, output: Output, change: (cluster: Admin) => Promise<T>): Promise<T> {
   return withAdmin(options, async (cluster) => {
-    // Ask first, because the change can revoke the caller's own token.
+    // Fetch the nodes' status first, because the change can revoke the caller's own token.
     const nodes = await cluster.status();
     const result = await change(cluster);
     const connected = nodes.flatMap(({ id, report }) => (report?.ready === true ? [id, ...report.reachable] : []));
@@ -83,15 +84,15 @@ async function remove(name: string, options: NodesOptions, output: Output): Prom
     await cluster.removeUser(name);
     return (await cluster.users()).users.length === 0;
   });
-  output.result({ name, isLast }, `Removed user ${name}`, ...(isLast ? [LAST] : []));
+  output.result({ name, isLast }, `Removed user ${name}`, ...(isLast ? [NO_USERS_LEFT_MESSAGE] : []));
 }
 
-async function open(options: NodesOptions, output: Output): Promise<void> {
+async function disableAuthentication(options: NodesOptions, output: Output): Promise<void> {
   const { isOpen } = await changeUsers(options, output, async (cluster) => {
     await cluster.openToAll();
     return cluster.users();
   });
-  output.result({ isOpen }, isOpen ? OPEN : EXPOSED);
+  output.result({ isOpen }, isOpen ? OPEN_ACCESS_MESSAGE : ROOT_ONLY_MESSAGE);
 }
 
 async function list(options: NodesOptions, output: Output): Promise<void> {
@@ -102,7 +103,7 @@ async function list(options: NodesOptions, output: Output): Promise<void> {
   output.result(
     { users, isOpen, confirmed },
     rows.length === 0
-      ? `There are no users. ${isOpen ? OPEN : EXPOSED}`
+      ? `There are no users. ${isOpen ? OPEN_ACCESS_MESSAGE : ROOT_ONLY_MESSAGE}`
       : textTable(['user', 'reads', 'writes', 'administers'], rows, output.style),
     output.style.dim(
       confirmed === null

@@ -1,18 +1,18 @@
 import type { Command } from 'commander';
 import { readBackup } from '../../../adapters/backup/backup-files.js';
-import { filesIn, manifestIn } from '../../../adapters/backup/backup-folder.js';
+import { readBackupFiles, readFolderManifest } from '../../../adapters/backup/backup-folder.js';
 import { MANIFEST_FILE, type Manifest } from '../../../adapters/backup/manifest.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
 import { invalidArgument } from '../../../core/errors.js';
-import { addNodes, oneOf, parseBytes } from '../../arguments.js';
+import { addConnectionOptions, oneOf, parseBytes } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { takeBackup, type TakeOptions } from './take-backup.js';
+import { takeBackup, type TakeBackupOptions } from './take-backup.js';
 
-interface BackupOptions extends TakeOptions {
+interface BackupOptions extends TakeBackupOptions {
   readonly verify?: boolean;
 }
 
@@ -26,7 +26,7 @@ briefly at the end, and a second backup waits for the first.
 Use "fulcrum restore" to create a cluster from a backup.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('<folder>', 'backup folder, or "-" to stream a tar file'))
+  addConnectionOptions(command.argument('<folder>', 'backup folder, or "-" to stream a tar file'))
     .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
     .option(
       '--level <level>',
@@ -44,7 +44,7 @@ export function setup(command: Command): void {
         'backup - --rate 10M | ssh vault "cat > shop.tar"',
       ),
     )
-    .action(perform(backup));
+    .action(commandAction(backup));
 }
 
 async function backup(folder: string, options: BackupOptions, output: Output): Promise<ExitCode> {
@@ -69,12 +69,12 @@ async function backup(folder: string, options: BackupOptions, output: Output): P
       { folder, cluster, begunAt, endedAt, missing, keys, overrides, bytes, parts: parts.length, written, ...rate },
       summary,
     );
-  warnOfMissing(manifest, output);
+  warnOfMissingNodes(manifest, output);
   return EXIT.done;
 }
 
 /** Warns that a backup may lack some writes if nodes were missing when it was taken. */
-export function warnOfMissing({ missing = [] }: Manifest, output: Output): void {
+export function warnOfMissingNodes({ missing = [] }: Manifest, output: Output): void {
   if (missing.length === 0) return;
   output.warning(
     `This backup was taken without ${missing.join(', ')}. It has every write that a majority acknowledged, ` +
@@ -88,7 +88,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
   const progress = startProgress(`verify ${folder}`, total, 'keys');
   let keys = 0;
   try {
-    const files = folder === '-' ? fromTar(process.stdin) : filesIn(folder);
+    const files = folder === '-' ? fromTar(process.stdin) : readBackupFiles(folder);
     const { manifest, problems } = await readBackup(files, async (entries) =>
       progress.update((keys += entries.length)),
     );
@@ -108,7 +108,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
       problems,
     };
     output.result({ ...document, ...rateOf(keys, since) }, verdict, ...problems.map((problem) => `  ${problem}`));
-    warnOfMissing(manifest, output);
+    warnOfMissingNodes(manifest, output);
     return problems.length === 0 ? EXIT.done : EXIT.failed;
   } finally {
     progress.stop();
@@ -117,7 +117,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
 
 /** Reads the backup's manifest. Throws INVALID_ARGUMENT if the folder has no completed backup. */
 export async function requireManifest(folder: string): Promise<Manifest> {
-  const manifest = await manifestIn(folder);
+  const manifest = await readFolderManifest(folder);
   if (manifest !== undefined) return manifest;
   throw invalidArgument(`There is no backup in ${folder}, or the backup did not finish: ${MANIFEST_FILE} is missing.`);
 }

@@ -1,18 +1,18 @@
 import type { Command } from 'commander';
 import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
-import { DATABASES } from '../../../edge/redis/rules/databases.js';
+import { DATABASE_COUNT } from '../../../edge/redis/rules/databases.js';
 import { connect, type Client } from '../../../index.js';
-import { addNodes, wholeNumber, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, integerParser, type NodesOptions } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { compareStores } from '../../copying/comparison.js';
 import { CopyCheckpoint } from '../../copying/copy-checkpoint.js';
 import { StoreCopy } from '../../copying/store-copy.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import { waitForStopSignal } from '../../stop-signals.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { shownKey } from '../../terminal/terminal-text.js';
+import { displayKey } from '../../terminal/terminal-text.js';
 
 interface CopyOptions extends NodesOptions {
   readonly from?: string;
@@ -22,7 +22,7 @@ interface CopyOptions extends NodesOptions {
   readonly verify?: boolean;
 }
 
-const NAMED_MAX = 10;
+const PRINTED_KEYS_MAX = 10;
 
 const HELP_DETAILS = `
 Copies values and their TTLs while the cluster stays online, including writes
@@ -36,13 +36,13 @@ cluster's database of the same number, and reports the keys that it skips.
 Stop the writers first.`;
 
 export function setup(command: Command): void {
-  addNodes(command)
+  addConnectionOptions(command)
     .option('--to <address>', 'connection string of the destination')
     .option('--from <url>', 'copy from redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] instead of from the cluster')
     .option(
       '--to-database <number>',
       "with --from: database to write to; 0 has the SDK's keys (default: the source's number)",
-      wholeNumber(0, DATABASES - 1),
+      integerParser(0, DATABASE_COUNT - 1),
     )
     .option('--follow', 'keep copying new changes until interrupted')
     .option('--verify', 'compare source and destination and list the keys that differ, without copying')
@@ -55,7 +55,7 @@ export function setup(command: Command): void {
         'copy --from redis://127.0.0.1:6379',
       ),
     )
-    .action(perform(copy));
+    .action(commandAction(copy));
 }
 
 async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
@@ -112,9 +112,9 @@ function isSameCluster({ cluster: one }: Client, { cluster: other }: Client): bo
 async function copyAll(from: Client, to: Client, url: string, options: CopyOptions, output: Output): Promise<ExitCode> {
   const checkpoint = new CopyCheckpoint(from.cluster.name, url);
   const isResumed = (await checkpoint.read()) !== undefined;
-  const follow = options.follow === true ? untilStopped() : undefined;
+  const follow = options.follow === true ? abortOnStopSignal() : undefined;
   // The progress bar has no total when the copy resumes from a checkpoint or runs with --follow.
-  const total = isResumed || follow !== undefined ? undefined : await countOf(from);
+  const total = isResumed || follow !== undefined ? undefined : await countKeys(from);
   const since = performance.now();
   const progress = startProgress('copy', total, 'keys');
   const work = new StoreCopy({
@@ -126,7 +126,7 @@ async function copyAll(from: Client, to: Client, url: string, options: CopyOptio
   try {
     await work.run(follow);
   } catch (error) {
-    throw stopped(error, checkpoint);
+    throw withResumeAdvice(error, checkpoint);
   } finally {
     progress.stop();
   }
@@ -143,20 +143,20 @@ async function copyAll(from: Client, to: Client, url: string, options: CopyOptio
   return EXIT.done;
 }
 
-function untilStopped(): AbortSignal {
+function abortOnStopSignal(): AbortSignal {
   const end = new AbortController();
   void waitForStopSignal().then(() => end.abort());
   return end.signal;
 }
 
-async function countOf(store: Client): Promise<number> {
+async function countKeys(store: Client): Promise<number> {
   let count = 0;
   for await (const keys of store.listKeys()) count += keys.length;
   return count;
 }
 
 /** Adds recovery advice to a copy error, such as an expired cursor or an unreachable destination. */
-function stopped(error: unknown, { file }: CopyCheckpoint): unknown {
+function withResumeAdvice(error: unknown, { file }: CopyCheckpoint): unknown {
   if (!(error instanceof FulcrumError)) return error;
   if (error.code === 'INVALID_ARGUMENT') {
     const message = `${withoutFinalPeriod(error.message)}. To start over, remove ${file}. Keys deleted since the checkpoint then remain in the destination; --verify lists them`;
@@ -167,12 +167,12 @@ function stopped(error: unknown, { file }: CopyCheckpoint): unknown {
 }
 
 async function verify(from: Client, to: Client, output: Output): Promise<ExitCode> {
-  const progress = startProgress('compare', await countOf(from), 'keys');
+  const progress = startProgress('compare', await countKeys(from), 'keys');
   try {
     const { compared, ...found } = await compareStores(from, to, (count) => progress.update(count));
     progress.stop();
     const differing = Object.entries(found).flatMap(([how, keys]) =>
-      keys.slice(0, NAMED_MAX).map((key) => `  ${how}: ${shownKey(key)}`),
+      keys.slice(0, PRINTED_KEYS_MAX).map((key) => `  ${how}: ${displayKey(key)}`),
     );
     const counts = `${found.missing.length} missing, ${found.different.length} different, ${found.extra.length} only in the destination`;
     const isSame = differing.length === 0;

@@ -3,10 +3,10 @@ import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { invalidArgument } from '../../../core/errors.js';
 import type { Client } from '../../../index.js';
-import { addClient, type ClientFlags } from '../../arguments.js';
+import { addClientOptions, type ClientFlags } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { formatLine } from '../../ndjson.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { printable } from '../../terminal/printable.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
@@ -14,17 +14,17 @@ import { describeRate, rateOf, startProgress } from '../../terminal/progress.js'
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_LENGTH = 64 * 1024;
 /** File extensions that suggest another format, or compression. */
-const OTHER_FORMAT = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|sqlite3?|db|rdb|parquet|gz|tgz|tar|zip|zst|xz|bz2)$/i;
+const NON_NDJSON_EXTENSION = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|sqlite3?|db|rdb|parquet|gz|tgz|tar|zip|zst|xz|bz2)$/i;
 
 export function setup(command: Command): void {
-  addClient(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
+  addClientOptions(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
     .addHelpText('after', example('export backup.ndjson', 'export - | gzip > backup.ndjson.gz'))
-    .action(perform(exportFile));
+    .action(commandAction(exportFile));
 }
 
 /** Writes every key with its value and expiry time to the file, in key order. */
 async function exportFile(file: string, options: ClientFlags, output: Output): Promise<void> {
-  const extension = OTHER_FORMAT.exec(file)?.[0];
+  const extension = NON_NDJSON_EXTENSION.exec(file)?.[0];
   if (extension !== undefined)
     output.warning(
       `export writes uncompressed NDJSON, one JSON object per line, although the name ends in ${extension}. Use .ndjson, or pipe "export -" to a converter.`,
@@ -46,7 +46,8 @@ async function exportFile(file: string, options: ClientFlags, output: Output): P
 
 /** Writes the file atomically. Throws INVALID_ARGUMENT if it cannot be created. */
 async function write(file: string, lines: AsyncIterable<string>): Promise<void> {
-  if (file === '-') return pipeline(process.stdout.isTTY ? forTerminal(lines) : lines, process.stdout, { end: false });
+  if (file === '-')
+    return pipeline(process.stdout.isTTY ? escapeForTerminal(lines) : lines, process.stdout, { end: false });
   const beside = `${file}.${process.pid}.part`;
   const handle = await open(beside, 'w').catch((error: unknown) => {
     throw invalidArgument(`${file} cannot be written: ${(error as Error).message}`, error);
@@ -60,7 +61,7 @@ async function write(file: string, lines: AsyncIterable<string>): Promise<void> 
   }
 }
 
-async function* forTerminal(chunks: AsyncIterable<string>): AsyncGenerator<string> {
+async function* escapeForTerminal(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   for await (const chunk of chunks) yield printable(chunk);
 }
 

@@ -5,13 +5,13 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
 import { valueProblem } from '../../../core/limits/key-value-limits.js';
-import { addClient, wholeNumber, type ClientFlags } from '../../arguments.js';
+import { addClientOptions, integerParser, type ClientFlags } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { openSource, type Source } from '../../importing/formats.js';
-import { Importer, type Imported, type ImporterOptions, type Store } from '../../importing/importer.js';
-import { CELL_TYPES, FORMATS, QUOTINGS, Warnings, type CellType } from '../../importing/records.js';
+import { Importer, type ImportCounts, type ImporterOptions, type PairWriter } from '../../importing/importer.js';
+import { CELL_TYPES, FORMATS, QUOTING_STYLES, Warnings, type CellType } from '../../importing/records.js';
 import { formatLine } from '../../ndjson.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress, type Progress } from '../../terminal/progress.js';
 
@@ -30,24 +30,26 @@ optionally "ttlMs" or "expiresAtMs". For any other records, use --key.
 For a JSON object whose fields are the keys, use --format map.`;
 
 export function setup(command: Command): void {
-  addClient(command.argument('<file>', 'file to read, or "-" for standard input'))
+  addClientOptions(command.argument('<file>', 'file to read, or "-" for standard input'))
     .option('--key <field>', 'take the key from this field or column, and store the whole record as the value')
     .option('--prefix <text>', 'put this text before every key')
     .option('--types <list>', `convert CSV columns from text: COLUMN=TYPE,… with ${CELL_TYPES.join(', ')}`, parseTypes)
     .addOption(new Option('--format <format>', 'format of the file (default: detected)').choices(FORMATS))
     .option('--records <field>', 'read the JSON array in this top-level field')
-    .option('--header-row <number>', 'row of the CSV header (default: detected)', wholeNumber(1, 100))
-    .addOption(new Option('--quoting <style>', 'how CSV or TSV cells are quoted (default: detected)').choices(QUOTINGS))
+    .option('--header-row <number>', 'row of the CSV header (default: detected)', integerParser(1, 100))
+    .addOption(
+      new Option('--quoting <style>', 'how CSV or TSV cells are quoted (default: detected)').choices(QUOTING_STYLES),
+    )
     .option('--encoding <name>', 'text encoding, such as windows-1252 (default: detected)', parseEncoding)
     .option('--dry-run', 'check the whole file and show its first records, without a cluster')
-    .option('--concurrency <number>', 'maximum number of writes in flight', wholeNumber(1, 10_000), 1_024)
+    .option('--concurrency <number>', 'maximum number of writes in flight', integerParser(1, 10_000), 1_024)
     .option('--skip-invalid', 'skip invalid records instead of stopping at the first one')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText(
       'after',
       example('import words.ndjson', 'import users.csv --key id --prefix user/ --types age=number --dry-run'),
     )
-    .action(perform(importFile));
+    .action(commandAction(importFile));
 }
 
 function parseTypes(text: string, earlier?: ReadonlyMap<string, CellType>): ReadonlyMap<string, CellType> {
@@ -75,9 +77,9 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   const since = performance.now();
   const warnings = new Warnings((message) => output.warning(message));
   const sample: string[] = [];
-  const run = (store: Store): Promise<Outcome> => load(file, bytes, store, options, warnings);
+  const run = (store: PairWriter): Promise<ImportOutcome> => load(file, bytes, store, options, warnings);
   const done = await (options.dryRun === true
-    ? run(checkingStore(sample))
+    ? run(createDryRunWriter(sample))
     : withClient(
         options,
         (client) => run(({ key, value }, ttlMs) => client.put(key, value, { level: options.level, ttlMs })),
@@ -100,7 +102,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   );
 }
 
-function summaryOf({ read, stored, replaced, skipped, expired, exact }: Imported, action: string): string {
+function summaryOf({ read, stored, replaced, skipped, expired, exact }: ImportCounts, action: string): string {
   const count = (number: number): string => number.toLocaleString('en-US');
   const parts = [
     `${exact ? '' : 'at most '}${count(stored)} ${stored === 1 ? 'key' : 'keys'} ${action}`,
@@ -111,15 +113,15 @@ function summaryOf({ read, stored, replaced, skipped, expired, exact }: Imported
   return `read ${count(read)} ${read === 1 ? 'record' : 'records'}: ${parts.join(', ')}`;
 }
 
-type Outcome = Imported & Pick<Source, 'format' | 'unit'>;
+type ImportOutcome = ImportCounts & Pick<Source, 'format' | 'unit'>;
 
 async function load(
   file: string,
   bytes: number | undefined,
-  store: Store,
+  store: PairWriter,
   options: ImportOptions,
   warnings: Warnings,
-): Promise<Outcome> {
+): Promise<ImportOutcome> {
   const input = file === '-' ? process.stdin : createReadStream(file);
   const progress = startProgress(`import ${file}`, bytes, 'MB', MEGABYTE);
   let source: Source | undefined;
@@ -129,7 +131,7 @@ async function load(
     importer = new Importer(source, store, options, warnings);
     return { format: source.format, unit: source.unit, ...(await importer.run()) };
   } catch (error) {
-    throw stoppedAt(error, options.dryRun === true ? 0 : (importer?.imported ?? 0), source?.unit ?? 'Line');
+    throw withImportProgress(error, options.dryRun === true ? 0 : (importer?.imported ?? 0), source?.unit ?? 'Line');
   } finally {
     progress.stop();
     input.destroy();
@@ -149,7 +151,7 @@ async function* chunksOf(file: string, input: Readable, progress: Progress): Asy
 }
 
 /** Returns a store that only checks values as the SDK would, and adds the first records to `sample`. */
-function checkingStore(sample: string[]): Store {
+function createDryRunWriter(sample: string[]): PairWriter {
   const codec = new MsgpackValueCodec();
   const problemOf = (value: unknown): string | undefined => {
     try {
@@ -176,8 +178,8 @@ async function sizeOf(file: string): Promise<number | undefined> {
   throw invalidArgument(`${file} is a folder; name a file or, for a backup, use fulcrum restore.`);
 }
 
-/** Adds the effect on the data to an error. */
-function stoppedAt(error: unknown, written: number, unit: string): unknown {
+/** Extends an error's message with the number of records that were stored before the import stopped. */
+function withImportProgress(error: unknown, written: number, unit: string): unknown {
   if (!(error instanceof FulcrumError)) return error;
   const effect =
     written === 0 && error.code === 'INVALID_ARGUMENT'

@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import type { Command } from 'commander';
 import { isLocal } from '../../../../cluster/planned-topology.js';
 import { readBackup } from '../../../adapters/backup/backup-files.js';
-import { filesIn } from '../../../adapters/backup/backup-folder.js';
+import { readBackupFiles } from '../../../adapters/backup/backup-folder.js';
 import type { Manifest } from '../../../adapters/backup/manifest.js';
 import { sha256, type BackupEntry } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
@@ -23,16 +23,16 @@ import {
   membershipConfigEntry,
 } from '../../../node/replica/persistent-metadata.js';
 import type { MetadataChange } from '../../../ports/store.js';
-import { addCluster, parseBytes, parsePolicy, wholeNumber, type ClusterOptions } from '../../arguments.js';
+import { addClusterOptions, parseBytes, parsePolicy, integerParser, type ClusterOptions } from '../../arguments.js';
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
 import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
 import { planCluster } from '../../cluster/plan-cluster.js';
 import { RestoredCluster } from '../../restoring/restored-cluster.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { describeOverrides, entryCount, requireManifest, warnOfMissing } from './backup.js';
-import { configOfFile } from '../../node-process/initial-membership.js';
+import { describeOverrides, entryCount, requireManifest, warnOfMissingNodes } from './backup.js';
+import { membershipConfigFromFile } from '../../node-process/initial-membership.js';
 
 interface RestoreOptions extends ClusterOptions {
   readonly nodes?: number;
@@ -49,13 +49,15 @@ versions, TTLs and users. Run it before the cluster's first start. For several
 machines, run it on each one with the same backup and cluster file, and --id.`;
 
 export function setup(command: Command): void {
-  addCluster(command.argument('<folder>', 'backup folder, or "-" to read the output of "backup -" from standard input'))
+  addClusterOptions(
+    command.argument('<folder>', 'backup folder, or "-" to read the output of "backup -" from standard input'),
+  )
     .option(
       '--nodes <number>',
       'number of nodes, if there is no cluster file yet (default: 3)',
-      wholeNumber(1, NODES_MAX),
+      integerParser(1, NODES_MAX),
     )
-    .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
+    .option('--replicas <number>', 'replicas per key (default: 3)', integerParser(1, REPLICAS_MAX))
     .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option('--id <node>', 'restore only this node of a multi-machine cluster')
     .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
@@ -68,7 +70,7 @@ export function setup(command: Command): void {
         'restore backups/shop --cluster cluster.json --id n1',
       ),
     )
-    .action(perform(restore));
+    .action(commandAction(restore));
 }
 
 async function restore(from: string, options: RestoreOptions, output: Output): Promise<void> {
@@ -84,7 +86,7 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
     progress.update((restored += entries.length));
     return limit.admit(entries);
   };
-  const manifest = await fill(cluster, wanted, from, onWritten, isNew).finally(() => progress.stop());
+  const manifest = await restoreDataFolders(cluster, wanted, from, onWritten, isNew).finally(() => progress.stop());
   const rate = rateOf(manifest.keys, since);
   const ids = wanted.map(({ id }) => id);
   const { name, replicas } = cluster.topology;
@@ -102,9 +104,9 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
       ...rate,
     },
     `restored ${describeRate(keys, rate)}, into ${ids.join(', ')} of cluster ${name}${describeOverrides(manifest)}`,
-    `Start it with: npx fulcrum ${startOf(cluster, options)}`,
+    `Start it with: npx fulcrum ${startCommandFor(cluster, options)}`,
   );
-  warnOfMissing(manifest, output);
+  warnOfMissingNodes(manifest, output);
 }
 
 /** Returns the restore target: the existing cluster file, or the cluster that `up` would create. */
@@ -139,7 +141,7 @@ function refuseSameName(manifest: Manifest, { file, topology }: ClusterFile): vo
 }
 
 /** Restores into temporary folders, and renames them into place only after the entire backup has been read. */
-async function fill(
+async function restoreDataFolders(
   cluster: ClusterFile,
   wanted: readonly NodeTopology[],
   from: string,
@@ -148,7 +150,10 @@ async function fill(
 ): Promise<Manifest> {
   const { topology } = cluster;
   const ring = new Ring(
-    configOfFile(topology).layout ?? { nodes: topology.nodes.map(({ id }) => id), replicas: topology.replicas },
+    membershipConfigFromFile(topology).layout ?? {
+      nodes: topology.nodes.map(({ id }) => id),
+      replicas: topology.replicas,
+    },
   );
   const restored = new RestoredCluster(cluster, ring);
   try {
@@ -156,7 +161,7 @@ async function fill(
     process.umask(0o077);
     for (const node of wanted) await restored.addNode(node);
     if (from !== '-') refuseSameName(await requireManifest(from), cluster);
-    const files = from === '-' ? fromTar(process.stdin) : filesIn(from);
+    const files = from === '-' ? fromTar(process.stdin) : readBackupFiles(from);
     const { manifest, problems } = await readBackup(files, async (entries) => {
       await restored.write(entries);
       await onWritten(entries);
@@ -185,7 +190,7 @@ function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ri
   const floor: Ballot = { time, node: 'backup', incarnation: sha256(manifest.cluster).slice(0, 16), sub: 0 };
   const logOf = (id: string): string => sha256(JSON.stringify([manifest, topology.name, id])).slice(0, 16);
   const logs = Object.fromEntries(ring.nodes.map((id) => [id, logOf(id)]));
-  const config = { ...configOfFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
+  const config = { ...membershipConfigFromFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
   const members = { nodes: ring.nodes, replicas: ring.replicas };
   return (id) => [
     floorEntry(floor),
@@ -196,7 +201,7 @@ function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ri
   ];
 }
 
-function startOf({ file }: ClusterFile, { cluster, id }: RestoreOptions): string {
+function startCommandFor({ file }: ClusterFile, { cluster, id }: RestoreOptions): string {
   const path = relative('', file);
   if (id !== undefined) return `node --config ${path} --id ${id}`;
   return cluster === undefined ? 'up' : `up --cluster ${path}`;

@@ -6,11 +6,11 @@ import { isPartName } from '../../../adapters/backup/part-files.js';
 import { PRIVATE_FOLDER, syncFolder } from '../../../adapters/disk/private-files.js';
 import { lockStore } from '../../../adapters/salvage/store-lock.js';
 import { FulcrumError, messageOf, permanentRefusal } from '../../../core/errors.js';
-import { addJson } from '../../arguments.js';
-import { example, perform } from '../../program.js';
-import { salvageFolders, type Salvaged } from '../../salvage/salvage-folders.js';
-import { LIST_FILE, listedRange, SalvageList, type ListedRange } from '../../salvage/salvage-list.js';
-import { checkSources, inUse, type CheckedSources } from '../../salvage/source-folders.js';
+import { addJsonOption } from '../../arguments.js';
+import { example, commandAction } from '../../program.js';
+import { salvageFolders, type SalvageResult } from '../../salvage/salvage-folders.js';
+import { LOSS_REPORT_FILE, toReportedRange, LossReport, type ReportedKeyRange } from '../../salvage/loss-report.js';
+import { checkSources, folderInUseError, type CheckedSources } from '../../salvage/source-folders.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
@@ -19,7 +19,7 @@ const HELP_DETAILS = `
 Reads every readable record of stopped nodes, and writes the newest of each key
 to a backup. Name the folders of all nodes, including the intact ones: a key is
 safe if enough of its copies are readable. The folders are never changed.
-${LIST_FILE} in the backup lists the keys that are lost or may be outdated,
+${LOSS_REPORT_FILE} in the backup lists the keys that are lost or may be outdated,
 and the key ranges and log positions that could not be read. The exit code is 1
 if the backup was written, but some keys may be lost or outdated.
 Use "fulcrum restore" to create a cluster from the backup.`;
@@ -27,19 +27,19 @@ Use "fulcrum restore" to create a cluster from the backup.`;
 /** How many ranges and damaged places the command prints. */
 const SHOWN_LINES = 10;
 
-type Unreadable = Omit<Salvaged['damage'][number], 'keys'> & { readonly keys: ListedRange | undefined };
+type UnreadablePart = Omit<SalvageResult['damage'][number], 'keys'> & { readonly keys: ReportedKeyRange | undefined };
 
-interface Report extends Omit<Salvaged, 'spans' | 'damage'> {
-  readonly ranges: readonly ListedRange[];
-  readonly unreadable: readonly Unreadable[];
+interface Report extends Omit<SalvageResult, 'spans' | 'damage'> {
+  readonly ranges: readonly ReportedKeyRange[];
+  readonly unreadable: readonly UnreadablePart[];
 }
 
 export function setup(command: Command): void {
-  addJson(command.argument('<folders...>', 'data folders of stopped nodes, or their damaged-… folders'))
+  addJsonOption(command.argument('<folders...>', 'data folders of stopped nodes, or their damaged-… folders'))
     .requiredOption('--to <folder>', 'new folder for the backup')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('salvage .fulcrum/n1 .fulcrum/n2 .fulcrum/n3 --to salvaged'))
-    .action(perform(salvage));
+    .action(commandAction(salvage));
 }
 
 async function salvage(folders: string[], { to }: { readonly to: string }, output: Output): Promise<ExitCode> {
@@ -47,7 +47,7 @@ async function salvage(folders: string[], { to }: { readonly to: string }, outpu
   const checked = await checkSources(folders, to);
   for (const aside of checked.unnamed)
     output.warning(`${aside} is not included. Name it too, unless its node has recovered since.`);
-  const list = new SalvageList(join(to, LIST_FILE));
+  const list = new LossReport(join(to, LOSS_REPORT_FILE));
   const report = await writeBackup(checked, to, list).catch((error: unknown) => removeOutput(to, error));
   const { keys, ranges, unreadable, membership, areUsersInDoubt } = report;
   const missing = membership?.nodes.filter((node) => !checked.sources.some((one) => one.node === node)) ?? [];
@@ -73,20 +73,20 @@ async function salvage(folders: string[], { to }: { readonly to: string }, outpu
   return isComplete ? EXIT.done : EXIT.notFound;
 }
 
-async function writeBackup({ sources, cluster }: CheckedSources, to: string, list: SalvageList): Promise<Report> {
+async function writeBackup({ sources, cluster }: CheckedSources, to: string, list: LossReport): Promise<Report> {
   const scratch = join(to, 'scratch');
   const releases: (() => Promise<void>)[] = [];
   await mkdir(scratch, { recursive: true, mode: PRIVATE_FOLDER });
   try {
     for (const { folder } of sources) {
       const release = await lockStore(join(folder, 'store'), join(scratch, `lock${releases.length}`));
-      if (release === 'in use') throw inUse(folder);
+      if (release === 'in use') throw folderInUseError(folder);
       releases.push(release);
     }
     const options = { sources, cluster, to, scratch, onListed: list.addKey, progress: startProgress };
     const { spans, damage, ...rest } = await salvageFolders(options);
-    const ranges = spans.map(listedRange);
-    const unreadable = damage.map((one) => ({ ...one, keys: one.keys && listedRange(one.keys) }));
+    const ranges = spans.map(toReportedRange);
+    const unreadable = damage.map((one) => ({ ...one, keys: one.keys && toReportedRange(one.keys) }));
     list.finish(ranges, unreadable);
     await syncFolder(to);
     return { ...rest, ranges, unreadable };
@@ -99,7 +99,8 @@ async function writeBackup({ sources, cluster }: CheckedSources, to: string, lis
 /** Leaves the target empty, as it was, so that the command can be repeated. */
 async function removeOutput(to: string, error: unknown): Promise<never> {
   for (const name of await readdir(to).catch(() => []))
-    if (isPartName(name) || name === MANIFEST_FILE || name === LIST_FILE) await rm(join(to, name), { force: true });
+    if (isPartName(name) || name === MANIFEST_FILE || name === LOSS_REPORT_FILE)
+      await rm(join(to, name), { force: true });
   if (error instanceof FulcrumError) throw error;
   const message = `The salvage failed: ${messageOf(error)}. No backup was written, and the data folders are unchanged.`;
   throw permanentRefusal('UNAVAILABLE', message, error);
@@ -114,11 +115,11 @@ function quoted(key: string): string {
   return JSON.stringify(key);
 }
 
-function describeRange({ from, to }: ListedRange): string {
+function describeRange({ from, to }: ReportedKeyRange): string {
   return `from ${from === null ? 'the first key' : quoted(from)} to ${to === null ? 'the last key' : quoted(to)}`;
 }
 
-function describeUnreadable({ folder, file, problem, keys, positions }: Unreadable): string {
+function describeUnreadable({ folder, file, problem, keys, positions }: UnreadablePart): string {
   const where = positions
     ? `from position ${positions.from} to ${positions.to ?? 'the end'}`
     : keys && describeRange(keys);

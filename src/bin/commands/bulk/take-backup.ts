@@ -1,10 +1,10 @@
 /** Copies a running cluster to a backup folder or to standard output. */
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { backupOf } from '../../../adapters/backup/backup-files.js';
-import { manifestIn, saveBackup } from '../../../adapters/backup/backup-folder.js';
-import { ballotPages } from '../../../adapters/backup/ballot-pages.js';
-import { listedEntries } from '../../../adapters/backup/listed-entries.js';
+import { generateBackupFiles } from '../../../adapters/backup/backup-files.js';
+import { readFolderManifest, saveBackup } from '../../../adapters/backup/backup-folder.js';
+import { ballotPages } from '../../../adapters/backup/key-listing.js';
+import { readBackupEntries } from '../../../adapters/backup/entry-prefetch.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
 import type { BackupEntry, BackupFile } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
@@ -27,7 +27,7 @@ import { STOP_SIGNALS } from '../../stop-signals.js';
 import type { Output } from '../../terminal/output.js';
 import { startProgress, type Progress } from '../../terminal/progress.js';
 
-export interface TakeOptions extends NodesOptions {
+export interface TakeBackupOptions extends NodesOptions {
   /** Read rate limit in bytes per second. */
   readonly rate?: number;
   readonly level?: 'QUORUM' | 'ALL';
@@ -35,22 +35,25 @@ export interface TakeOptions extends NodesOptions {
   readonly atomic: boolean;
 }
 
-/** How often a backup to a folder starts again after it has lost track of transactions. */
+/** Maximum number of times that a backup to a folder restarts after losing track of concurrent transactions. */
 const RESTARTS_MAX = 2;
-/** How long an interrupted backup tries to remove its marks. */
-const CLEAN_UP_MS = 2_000;
+/** Time limit for an interrupted backup to remove its backup-in-progress marks from the cluster. */
+const CLEANUP_TIMEOUT_MS = 2_000;
 
-type Pages = AsyncIterable<readonly BackupEntry[]>;
+type BackupPages = AsyncIterable<readonly BackupEntry[]>;
 
-interface Saved {
+interface SavedBackup {
   readonly manifest: Manifest;
   readonly written: { readonly parts: number; readonly bytes: number };
 }
 
-/** Ignores a corrupt manifest, which the new backup overwrites. An unreadable one may belong to another cluster. */
+/**
+ * Returns the manifest of the backup already in the folder, if any. A corrupt manifest counts as none and is later
+ * overwritten. Other read errors are thrown, because the folder may hold another cluster's backup.
+ */
 async function previousBackupIn(folder: string): Promise<Manifest | undefined> {
   try {
-    return await manifestIn(folder);
+    return await readFolderManifest(folder);
   } catch (error) {
     if (error instanceof CodecError) return undefined;
     const message = `The folder ${folder} cannot be read: ${messageOf(error)}. Nothing was changed. Check it, or choose another folder.`;
@@ -58,7 +61,12 @@ async function previousBackupIn(folder: string): Promise<Manifest | undefined> {
   }
 }
 
-export async function takeBackup(client: Client, to: string, options: TakeOptions, output: Output): Promise<Saved> {
+export async function takeBackup(
+  client: Client,
+  to: string,
+  options: TakeBackupOptions,
+  output: Output,
+): Promise<SavedBackup> {
   const cluster = client.cluster.name;
   const before = to === '-' ? undefined : await previousBackupIn(to);
   if (before !== undefined && before.cluster !== cluster) {
@@ -86,9 +94,9 @@ async function save(
   client: Client,
   nodes: ReadyNodes,
   to: string,
-  options: TakeOptions,
+  options: TakeBackupOptions,
   output: Output,
-): Promise<Saved> {
+): Promise<SavedBackup> {
   const missing = new Set<string>();
   const onMissing = (node: string): void => void missing.add(node);
   const reader = new RecordReader(nodes, onMissing);
@@ -97,23 +105,25 @@ async function save(
     clock: systemClock,
     read: (keys) => reader.read(keys),
   });
-  const step = (title: string, pages: Pages): Pages =>
-    withProgress(title, options.level === 'ALL' ? fromAllNodes(pages, missing) : pages);
+  const step = (title: string, pages: BackupPages): BackupPages =>
+    withProgress(title, options.level === 'ALL' ? requireAllNodes(pages, missing) : pages);
   const stopListening = endOnSignal(tracker);
   try {
-    if (options.atomic) await begin(tracker, output);
+    if (options.atomic) await beginTracking(tracker, output);
     const limit = new RateLimit(options.rate);
     const listing = ballotPages({
       nodes,
       listKeys: (from) => client.listKeys({ from, graceMs: BALLOTS_GRACE_MS, onMissing }),
       onMissing,
     });
-    const entries = step(`backup ${to}`, tracker.guard(atRate(listedEntries(listing, reader), limit)));
+    const entries = step(`backup ${to}`, tracker.guard(throttlePages(readBackupEntries(listing, reader), limit)));
     const overrides = options.atomic
       ? step(`backup ${to}: changes by transactions`, tracker.overrides(limit))
       : undefined;
     const cluster = client.cluster.name;
-    const capture = new ManifestCapture(backupOf({ cluster, entries, overrides, clock: () => reader.clock, missing }));
+    const capture = new ManifestCapture(
+      generateBackupFiles({ cluster, entries, overrides, clock: () => reader.clock, missing }),
+    );
     if (to === '-') await pipeline(toTar(capture.files()), process.stdout, { end: false });
     const written = to === '-' ? undefined : await saveBackup(to, capture.files());
     const manifest = capture.manifest!;
@@ -124,7 +134,7 @@ async function save(
   }
 }
 
-async function begin(tracker: TransactionTracker, output: Output): Promise<void> {
+async function beginTracking(tracker: TransactionTracker, output: Output): Promise<void> {
   let progress: Progress | undefined;
   const onWait = (waitedMs: number): void => {
     if (progress === undefined)
@@ -137,14 +147,17 @@ async function begin(tracker: TransactionTracker, output: Output): Promise<void>
   await tracker.begin(onWait).finally(() => progress?.stop());
 }
 
-/** Removes the marks before a signal ends the process, so that the next backup need not wait. Returns the undo. */
+/**
+ * Installs signal handlers that remove the backup-in-progress marks before the process exits, so that the next backup
+ * need not wait for the marks to expire. Returns a function that removes the handlers.
+ */
 function endOnSignal(tracker: TransactionTracker): () => void {
   const stopListening = (): void => {
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     stopListening();
-    void Promise.race([tracker.end(), sleep(CLEAN_UP_MS)]).then(() =>
+    void Promise.race([tracker.end(), sleep(CLEANUP_TIMEOUT_MS)]).then(() =>
       process.removeAllListeners(signal).kill(process.pid, signal),
     );
   };
@@ -152,7 +165,7 @@ function endOnSignal(tracker: TransactionTracker): () => void {
   return stopListening;
 }
 
-async function* withProgress(title: string, pages: Pages): Pages {
+async function* withProgress(title: string, pages: BackupPages): BackupPages {
   const progress = startProgress(title, undefined, 'keys');
   let keys = 0;
   try {
@@ -179,7 +192,7 @@ class ManifestCapture {
   }
 }
 
-async function* atRate(pages: Pages, limit: RateLimit): Pages {
+async function* throttlePages(pages: BackupPages, limit: RateLimit): BackupPages {
   for await (const page of pages) {
     await limit.admit(page);
     yield page;
@@ -187,7 +200,7 @@ async function* atRate(pages: Pages, limit: RateLimit): Pages {
 }
 
 /** Passes batches through, but throws UNAVAILABLE once any node is unreachable, so that the previous backup is kept. */
-async function* fromAllNodes<Page>(pages: AsyncIterable<Page>, nodes: ReadonlySet<string>): AsyncGenerator<Page> {
+async function* requireAllNodes<Page>(pages: AsyncIterable<Page>, nodes: ReadonlySet<string>): AsyncGenerator<Page> {
   for await (const page of pages) {
     if (nodes.size > 0) {
       const missing = [...nodes].sort();

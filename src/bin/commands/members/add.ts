@@ -7,13 +7,13 @@ import { runningNode } from '../../../../cluster/processes/run-file.js';
 import { stopProcess } from '../../../../cluster/processes/signals.js';
 import { withNodesBehindProxies, withWellKnownPorts } from '../../../../cluster/proxy-ports.js';
 import { folderOf, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
-import { additionOf, nodeNamed, zonesIn, type NodeTopology } from '../../../core/cluster-file/topology.js';
+import { toAddNodeChange, nodeNamed, zonesIn, type NodeTopology } from '../../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../../core/errors.js';
-import { addClusterWithTls, type ClusterOptions } from '../../arguments.js';
+import { addClusterTlsOptions, type ClusterOptions } from '../../arguments.js';
 import { locateCluster, locateNodes } from '../../cluster/locate-cluster.js';
 import { changeMembers } from '../../cluster/member-change.js';
 import { startLocalNode } from '../../cluster/node-control.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
@@ -26,11 +26,11 @@ Rebalancing continues if you press Ctrl-C. To see its progress again, repeat the
 command with the node's ID.`;
 
 export function setup(command: Command): void {
-  addClusterWithTls(command.argument('[node]', 'ID of the new node (default: the next in sequence, such as n4)'))
+  addClusterTlsOptions(command.argument('[node]', 'ID of the new node (default: the next in sequence, such as n4)'))
     .option('--zone <zone>', 'zone of the new node, if the cluster has zones (default: the smallest)')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('add', 'add n4 --json', 'add --zone eu'))
-    .action(perform(add));
+    .action(commandAction(add));
 }
 
 async function add(id: string | undefined, { zone, ...options }: AddOptions, output: Output): Promise<void> {
@@ -38,9 +38,11 @@ async function add(id: string | undefined, { zone, ...options }: AddOptions, out
   refuseOtherZone(before, id, zone);
   // Report unusable TLS flags before a node is started.
   await locateNodes({ ...options, cluster: before.file });
-  const node = isLocal(before.topology) ? await started(before, id, zone) : startedElsewhere(before, id, zone);
+  const node = isLocal(before.topology)
+    ? await ensureLocalNodeRunning(before, id, zone)
+    : requireRemoteNode(before, id, zone);
   // Pass the cluster file explicitly, because FULCRUM_URL may point at a different cluster.
-  const members = await changeMembers(`add ${node.id}`, additionOf(node), { ...options, cluster: before.file });
+  const members = await changeMembers(`add ${node.id}`, toAddNodeChange(node), { ...options, cluster: before.file });
   output.result({ node: node.id, ...members }, `${node.id} joined the cluster`, ...memberTable(members, output));
 }
 
@@ -53,14 +55,18 @@ function refuseOtherZone({ file, topology }: ClusterFile, id: string | undefined
   );
 }
 
-async function started(before: ClusterFile, id: string | undefined, zone: string | undefined): Promise<NodeTopology> {
-  const { cluster, node } = await planned(before, id, zone);
+async function ensureLocalNodeRunning(
+  before: ClusterFile,
+  id: string | undefined,
+  zone: string | undefined,
+): Promise<NodeTopology> {
+  const { cluster, node } = await ensureNodeEntry(before, id, zone);
   if (runningNode(folderOf(cluster, node)) === undefined) await startLocalNode(cluster, node, 'listening');
   return node;
 }
 
 /** Returns a remote node's entry in the cluster file. Throws INVALID_ARGUMENT if there is none. */
-function startedElsewhere({ file, topology }: ClusterFile, id: string | undefined, zone = 'ZONE'): NodeTopology {
+function requireRemoteNode({ file, topology }: ClusterFile, id: string | undefined, zone = 'ZONE'): NodeTopology {
   const known = topology.nodes.find((node) => node.id === id);
   if (known !== undefined) return known;
   const name = id ?? nextId(topology);
@@ -73,7 +79,7 @@ function startedElsewhere({ file, topology }: ClusterFile, id: string | undefine
 }
 
 /** Returns the node's entry in the cluster file, adding one if necessary. */
-async function planned(
+async function ensureNodeEntry(
   { file, topology }: ClusterFile,
   id: string | undefined,
   zone: string | undefined,

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { Member, Members } from '../../../index.js';
-import { addNodes, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { printLossPreview } from '../../cluster/data-loss-preview.js';
 import { withAdmin } from '../../cluster/with-connection.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output, Style } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 import { zoneLines } from '../../terminal/zone-lines.js';
@@ -14,23 +14,23 @@ interface MembersOptions extends NodesOptions {
   readonly acceptLoss?: string | true;
 }
 
-const LOSS = `
+const ACCEPT_LOSS_HELP = `
 Use --accept-loss only if a majority of some keys' replicas are permanently lost.
 Run it without node IDs first to see which data you would lose.`;
 
 export function setup(command: Command): void {
-  addNodes(command)
+  addConnectionOptions(command)
     .option(
       '--accept-loss [nodes]',
       "declare these nodes' data permanently lost (may lose acknowledged writes); omit the IDs for a dry run",
     )
-    .addHelpText('after', LOSS)
+    .addHelpText('after', ACCEPT_LOSS_HELP)
     .addHelpText('after', example('members', 'members --accept-loss', 'members --accept-loss n2,n3'))
-    .action(perform(members));
+    .action(commandAction(members));
 }
 
 async function members({ acceptLoss, ...options }: MembersOptions, output: Output): Promise<void> {
-  if (typeof acceptLoss === 'string') return accept(acceptLoss.split(','), options, output);
+  if (typeof acceptLoss === 'string') return acceptDataLoss(acceptLoss.split(','), options, output);
   await withAdmin(options, async (admin) => {
     const known = await admin.members();
     if (acceptLoss) printLossPreview(known, latestReport(await admin.status())!.members, output);
@@ -38,7 +38,7 @@ async function members({ acceptLoss, ...options }: MembersOptions, output: Outpu
   });
 }
 
-async function accept(lost: readonly string[], options: NodesOptions, output: Output): Promise<void> {
+async function acceptDataLoss(lost: readonly string[], options: NodesOptions, output: Output): Promise<void> {
   const known = await withAdmin(options, (admin) => admin.changeMembers({ kind: 'accept-loss', lost }));
   const text = `The loss of ${lost.join(', ')} is accepted: the cluster continues with the remaining nodes' data`;
   output.result({ accepted: true, lost, ...known }, text, ...memberTable(known, output));
@@ -55,12 +55,13 @@ export function memberTable({ nodes, replicas, wanted, wireVersion, zones }: Mem
     releaseCell(node),
     node.reason,
   ]);
-  const going = wanted === null ? [] : [`rebalancing to ${wanted.nodes.join(', ')}, ${replicasOf(wanted.replicas)}`];
+  const going =
+    wanted === null ? [] : [`rebalancing to ${wanted.nodes.join(', ')}, ${formatReplicaCount(wanted.replicas)}`];
   const highest = Math.max(...nodes.map((node) => node.wireVersion));
   const held =
     highest === wireVersion ? [] : [`wire version ${wireVersion} is used until every node supports version ${highest}`];
   return [
-    replicasOf(replicas),
+    formatReplicaCount(replicas),
     textTable(['node', ...(zones ? ['zone'] : []), 'state', 'keys', 'gRPC', 'release', ''], rows, style),
     ...zoneLines(zones, style),
     ...going,
@@ -72,7 +73,7 @@ function releaseCell({ release, wireVersion }: Member): string {
   return release === '' && wireVersion > 0 ? 'older' : release;
 }
 
-function replicasOf(replicas: number): string {
+function formatReplicaCount(replicas: number): string {
   return `${replicas} ${replicas === 1 ? 'replica' : 'replicas'} of each key`;
 }
 

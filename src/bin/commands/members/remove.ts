@@ -1,9 +1,9 @@
 /** `fulcrum remove`: decommissions a node and waits for the rebalance. */
 import type { Command } from 'commander';
-import { addNodes, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
 import { changeMembers, recordChange } from '../../cluster/member-change.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
@@ -13,10 +13,10 @@ remove a node that is permanently down. Rebalancing continues if you press
 Ctrl-C; repeat the command to see its progress.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('<node>', 'node ID, such as n4'))
+  addConnectionOptions(command.argument('<node>', 'node ID, such as n4'))
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('remove n4', 'remove n4 --json'))
-    .action(perform(remove));
+    .action(commandAction(remove));
 }
 
 async function remove(id: string, options: NodesOptions, output: Output): Promise<void> {

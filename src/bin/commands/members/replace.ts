@@ -1,11 +1,11 @@
 import { rename } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { killAndWait } from '../../../../cluster/processes/signals.js';
-import { addClusterWithTls, type ClusterOptions } from '../../arguments.js';
+import { addClusterTlsOptions, type ClusterOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
 import { awaitNode, findNode, startLocalNode } from '../../cluster/node-control.js';
 import { folderOf } from '../../../adapters/cluster-file/cluster-file.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { startProgress } from '../../terminal/progress.js';
 
@@ -17,10 +17,10 @@ press Ctrl-C; repeat the command to see its progress.
 For a node on another machine, start it there with an empty data folder.`;
 
 export function setup(command: Command): void {
-  addClusterWithTls(command.argument('<node>', 'node ID, such as n2'))
+  addClusterTlsOptions(command.argument('<node>', 'node ID, such as n2'))
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('replace n3'))
-    .action(perform(replace));
+    .action(commandAction(replace));
 }
 
 async function replace(id: string, options: ClusterOptions, output: Output): Promise<void> {
@@ -35,7 +35,7 @@ async function replace(id: string, options: ClusterOptions, output: Output): Pro
   if (isLearning) output.note(`${id} is already recovering its data; waiting for it to finish`);
   else {
     if (run !== undefined) await killAndWait(run);
-    aside = await putAside(folderOf(cluster, node));
+    aside = await moveFolderAside(folderOf(cluster, node));
     await startLocalNode(cluster, node, 'listening');
   }
   const progress = startProgress(`replace ${id}`, 100, '%');
@@ -49,7 +49,7 @@ async function replace(id: string, options: ClusterOptions, output: Output): Pro
 }
 
 /** Renames the folder and returns its new path, or null if it did not exist. Fails for a mount point. */
-async function putAside(folder: string): Promise<string | null> {
+async function moveFolderAside(folder: string): Promise<string | null> {
   const aside = `${folder}.before-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`;
   try {
     await rename(folder, aside);

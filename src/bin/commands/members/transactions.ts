@@ -1,10 +1,10 @@
 /** `fulcrum transactions`: shows whether the cluster accepts transactions, or enables them after an upgrade. */
 import type { Command } from 'commander';
 import { checkTransactionsSupported } from '../../../client/admin/members.js';
-import { addNodes, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { TRANSACTION_LINES, transactionStatusOf } from '../../cluster/transaction-status.js';
 import { withAdmin } from '../../cluster/with-connection.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import { canConfirm, confirm } from '../../terminal/confirm.js';
 import type { Output } from '../../terminal/output.js';
 import { invalidArgument, permanentRefusal } from '../../../core/errors.js';
@@ -20,12 +20,12 @@ runs this release. That ends rollback: releases before 0.3.0 can then no longer
 run a node of the cluster. Older SDKs keep working.`;
 
 export function setup(command: Command): void {
-  addNodes(command)
+  addConnectionOptions(command)
     .option('--enable', 'enable transactions (default: show whether they are)')
     .option('--yes', 'do not ask for confirmation')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('transactions', 'transactions --enable', 'transactions --enable --yes --json'))
-    .action(perform(transactions));
+    .action(commandAction(transactions));
 }
 
 function transactions({ enable, yes, ...options }: TransactionsOptions, output: Output): Promise<void> {

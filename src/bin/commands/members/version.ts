@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../core/wire-version.js';
-import { addJson } from '../../arguments.js';
+import { addJsonOption } from '../../arguments.js';
 import { packageVersion } from '../../package-version.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 
 export function setup(command: Command): void {
-  addJson(command).addHelpText('after', example('version', 'version --json')).action(perform(version));
+  addJsonOption(command).addHelpText('after', example('version', 'version --json')).action(commandAction(version));
 }
 
 async function version(_options: object, output: Output): Promise<void> {

@@ -3,11 +3,11 @@ import type { Command } from 'commander';
 import { zonesIn } from '../../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { zoneOf, type Zones } from '../../../core/placement/zones.js';
-import { addNodes, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { locateCluster, usesClusterFile } from '../../cluster/locate-cluster.js';
 import { changeMembers } from '../../cluster/member-change.js';
 import { withAdmin } from '../../cluster/with-connection.js';
-import { example, perform } from '../../program.js';
+import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
@@ -21,11 +21,11 @@ nodes and SDKs first: a cluster with zones refuses release 0.1.0. Keys move
 while the cluster serves requests, and continue to move if you press Ctrl-C.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('[assignments...]', 'NODE=ZONE, or NODE,NODE=ZONE (default: show the zones)'))
+  addConnectionOptions(command.argument('[assignments...]', 'NODE=ZONE, or NODE,NODE=ZONE (default: show the zones)'))
     .option('--apply', 'assign the zones that the cluster file names')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('zones', 'zones n1=eu n2=us n3=ap', 'zones --apply'))
-    .action(perform(zones));
+    .action(commandAction(zones));
 }
 
 async function zones(assignments: readonly string[], options: ZonesOptions, output: Output): Promise<void> {

@@ -17,7 +17,7 @@ export interface CacheLookup {
   readonly tookMs: number;
 }
 
-export type Counts = Readonly<Record<LookupOutcome, number>>;
+export type OutcomeCounts = Readonly<Record<LookupOutcome, number>>;
 
 /** Revalidation counts for cached values in one age range. */
 export interface AgeBand {
@@ -29,7 +29,7 @@ export interface AgeBand {
 }
 
 export interface CacheReport {
-  readonly lookups: Counts;
+  readonly lookups: OutcomeCounts;
   /** Share of lookups served without waiting for the cluster. 0 if there were no lookups. */
   readonly hitRatio: number;
   /** Hit ratio weighted by body size. */
@@ -44,7 +44,7 @@ export interface CacheReport {
   readonly prefixes: readonly HotKey[];
   readonly keys: readonly HotKey[];
   /** Lookup counts for the last five minutes, in intervals of {@link SLICE_MS}, oldest first. */
-  readonly timeline: readonly Counts[];
+  readonly timeline: readonly OutcomeCounts[];
 }
 
 export interface Quantiles {
@@ -55,21 +55,21 @@ export interface Quantiles {
 export const SLICE_MS = 5_000;
 const SLICES = 60;
 const WINDOW = { windowMs: SLICE_MS * SLICES, slices: SLICES };
-const AGES_MS = [100, 300, 1_000, 3_000, 10_000, 30_000, 100_000, 300_000] as const;
-const KEYS_WATCHED = 256;
+const AGE_BAND_BOUNDS_MS = [100, 300, 1_000, 3_000, 10_000, 30_000, 100_000, 300_000] as const;
+const TRACKED_KEYS_MAX = 256;
 const KEYS_REPORTED = 20;
 
 export class CacheAnalytics {
-  readonly #counts = noCounts();
-  readonly #slices = Array.from({ length: SLICES }, noCounts);
+  readonly #counts = zeroCounts();
+  readonly #countsByTimeSlice = Array.from({ length: SLICES }, zeroCounts);
   readonly #window = new SlidingWindow(WINDOW.windowMs, SLICES, (index) => {
-    this.#slices[index] = noCounts();
+    this.#countsByTimeSlice[index] = zeroCounts();
   });
   readonly #hitLatency = new LatencyDigest(WINDOW);
   readonly #missLatency = new LatencyDigest(WINDOW);
-  readonly #ages = [...AGES_MS, null].map((upToMs) => ({ upToMs, asked: 0, changed: 0 }));
-  readonly #keys = new HotKeys(KEYS_WATCHED);
-  readonly #prefixes = new HotKeys(KEYS_WATCHED);
+  readonly #ageBands = [...AGE_BAND_BOUNDS_MS, null].map((upToMs) => ({ upToMs, asked: 0, changed: 0 }));
+  readonly #hotKeys = new HotKeys(TRACKED_KEYS_MAX);
+  readonly #hotPrefixes = new HotKeys(TRACKED_KEYS_MAX);
   #bytes = 0;
   #hitBytes = 0;
   #bytesSaved = 0;
@@ -78,14 +78,14 @@ export class CacheAnalytics {
   record(lookup: CacheLookup, nowMs: number): void {
     const { key, outcome, bytes, tookMs } = lookup;
     this.#counts[outcome] += 1;
-    this.#slices[this.#window.at(nowMs)]![outcome] += 1;
+    this.#countsByTimeSlice[this.#window.at(nowMs)]![outcome] += 1;
     this.#bytes += bytes;
     if (isHit(outcome)) this.#hitBytes += bytes;
     if (isHit(outcome) || outcome === 'revalidated' || outcome === 'fallback') this.#bytesSaved += bytes;
     if (outcome !== 'failed') (isHit(outcome) ? this.#hitLatency : this.#missLatency).record(tookMs, nowMs);
     this.#recordAge(lookup);
-    this.#keys.add(key, isHit(outcome));
-    this.#prefixes.add(prefixOf(key), isHit(outcome));
+    this.#hotKeys.add(key, isHit(outcome));
+    this.#hotPrefixes.add(prefixOf(key), isHit(outcome));
   }
 
   report(nowMs: number): CacheReport {
@@ -98,16 +98,18 @@ export class CacheAnalytics {
       bytes: this.#bytes,
       bytesSaved: this.#bytesSaved,
       latency: { given: quantiles(this.#hitLatency, nowMs), asked: quantiles(this.#missLatency, nowMs) },
-      ages: this.#ages.map((age) => ({ ...age })),
-      prefixes: this.#prefixes.top(KEYS_REPORTED),
-      keys: this.#keys.top(KEYS_REPORTED),
-      timeline: this.#slices.map((_, index) => ({ ...this.#slices[(current + 1 + index) % SLICES]! })),
+      ages: this.#ageBands.map((age) => ({ ...age })),
+      prefixes: this.#hotPrefixes.top(KEYS_REPORTED),
+      keys: this.#hotKeys.top(KEYS_REPORTED),
+      timeline: this.#countsByTimeSlice.map((_, index) => ({
+        ...this.#countsByTimeSlice[(current + 1 + index) % SLICES]!,
+      })),
     };
   }
 
   #recordAge({ outcome, heldAgeMs }: CacheLookup): void {
     if (heldAgeMs === undefined || (outcome !== 'revalidated' && outcome !== 'changed')) return;
-    const age = this.#ages.find(({ upToMs }) => upToMs === null || heldAgeMs <= upToMs)!;
+    const age = this.#ageBands.find(({ upToMs }) => upToMs === null || heldAgeMs <= upToMs)!;
     age.asked += 1;
     if (outcome === 'changed') age.changed += 1;
   }
@@ -118,7 +120,7 @@ function prefixOf(key: string): string {
   return end < 0 ? '(no slash)' : key.slice(0, end + 1);
 }
 
-function noCounts(): Record<LookupOutcome, number> {
+function zeroCounts(): Record<LookupOutcome, number> {
   return { hit: 0, refreshing: 0, shared: 0, revalidated: 0, changed: 0, miss: 0, fallback: 0, bypass: 0, failed: 0 };
 }
 

@@ -39,7 +39,7 @@ export function lookupOutcome(source: CacheSource, wasHeld: boolean): ServedOutc
   return source;
 }
 
-const STATUS_OF: Readonly<Record<ServedOutcome, string>> = {
+const CACHE_STATUS_BY_OUTCOME: Readonly<Record<ServedOutcome, string>> = {
   hit: 'hit',
   refreshing: 'hit; detail=stale-while-revalidate',
   shared: 'fwd=miss; collapsed',
@@ -50,7 +50,7 @@ const STATUS_OF: Readonly<Record<ServedOutcome, string>> = {
   bypass: 'fwd=request',
 };
 
-interface Ages {
+interface CacheEntryAges {
   /** Age of the returned value. */
   readonly ageMs: number;
   /** Age of the cached entry when the request arrived. Undefined if the key was not cached. */
@@ -60,11 +60,15 @@ interface Ages {
 }
 
 /** Builds the Cache-Status header. `freshMs` is the cache's freshness lifetime. */
-export function cacheStatus(outcome: ServedOutcome, freshMs: number, { ageMs, heldAgeMs, ttlMs }: Ages): string {
+export function cacheStatus(
+  outcome: ServedOutcome,
+  freshMs: number,
+  { ageMs, heldAgeMs, ttlMs }: CacheEntryAges,
+): string {
   const isAsked = outcome === 'revalidated' || outcome === 'changed';
   // Report why the read was forwarded to the cluster: the cached entry was stale, or the request demanded revalidation
   // of a fresh one.
   const why = isAsked ? `fwd=${heldAgeMs !== undefined && heldAgeMs <= freshMs ? 'request' : 'stale'}; ` : '';
   const ttl = outcome === 'bypass' ? '' : `; ttl=${Math.floor(Math.min(freshMs - ageMs, ttlMs) / 1_000)}`;
-  return `fulcrum; ${why}${STATUS_OF[outcome]}${ttl}`;
+  return `fulcrum; ${why}${CACHE_STATUS_BY_OUTCOME[outcome]}${ttl}`;
 }

@@ -1,6 +1,6 @@
 /** Renders the edge cache dashboard: a self-refreshing HTML page without scripts or external resources. */
 import type { NearCache } from '../../../client/cache/near-cache.js';
-import { SLICE_MS, type AgeBand, type CacheReport, type Counts, type Quantiles } from './cache-analytics.js';
+import { SLICE_MS, type AgeBand, type CacheReport, type OutcomeCounts, type Quantiles } from './cache-analytics.js';
 import { bytesText } from '../../format-bytes.js';
 import type { Freshness } from '../cache-directives.js';
 import type { HotKey } from './hot-keys.js';
@@ -43,24 +43,24 @@ export function cachePage(report: CacheReport, freshness: Freshness, cache: Pick
   return `<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Fulcrum edge cache</title>
 <meta http-equiv="refresh" content="${REFRESH_SECONDS}"><meta name="viewport" content="width=device-width">
 <style>${STYLE}</style></head><body><h1>Edge cache</h1>
-<p>${escaped(freshness.cacheControl)}. Raw data: <a href="cache">/cache</a>, <a href="metrics">/metrics</a>.</p>
+<p>${escapeHtml(freshness.cacheControl)}. Raw data: <a href="cache">/cache</a>, <a href="metrics">/metrics</a>.</p>
 <dl>${figures.map(([name, value]) => `<div><dt>${name}</dt><dd>${value}</dd></div>`).join('')}</dl>
 <h2>The last five minutes</h2>${timeline(report.timeline)}
-<h2>Reads by outcome</h2>${outcomes(report.lookups)}
-<h2>Changes by cache age</h2><p>Share of revalidations that found a changed value. A longer max-age would have served those values stale.</p>${ages(report.ages)}
-<h2>Most read prefixes</h2>${names(report.prefixes)}<h2>Most read keys</h2>${names(report.keys)}</body></html>
+<h2>Reads by outcome</h2>${renderOutcomes(report.lookups)}
+<h2>Changes by cache age</h2><p>Share of revalidations that found a changed value. A longer max-age would have served those values stale.</p>${renderAgeBands(report.ages)}
+<h2>Most read prefixes</h2>${renderHotKeys(report.prefixes)}<h2>Most read keys</h2>${renderHotKeys(report.keys)}</body></html>
 `;
 }
 
-const GROUPS: readonly { readonly name: string; readonly of: (counts: Counts) => number }[] = [
+const TIMELINE_SERIES: readonly { readonly name: string; readonly of: (counts: OutcomeCounts) => number }[] = [
   { name: 'hit', of: ({ hit, refreshing }) => hit + refreshing },
   { name: 'validated', of: ({ revalidated }) => revalidated },
   { name: 'fetched', of: ({ miss, changed, shared, bypass }) => miss + changed + shared + bypass },
   { name: 'failed', of: ({ failed, fallback }) => failed + fallback },
 ];
 
-function timeline(slices: readonly Counts[]): string {
-  const sums = slices.map((counts) => GROUPS.map(({ of }) => of(counts)));
+function timeline(slices: readonly OutcomeCounts[]): string {
+  const sums = slices.map((counts) => TIMELINE_SERIES.map(({ of }) => of(counts)));
   const max = Math.max(1, ...sums.map((parts) => parts.reduce((sum, part) => sum + part, 0)));
   const step = WIDTH / slices.length;
   const bars = sums.flatMap((parts, index) => {
@@ -68,10 +68,10 @@ function timeline(slices: readonly Counts[]): string {
     return parts.map((part, group) => {
       const height = (part / max) * HEIGHT;
       bottom -= height;
-      return rectangle(GROUPS[group]!.name, index * step + 1, bottom, step - 2, height);
+      return rectangle(TIMELINE_SERIES[group]!.name, index * step + 1, bottom, step - 2, height);
     });
   });
-  const legend = GROUPS.map(({ name }) => `<i class="${name}"></i>${name}`).join('');
+  const legend = TIMELINE_SERIES.map(({ name }) => `<i class="${name}"></i>${name}`).join('');
   const label = `Reads in the last five minutes; at most ${max} in ${SLICE_MS / 1_000} seconds`;
   return `<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${label}">${bars.join('')}<text x="4" y="12">${max} in ${SLICE_MS / 1_000} s</text></svg><p>${legend}</p>`;
 }
@@ -82,7 +82,7 @@ function rectangle(name: string, x: number, y: number, width: number, height: nu
   return `<rect class="${name}" x="${left}" y="${top}" width="${width.toFixed(1)}" height="${high}"/>`;
 }
 
-const MEANINGS: Readonly<Record<keyof Counts, string>> = {
+const OUTCOME_DESCRIPTIONS: Readonly<Record<keyof OutcomeCounts, string>> = {
   hit: 'fresh, served from the cache',
   refreshing: 'stale, served while refreshing in the background',
   shared: 'joined a read already in flight',
@@ -94,36 +94,39 @@ const MEANINGS: Readonly<Record<keyof Counts, string>> = {
   failed: 'ended in an error',
 };
 
-function outcomes(counts: Counts): string {
+function renderOutcomes(counts: OutcomeCounts): string {
   const all = Object.values(counts).reduce((sum, count) => sum + count, 0);
-  const rows = (Object.keys(MEANINGS) as (keyof Counts)[]).map((name) => [
+  const rows = (Object.keys(OUTCOME_DESCRIPTIONS) as (keyof OutcomeCounts)[]).map((name) => [
     cell(name),
-    number(String(counts[name])),
-    number(all === 0 ? '–' : percent(counts[name] / all)),
-    cell(MEANINGS[name]),
+    numericCell(String(counts[name])),
+    numericCell(all === 0 ? '–' : percent(counts[name] / all)),
+    cell(OUTCOME_DESCRIPTIONS[name]),
   ]);
-  return table([head('outcome'), headNumber('reads'), headNumber('share'), head('')], rows);
+  return table([headerCell('outcome'), numericHeaderCell('reads'), numericHeaderCell('share'), headerCell('')], rows);
 }
 
-function ages(bands: readonly AgeBand[]): string {
+function renderAgeBands(bands: readonly AgeBand[]): string {
   const rows = bands
     .filter(({ asked }) => asked > 0)
     .map(({ upToMs, asked, changed }) => [
       cell(upToMs === null ? 'older' : `up to ${duration(upToMs)}`),
-      number(String(asked)),
-      number(String(changed)),
-      number(percent(changed / asked)),
+      numericCell(String(asked)),
+      numericCell(String(changed)),
+      numericCell(percent(changed / asked)),
     ]);
-  return table([head('age'), headNumber('revalidations'), headNumber('changed'), headNumber('share')], rows);
+  return table(
+    [headerCell('age'), numericHeaderCell('revalidations'), numericHeaderCell('changed'), numericHeaderCell('share')],
+    rows,
+  );
 }
 
-function names(keys: readonly HotKey[]): string {
+function renderHotKeys(keys: readonly HotKey[]): string {
   const rows = keys.map(({ name, count, error, given }) => [
-    `<td class="key">${escaped(name)}</td>`,
-    number(error === 0 ? String(count) : `${count - error} to ${count}`),
-    number(percent(count === error ? 0 : given / (count - error))),
+    `<td class="key">${escapeHtml(name)}</td>`,
+    numericCell(error === 0 ? String(count) : `${count - error} to ${count}`),
+    numericCell(percent(count === error ? 0 : given / (count - error))),
   ]);
-  return table([head('name'), headNumber('reads'), headNumber('hit ratio')], rows);
+  return table([headerCell('name'), numericHeaderCell('reads'), numericHeaderCell('hit ratio')], rows);
 }
 
 function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -131,10 +134,10 @@ function table(heads: readonly string[], rows: readonly (readonly string[])[]): 
   return `<table><tr>${heads.join('')}</tr>${rows.map((cells) => `<tr>${cells.join('')}</tr>`).join('')}</table>`;
 }
 
-const head = (text: string): string => `<th>${text}</th>`;
-const headNumber = (text: string): string => `<th class="n">${text}</th>`;
-const cell = (text: string): string => `<td>${escaped(text)}</td>`;
-const number = (text: string): string => `<td class="n">${escaped(text)}</td>`;
+const headerCell = (text: string): string => `<th>${text}</th>`;
+const numericHeaderCell = (text: string): string => `<th class="n">${text}</th>`;
+const cell = (text: string): string => `<td>${escapeHtml(text)}</td>`;
+const numericCell = (text: string): string => `<td class="n">${escapeHtml(text)}</td>`;
 
 function percent(share: number): string {
   return `${(share * 100).toFixed(1)} %`;
@@ -155,6 +158,6 @@ function duration(milliseconds: number): string {
 }
 
 /** Escapes HTML. Keys are untrusted input. */
-function escaped(text: string): string {
+function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }

@@ -12,42 +12,42 @@ export interface HotKey {
   readonly given: number;
 }
 
-interface Watched {
+interface KeyCounters {
   count: number;
   error: number;
   given: number;
 }
 
 export class HotKeys {
-  readonly #watched = new Map<string, Watched>();
+  readonly #countersByKey = new Map<string, KeyCounters>();
 
   constructor(private readonly capacity: number) {}
 
   add(name: string, isGiven: boolean): void {
-    const one = this.#watched.get(name) ?? this.#startTracking(name);
+    const one = this.#countersByKey.get(name) ?? this.#startTracking(name);
     one.count += 1;
     if (isGiven) one.given += 1;
   }
 
   /** Returns up to `limit` keys, most frequent first. */
   top(limit: number): HotKey[] {
-    return [...this.#watched]
+    return [...this.#countersByKey]
       .map(([name, { count, error, given }]) => ({ name, count, error, given }))
       .sort((a, b) => b.count - a.count || (a.name < b.name ? -1 : 1))
       .slice(0, limit);
   }
 
-  #startTracking(name: string): Watched {
-    const error = this.#watched.size < this.capacity ? 0 : this.#evictLeastFrequent();
+  #startTracking(name: string): KeyCounters {
+    const error = this.#countersByKey.size < this.capacity ? 0 : this.#evictLeastFrequent();
     const one = { count: error, error, given: 0 };
-    this.#watched.set(name, one);
+    this.#countersByKey.set(name, one);
     return one;
   }
 
   #evictLeastFrequent(): number {
     let [minName, min] = ['', Infinity];
-    for (const [name, { count }] of this.#watched) if (count < min) [minName, min] = [name, count];
-    this.#watched.delete(minName);
+    for (const [name, { count }] of this.#countersByKey) if (count < min) [minName, min] = [name, count];
+    this.#countersByKey.delete(minName);
     return min;
   }
 }

@@ -1,10 +1,10 @@
 /** CLIENT subcommands. They apply only to the calling connection. */
 import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
-import { track } from './pubsub.js';
-import { nameIn } from './connection.js';
+import { runClientTracking } from './pubsub.js';
+import { parseClientName } from './connection.js';
 
-export const CLIENTS: readonly Command[] = [
+export const CLIENT_COMMANDS: readonly Command[] = [
   {
     name: 'CLIENT',
     arity: -2,
@@ -22,8 +22,8 @@ const SUBCOMMANDS: Readonly<Record<string, (call: CommandCall) => RespReply | Pr
   SETINFO: setInfo,
   INFO: info,
   LIST: info,
-  REPLY: reply,
-  TRACKING: track,
+  REPLY: setReplyMode,
+  TRACKING: runClientTracking,
   // No-ops: Fulcrum neither evicts clients nor tracks key access times.
   'NO-EVICT': () => OK,
   'NO-TOUCH': () => OK,
@@ -37,12 +37,12 @@ function client(call: CommandCall): RespReply | Promise<RespReply> {
 }
 
 function setName({ words, session }: CommandCall): RespReply {
-  session.name = nameIn(words, singleArgumentIndex(words.count));
+  session.name = parseClientName(words, singleArgumentIndex(words.count));
   return OK;
 }
 
 function setInfo({ words, session }: CommandCall): RespReply {
-  const value = nameIn(words, singleArgumentIndex(words.count - 1) + 1);
+  const value = parseClientName(words, singleArgumentIndex(words.count - 1) + 1);
   const name = words.name(2);
   if (name === 'LIB-NAME') session.library = value;
   else if (name === 'LIB-VER') session.libraryVersion = value;
@@ -68,7 +68,7 @@ function info({ session, endpoint }: CommandCall): RespReply {
     .join(' ')}\n`;
 }
 
-function reply({ words, session }: CommandCall): RespReply {
+function setReplyMode({ words, session }: CommandCall): RespReply {
   const how = words.name(singleArgumentIndex(words.count));
   if (how !== 'ON' && how !== 'OFF' && how !== 'SKIP') throw new ErrorReply('ERR syntax error');
   session.replies = how === 'ON' ? 'on' : how === 'OFF' ? 'off' : 'skip';

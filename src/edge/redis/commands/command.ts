@@ -64,7 +64,7 @@ export function readCommand(
   edit: EditParser,
   run?: Command['run'],
 ): Command {
-  return { name, arity, keys: [1, 1, 1], summary, edit, run: run ?? ((call) => inspect(call, edit)) };
+  return { name, arity, keys: [1, 1, 1], summary, edit, run: run ?? ((call) => runReadCommand(call, edit)) };
 }
 
 /** Defines a write command on a single key. By default it applies `edit` as an atomic read-modify-write. */
@@ -75,17 +75,17 @@ export function writeCommand(
   edit: EditParser,
   run?: Command['run'],
 ): Command {
-  const applyEdit = (call: CommandCall): Promise<RespReply> => change(call, edit(call.words, call.endpoint.nowMs()));
+  const applyEdit = (call: CommandCall): Promise<RespReply> => modifyKey(call, edit(call.words, call.endpoint.nowMs()));
   return { ...readCommand(name, arity, summary, edit, run ?? applyEdit), isWrite: true };
 }
 
 /** Applies an atomic read-modify-write to the command's first key. */
-export async function change(call: CommandCall, how: Edit, guess?: KnownValue): Promise<RespReply> {
+export async function modifyKey(call: CommandCall, how: Edit, guess?: KnownValue): Promise<RespReply> {
   const { words, session } = call;
   return recordReceipt(call, await session.turns.change(session.storedKey(words, 1), how, session.level, guess)).reply;
 }
 
-async function inspect(call: CommandCall, parse: EditParser): Promise<RespReply> {
+async function runReadCommand(call: CommandCall, parse: EditParser): Promise<RespReply> {
   const { words, session, endpoint } = call;
   const edit = parse(words, endpoint.nowMs());
   const read = await session.turns.read(session.storedKey(words, 1), session.level);

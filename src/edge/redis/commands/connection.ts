@@ -1,6 +1,6 @@
 /** Connection commands: handshake, authentication, PING, SELECT, WAIT, QUIT and RESET. */
-import { MapReply, ErrorReply, OK, Status, type RespReply } from '../resp/reply.js';
-import { SYNTAX } from '../rules/set-options.js';
+import { MapReply, ErrorReply, OK, StatusReply, type RespReply } from '../resp/reply.js';
+import { SYNTAX_ERROR } from '../rules/set-options.js';
 import { NO_AUTH } from '../error-replies.js';
 import { NO_SUCH_DATABASE, parseDatabase } from '../rules/databases.js';
 import { NOT_AN_INTEGER, parseInt64, parseSafeInteger } from '../rules/numbers.js';
@@ -11,7 +11,7 @@ import { REDIS_VERSION } from './server.js';
 /** The user name that Redis clients send when they are configured with only a password. */
 const DEFAULT_USER = 'default';
 
-export const CONNECTION: readonly Command[] = [
+export const CONNECTION_COMMANDS: readonly Command[] = [
   { name: 'PING', arity: -1, isOpen: true, summary: 'Returns PONG, or the given text.', run: ping },
   { name: 'ECHO', arity: 2, summary: 'Returns the given text.', run: ({ words }) => words.bytes(1) },
   {
@@ -65,7 +65,7 @@ function ping({ words, session }: CommandCall): RespReply {
   if (words.count > 2) throw new ErrorReply("ERR wrong number of arguments for 'ping' command");
   if (session.protocol === 2 && session.subscriptions !== undefined)
     return ['pong', words.count === 1 ? '' : words.bytes(1)];
-  return words.count === 1 ? new Status('PONG') : words.bytes(1);
+  return words.count === 1 ? new StatusReply('PONG') : words.bytes(1);
 }
 
 async function hello(call: CommandCall): Promise<RespReply> {
@@ -76,12 +76,12 @@ async function hello(call: CommandCall): Promise<RespReply> {
   for (let at = 2; at < words.count;) {
     const option = words.name(at);
     if (option === 'AUTH' && at + 2 < words.count) {
-      await enter(call, tokenOf(words, at + 1, at + 2));
+      await authenticateSession(call, tokenOf(words, at + 1, at + 2));
       at += 3;
     } else if (option === 'SETNAME' && at + 1 < words.count) {
-      name = nameIn(words, at + 1);
+      name = parseClientName(words, at + 1);
       at += 2;
-    } else throw SYNTAX;
+    } else throw SYNTAX_ERROR;
   }
   if (!session.isIn) throw NO_AUTH;
   session.protocol = protocol;
@@ -99,12 +99,12 @@ async function hello(call: CommandCall): Promise<RespReply> {
 
 async function auth(call: CommandCall): Promise<RespReply> {
   const { words } = call;
-  if (words.count > 3) throw SYNTAX;
-  await enter(call, words.count === 2 ? words.text(1) : tokenOf(words, 1, 2));
+  if (words.count > 3) throw SYNTAX_ERROR;
+  await authenticateSession(call, words.count === 2 ? words.text(1) : tokenOf(words, 1, 2));
   return OK;
 }
 
-async function enter({ session, endpoint }: CommandCall, token: string): Promise<void> {
+async function authenticateSession({ session, endpoint }: CommandCall, token: string): Promise<void> {
   const entry = await endpoint.authenticate(token);
   // A connection that closed meanwhile would never release the client, which counts towards the limit on users.
   if (endpoint.sessions.has(session.id)) session.enter(entry);
@@ -118,7 +118,7 @@ function tokenOf(words: CommandArgs, user: number, secret: number): string {
 }
 
 /** Reads a client name, rejecting characters that would corrupt the output of CLIENT LIST. */
-export function nameIn(words: CommandArgs, at: number): string {
+export function parseClientName(words: CommandArgs, at: number): string {
   const name = words.text(at);
   if (/^[!-~]*$/.test(name)) return name;
   throw new ErrorReply('ERR Client names cannot contain spaces, newlines or special characters.');
@@ -148,5 +148,5 @@ function quit({ session }: CommandCall): RespReply {
 
 function reset({ session, endpoint }: CommandCall): RespReply {
   session.reset(endpoint.anonymousUser);
-  return new Status('RESET');
+  return new StatusReply('RESET');
 }

@@ -10,7 +10,7 @@ import { writeCommand, type Command } from './command.js';
 
 const OVERFLOW = new ErrorReply('ERR increment or decrement would overflow');
 
-export const COUNTERS: readonly Command[] = [
+export const COUNTER_COMMANDS: readonly Command[] = [
   writeCommand('INCR', 2, 'Increments a value by one.', () => add(1n)),
   writeCommand('DECR', 2, 'Decrements a value by one.', () => add(-1n)),
   writeCommand('INCRBY', 3, 'Increments a value by an integer.', (words) => add(parseInteger(words.text(2)))),
@@ -30,7 +30,7 @@ function add(amount: bigint): Edit {
     if (before === undefined) throw NOT_AN_INTEGER;
     const sum = before + amount;
     if (!isInt64(sum)) throw OVERFLOW;
-    return { reply: sum, next: counted(held, sum.toString()) };
+    return { reply: sum, next: newCounterValue(held, sum.toString()) };
   });
 }
 
@@ -42,7 +42,7 @@ function addDecimal(words: CommandArgs): Edit {
     // A number stored by the SDK stays a number, unless a double would lose digits before the decimal point.
     if (typeof held?.value === 'number' && Math.abs(nearest) <= Number.MAX_SAFE_INTEGER)
       return { reply: decimalSum(String(nearest), '0'), next: { ...held, value: nearest } };
-    return { reply: text, next: counted(held, text) };
+    return { reply: text, next: newCounterValue(held, text) };
   };
   const integer = parseInt64(amount);
   return integer === undefined ? edit : asAddition(integer, edit);
@@ -55,7 +55,7 @@ function textOf({ value }: ExpiringValue): string {
 }
 
 /** Builds the new counter value. A number stored by the SDK stays a number, so the SDK can keep updating it. */
-function counted(held: ExpiringValue | null, text: string): ExpiringValue {
+function newCounterValue(held: ExpiringValue | null, text: string): ExpiringValue {
   const { value: before, expiresAtMs } = held ?? { value: undefined, expiresAtMs: undefined };
   const isNumber = typeof before === 'number' && String(Number(text)) === text;
   return { value: isNumber ? Number(text) : Buffer.from(text), expiresAtMs };

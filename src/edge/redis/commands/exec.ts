@@ -1,6 +1,6 @@
 /** The two ways in which EXEC runs a transaction: as one compare-and-set, or command by command. */
 import type { Clock } from '../../../ports/clock.js';
-import { replyFailure } from '../error-replies.js';
+import { toErrorReply } from '../error-replies.js';
 import { ErrorReply, NULL_ARRAY, type RespReply } from '../resp/reply.js';
 import { unlessExpired, VersionChanged, type AsyncEdit } from '../store/read-modify-write.js';
 import type { QueuedCommand, Transaction, WatchedKey } from '../transaction.js';
@@ -13,12 +13,14 @@ import { REPLY_BYTES_MAX, weakerReceipt } from './multi-key.js';
  */
 const UNVERSIONED_WATCH_MS = 3_600_000;
 /** Number of commands after which a transaction yields to the event loop, which it may share with a node. */
-const COMMANDS_PER_TURN = 128;
+const COMMANDS_PER_YIELD = 128;
 
-const REPLIES_FULL = new ErrorReply(
+const SKIPPED_OVER_REPLY_LIMIT = new ErrorReply(
   `ERR This command was not executed: the preceding replies exceed ${REPLY_BYTES_MAX} bytes.`,
 );
-const AFTER_FAILURE = new ErrorReply('TRYAGAIN This command was not executed, because a preceding command failed.');
+const SKIPPED_AFTER_FAILURE = new ErrorReply(
+  'TRYAGAIN This command was not executed, because a preceding command failed.',
+);
 const REPLIES_TOO_LARGE = new ErrorReply(
   `EXECABORT Transaction discarded because its replies exceed ${REPLY_BYTES_MAX} bytes. Nothing was done. Read less in it.`,
 );
@@ -36,8 +38,8 @@ export async function execAtomically(
   if (watched && watched.version === undefined && clock.monotonicMs() - watched.sinceMs > UNVERSIONED_WATCH_MS)
     return NULL_ARRAY;
   const steps: AsyncEdit[] = [];
-  for (const command of commands) steps.push(await stepOf(command));
-  const edit = inSequence(steps, clock);
+  for (const command of commands) steps.push(await commandToEdit(command));
+  const edit = combineEdits(steps, clock);
   try {
     const { turns, level } = session;
     const result = await (watched ? turns.changeIfAt(key, edit, level, watched) : turns.change(key, edit, level));
@@ -53,19 +55,19 @@ export async function execAtomically(
 }
 
 /** Returns a command's edit. A command without a key runs now, so that a retry of the write does not repeat it. */
-async function stepOf(command: QueuedCommand): Promise<AsyncEdit> {
+async function commandToEdit(command: QueuedCommand): Promise<AsyncEdit> {
   let reply: RespReply;
   try {
     if (command.scope !== undefined) return command.toEdit();
     ({ reply } = await command.execute());
   } catch (error) {
-    reply = replyFailure(error);
+    reply = toErrorReply(error);
   }
   return (held) => ({ reply, next: held });
 }
 
 /** Combines edits into one. As in Redis, an edit that fails does not affect the others. */
-function inSequence(steps: readonly AsyncEdit[], clock: Clock): AsyncEdit {
+function combineEdits(steps: readonly AsyncEdit[], clock: Clock): AsyncEdit {
   return async (first, nowMs) => {
     const replies: RespReply[] = [];
     let [held, bytes] = [first, 0];
@@ -73,13 +75,13 @@ function inSequence(steps: readonly AsyncEdit[], clock: Clock): AsyncEdit {
       try {
         const { reply, next } = await step(held, nowMs);
         held = unlessExpired(next, nowMs);
-        bytes += bytesOf(reply);
+        bytes += replySizeBytes(reply);
         replies.push(reply);
       } catch (error) {
-        replies.push(replyFailure(error));
+        replies.push(toErrorReply(error));
       }
       if (bytes > REPLY_BYTES_MAX) throw REPLIES_TOO_LARGE;
-      if (replies.length % COMMANDS_PER_TURN === 0) await new Promise<void>((resolve) => clock.defer(resolve));
+      if (replies.length % COMMANDS_PER_YIELD === 0) await new Promise<void>((resolve) => clock.defer(resolve));
     }
     return { reply: replies, next: held };
   };
@@ -98,9 +100,10 @@ export async function execInOrder(call: CommandCall, transaction: Transaction): 
     for (const [index, { isWrite }] of group.entries()) {
       const { reply, receipt } = answers[index] ?? { reply: skipped!, receipt: undefined };
       replies.push(reply);
-      bytes += bytesOf(reply);
-      if (bytes > REPLY_BYTES_MAX) skipped ??= REPLIES_FULL;
-      if (reply instanceof ErrorReply && /^(TRYAGAIN|OUTCOME_UNKNOWN) /.test(reply.message)) skipped ??= AFTER_FAILURE;
+      bytes += replySizeBytes(reply);
+      if (bytes > REPLY_BYTES_MAX) skipped ??= SKIPPED_OVER_REPLY_LIMIT;
+      if (reply instanceof ErrorReply && /^(TRYAGAIN|OUTCOME_UNKNOWN) /.test(reply.message))
+        skipped ??= SKIPPED_AFTER_FAILURE;
       if (receipt === undefined) continue;
       if (isWrite) call.session.lastWrite = receipt;
       call.receipt = weakerReceipt(receipt, call.receipt);
@@ -109,7 +112,9 @@ export async function execInOrder(call: CommandCall, transaction: Transaction): 
   return replies;
 }
 
-function bytesOf(reply: RespReply): number {
+function replySizeBytes(reply: RespReply): number {
   if (reply instanceof Uint8Array) return reply.length;
-  return Array.isArray(reply) ? (reply as readonly RespReply[]).reduce<number>((sum, one) => sum + bytesOf(one), 0) : 0;
+  return Array.isArray(reply)
+    ? (reply as readonly RespReply[]).reduce<number>((sum, one) => sum + replySizeBytes(one), 0)
+    : 0;
 }

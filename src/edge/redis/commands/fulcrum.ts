@@ -4,7 +4,7 @@ import type { Receipt } from '../../../core/receipt.js';
 import { MapReply, ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
 
-export const FULCRUM: readonly Command[] = [
+export const FULCRUM_COMMANDS: readonly Command[] = [
   {
     name: 'FULCRUM',
     arity: -2,
@@ -14,20 +14,20 @@ export const FULCRUM: readonly Command[] = [
   },
 ];
 
-const DEFAULT = 'DEFAULT';
+const DEFAULT_LEVEL_KEYWORD = 'DEFAULT';
 
 function fulcrum(call: CommandCall): RespReply {
   const part = call.words.name(1);
   if (part === 'LEVEL' && call.words.count <= 3) return level(call);
   if (part === 'RECEIPT' && call.words.count === 2) return receipt(call);
-  throw new ErrorReply(`ERR Usage: FULCRUM LEVEL ${[...LEVELS, DEFAULT].join('|')}, or FULCRUM RECEIPT.`);
+  throw new ErrorReply(`ERR Usage: FULCRUM LEVEL ${[...LEVELS, DEFAULT_LEVEL_KEYWORD].join('|')}, or FULCRUM RECEIPT.`);
 }
 
 function level({ words, session }: CommandCall): RespReply {
-  if (words.count === 2) return session.chosenLevel ?? DEFAULT;
+  if (words.count === 2) return session.chosenLevel ?? DEFAULT_LEVEL_KEYWORD;
   const asked = words.name(2);
-  if (!isLevel(asked) && asked !== DEFAULT)
-    throw new ErrorReply(`ERR ${words.text(2)} is not a level: ${LEVELS.join(', ')} or ${DEFAULT}.`);
+  if (!isLevel(asked) && asked !== DEFAULT_LEVEL_KEYWORD)
+    throw new ErrorReply(`ERR ${words.text(2)} is not a level: ${LEVELS.join(', ')} or ${DEFAULT_LEVEL_KEYWORD}.`);
   session.chosenLevel = isLevel(asked) ? asked : undefined;
   return OK;
 }

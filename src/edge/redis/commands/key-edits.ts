@@ -2,9 +2,9 @@
 import type { CommandArgs } from '../resp/command-args.js';
 import type { Edit } from '../store/read-modify-write.js';
 import { arityError, keyPositions, type Command } from './command.js';
-import { COUNTERS } from './counters.js';
-import { KEYS } from './keys.js';
-import { STRINGS } from './strings.js';
+import { COUNTER_COMMANDS } from './counters.js';
+import { GENERIC_KEY_COMMANDS } from './keys.js';
+import { STRING_COMMANDS } from './strings.js';
 
 interface KeyEdit {
   /** The Redis key, as a view into the command's arguments. */
@@ -14,7 +14,7 @@ interface KeyEdit {
 }
 
 const KEY_COMMANDS: ReadonlyMap<string, Command> = new Map(
-  [...STRINGS, ...COUNTERS, ...KEYS].map((command) => [command.name, command]),
+  [...STRING_COMMANDS, ...COUNTER_COMMANDS, ...GENERIC_KEY_COMMANDS].map((command) => [command.name, command]),
 );
 
 /**

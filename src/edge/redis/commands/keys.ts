@@ -1,17 +1,17 @@
 /** Generic key commands: existence, deletion and expiry. */
 import type { GetResult } from '../../../client/results.js';
-import { parseConditions, EXPIRY_UNITS, mayExpireAt, timeOf, type ExpiryUnit } from '../rules/expiry-rules.js';
+import { parseConditions, EXPIRY_UNITS, mayExpireAt, toExpiryTimeMs, type ExpiryUnit } from '../rules/expiry-rules.js';
 import { parseInteger } from '../rules/numbers.js';
 import type { CommandArgs } from '../resp/command-args.js';
-import { Status, type RespReply } from '../resp/reply.js';
+import { StatusReply, type RespReply } from '../resp/reply.js';
 import type { Edit } from '../store/read-modify-write.js';
 import { readCommand, writeCommand, type Command, type CommandCall } from './command.js';
-import { forEach } from './multi-key.js';
+import { runInBatches } from './multi-key.js';
 
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
 
-export const KEYS: readonly Command[] = [
+export const GENERIC_KEY_COMMANDS: readonly Command[] = [
   {
     name: 'DEL',
     arity: -2,
@@ -32,10 +32,10 @@ export const KEYS: readonly Command[] = [
   },
   { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', edit: existsOneKey, run: exists },
   readCommand('TYPE', 2, 'Returns the type of a key: "string", or "none" if the key does not exist.', type),
-  expiring('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
-  expiring('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
-  expiring('EXPIREAT', 'Sets the expiry time in Unix seconds.', 'EXAT'),
-  expiring('PEXPIREAT', 'Sets the expiry time in Unix milliseconds.', 'PXAT'),
+  expireCommand('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
+  expireCommand('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
+  expireCommand('EXPIREAT', 'Sets the expiry time in Unix seconds.', 'EXAT'),
+  expireCommand('PEXPIREAT', 'Sets the expiry time in Unix milliseconds.', 'PXAT'),
   writeCommand('PERSIST', 2, 'Removes the TTL.', persist),
   ttlCommand('TTL', 'Returns the remaining TTL in seconds.', (leftMs) => Math.round(leftMs / 1_000)),
   ttlCommand('PTTL', 'Returns the remaining TTL in milliseconds.', Math.round),
@@ -45,7 +45,9 @@ export const KEYS: readonly Command[] = [
 
 async function del(call: CommandCall): Promise<RespReply> {
   const { session } = call;
-  const results = await forEach(call, [...new Set(keysOf(call))], (key) => session.turns.delete(key, session.level));
+  const results = await runInBatches(call, [...new Set(keysOf(call))], (key) =>
+    session.turns.delete(key, session.level),
+  );
   return results.filter(({ existed }) => existed === true).length;
 }
 
@@ -55,7 +57,7 @@ async function exists(call: CommandCall): Promise<RespReply> {
     const { found, receipt } = await session.turns.read(key, session.level);
     return { found, receipt };
   };
-  return (await forEach(call, keysOf(call), read)).filter(({ found }) => found).length;
+  return (await runInBatches(call, keysOf(call), read)).filter(({ found }) => found).length;
 }
 
 function keysOf({ words, session }: CommandCall): string[] {
@@ -71,10 +73,10 @@ function existsOneKey(words: CommandArgs): Edit {
 }
 
 function type(): Edit {
-  return (held) => ({ reply: new Status(held === null ? 'none' : 'string'), next: held });
+  return (held) => ({ reply: new StatusReply(held === null ? 'none' : 'string'), next: held });
 }
 
-function expiring(name: string, summary: string, unitName: string): Command {
+function expireCommand(name: string, summary: string, unitName: string): Command {
   const unit = EXPIRY_UNITS.get(unitName)!;
   return writeCommand(name, -3, summary, (words, nowMs) => expire(words, unit, nowMs));
 }
@@ -82,7 +84,7 @@ function expiring(name: string, summary: string, unitName: string): Command {
 function expire(words: CommandArgs, unit: ExpiryUnit, nowMs: number): Edit {
   const names = Array.from({ length: words.count - 3 }, (_, index) => words.name(index + 3));
   const conditions = parseConditions(names);
-  const atMs = timeOf(parseInteger(words.text(2)), unit, nowMs, words.name(0).toLowerCase());
+  const atMs = toExpiryTimeMs(parseInteger(words.text(2)), unit, nowMs, words.name(0).toLowerCase());
   return (held) =>
     held !== null && mayExpireAt(atMs, held.expiresAtMs, conditions)
       ? { reply: 1, next: { value: held.value, expiresAtMs: atMs } }

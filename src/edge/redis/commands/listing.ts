@@ -1,17 +1,17 @@
 /** SCAN, KEYS, DBSIZE and FLUSHDB. They list keys from enough nodes to cover the entire keyspace. */
 import type { ListKeysOptions } from '../../../client/scan/key-pages.js';
-import { inDatabase, splitStoredKey } from '../rules/databases.js';
+import { withDatabasePrefix, splitStoredKey } from '../rules/databases.js';
 import { literalPrefix, matchesGlob } from '../rules/glob.js';
 import { BYTES_PREFIX, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
 import { parseSafeInteger } from '../rules/numbers.js';
-import { SYNTAX } from '../rules/set-options.js';
+import { SYNTAX_ERROR } from '../rules/set-options.js';
 import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { RedisSession } from '../session.js';
 import type { CommandCall, Command } from './command.js';
-import { forEach } from './multi-key.js';
+import { runInBatches } from './multi-key.js';
 
-const BEGINNING = '0';
+const START_CURSOR = '0';
 const COUNT_DEFAULT = 10;
 /** Maximum number of keys examined for one SCAN reply. */
 const COUNT_MAX = 10_000;
@@ -19,7 +19,7 @@ const KEYS_MAX = 100_000;
 /** Maximum number of keys per request to a node. */
 const PAGE_KEYS_MAX = 1_000;
 
-export const LISTING: readonly Command[] = [
+export const LISTING_COMMANDS: readonly Command[] = [
   {
     name: 'SCAN',
     arity: -2,
@@ -44,8 +44,8 @@ export const LISTING: readonly Command[] = [
     summary: 'Counts the keys by scanning all of them.',
     run: dbsize,
   },
-  flushing('FLUSHDB', 'the selected database', selectedKeys),
-  flushing('FLUSHALL', 'all databases', ({ store }) => store.listKeys()),
+  flushCommand('FLUSHDB', 'the selected database', listDatabaseKeys),
+  flushCommand('FLUSHALL', 'all databases', ({ store }) => store.listKeys()),
 ];
 
 type KeyLister = (session: RedisSession) => AsyncIterable<readonly string[]>;
@@ -60,36 +60,36 @@ interface ScanOptions {
 async function scan({ words, session, endpoint }: CommandCall): Promise<RespReply> {
   const cursor = words.text(1);
   const { pattern, count, isEmpty } = scanOptionsIn(words);
-  const after = cursor === BEGINNING ? undefined : endpoint.scanCursors.find(cursor);
-  if (cursor !== BEGINNING && after === undefined) throw unknownCursor(cursor);
+  const after = cursor === START_CURSOR ? undefined : endpoint.scanCursors.find(cursor);
+  if (cursor !== START_CURSOR && after === undefined) throw unknownCursor(cursor);
   const found: Uint8Array[] = [];
   let looked = 0;
-  for await (const page of listed(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
+  for await (const page of listCandidateKeys(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
     if (!isEmpty) found.push(...(await existingMatches(session, page, pattern)).map(redisKeyOf));
     looked += page.keys.length;
     if (looked >= count) return [endpoint.scanCursors.keep(page.keys.at(-1)!), found];
   }
-  return [BEGINNING, found];
+  return [START_CURSOR, found];
 }
 
 function scanOptionsIn(words: CommandArgs): ScanOptions {
   let [pattern, count, isEmpty] = ['*', COUNT_DEFAULT, false];
   for (let at = 2; at < words.count; at += 2) {
-    if (at + 1 >= words.count) throw SYNTAX;
+    if (at + 1 >= words.count) throw SYNTAX_ERROR;
     const name = words.name(at);
     if (name === 'MATCH') pattern = words.bytes(at + 1).toString('latin1');
     else if (name === 'TYPE') isEmpty = words.name(at + 1) !== 'STRING';
     else if (name === 'COUNT') count = parseSafeInteger(words.text(at + 1));
-    else throw SYNTAX;
+    else throw SYNTAX_ERROR;
   }
-  if (count < 1) throw SYNTAX;
+  if (count < 1) throw SYNTAX_ERROR;
   return { pattern, count: Math.min(count, COUNT_MAX), isEmpty };
 }
 
 async function keys({ words, session }: CommandCall): Promise<RespReply> {
   const pattern = words.bytes(1).toString('latin1');
   const found: Uint8Array[] = [];
-  for await (const page of listed(session, pattern, {})) {
+  for await (const page of listCandidateKeys(session, pattern, {})) {
     found.push(...(await existingMatches(session, page, pattern)).map(redisKeyOf));
     if (found.length > KEYS_MAX)
       throw new ErrorReply(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
@@ -99,11 +99,12 @@ async function keys({ words, session }: CommandCall): Promise<RespReply> {
 
 async function dbsize({ session }: CommandCall): Promise<RespReply> {
   let count = 0;
-  for await (const page of listed(session, '*', {})) count += (await existingMatches(session, page, '*')).length;
+  for await (const page of listCandidateKeys(session, '*', {}))
+    count += (await existingMatches(session, page, '*')).length;
   return count;
 }
 
-function flushing(name: string, scope: string, list: KeyLister): Command {
+function flushCommand(name: string, scope: string, list: KeyLister): Command {
   const summary = `Deletes the keys of ${scope}, not atomically. Fails if there are more than 100,000.`;
   return {
     name,
@@ -119,7 +120,7 @@ function flushing(name: string, scope: string, list: KeyLister): Command {
 /** Deletes every listed key that the client may read. Deletes nothing if there are more than `KEYS_MAX`. */
 async function flush(call: CommandCall, list: KeyLister): Promise<RespReply> {
   const { words, session } = call;
-  if (words.count > 2 || (words.count === 2 && !['ASYNC', 'SYNC'].includes(words.name(1)))) throw SYNTAX;
+  if (words.count > 2 || (words.count === 2 && !['ASYNC', 'SYNC'].includes(words.name(1)))) throw SYNTAX_ERROR;
   const found: string[] = [];
   for await (const some of list(session)) {
     found.push(...some);
@@ -128,27 +129,28 @@ async function flush(call: CommandCall, list: KeyLister): Promise<RespReply> {
         `ERR There are more than ${KEYS_MAX} keys, and none was removed. Delete them in batches with SCAN and UNLINK.`,
       );
   }
-  await forEach(call, found, (key) => session.turns.delete(key, session.level));
+  await runInBatches(call, found, (key) => session.turns.delete(key, session.level));
   return OK;
 }
 
-interface Part {
+interface PagingOptions {
   readonly after?: string | undefined;
   readonly pageSize?: number | undefined;
 }
 
 /** Stored keys that may have a value, and the prefix under which they were listed. */
-interface Candidates {
+interface CandidateKeys {
   readonly prefix: string;
   readonly keys: readonly string[];
 }
 
-async function* selectedKeys(session: RedisSession): AsyncGenerator<readonly string[], void, undefined> {
-  for await (const page of listed(session, '*', {})) yield matching(page.keys, session.database, '*');
+async function* listDatabaseKeys(session: RedisSession): AsyncGenerator<readonly string[], void, undefined> {
+  for await (const page of listCandidateKeys(session, '*', {}))
+    yield filterMatchingKeys(page.keys, session.database, '*');
 }
 
 /** Returns the stored keys that belong to the database and match the pattern. */
-function matching(stored: readonly string[], selected: number, pattern: string): string[] {
+function filterMatchingKeys(stored: readonly string[], selected: number, pattern: string): string[] {
   return stored.filter((one) => {
     const { database, key } = splitStoredKey(one);
     return database === selected && (pattern === '*' || matchesGlob(pattern, latin1OfKey(key)));
@@ -160,8 +162,8 @@ function matching(stored: readonly string[], selected: number, pattern: string):
  * replica that missed its deletion. A scan at QUORUM confirms most of them. The others are read as EXISTS reads them,
  * because the scan can miss a recent write at ONE.
  */
-async function existingMatches(session: RedisSession, page: Candidates, pattern: string): Promise<string[]> {
-  const matches = matching(page.keys, session.database, pattern);
+async function existingMatches(session: RedisSession, page: CandidateKeys, pattern: string): Promise<string[]> {
+  const matches = filterMatchingKeys(page.keys, session.database, pattern);
   const [from] = matches;
   if (from === undefined) return [];
   const limit = Math.min(page.keys.indexOf(matches.at(-1)!) - page.keys.indexOf(from) + 1, PAGE_KEYS_MAX);
@@ -180,19 +182,19 @@ function redisKeyOf(stored: string): Uint8Array {
  * Yields pages of candidates that include the selected database's matches, narrowed to the pattern's literal prefix if
  * it has one.
  */
-async function* listed(
+async function* listCandidateKeys(
   { store, database }: RedisSession,
   pattern: string,
-  { after, pageSize }: Part,
-): AsyncGenerator<Candidates, void, undefined> {
+  { after, pageSize }: PagingOptions,
+): AsyncGenerator<CandidateKeys, void, undefined> {
   const prefix = literalPrefix(pattern);
   // Narrow the scan by prefix only if the prefix is ASCII. Other bytes are encoded differently in text keys and binary
   // keys, so matches would be missed.
   const isPlain = /^[!-~ ]+$/.test(prefix) && !prefix.startsWith(BYTES_PREFIX[0]!);
-  const isPastBytes = after !== undefined && !after.startsWith(inDatabase(database, BYTES_PREFIX));
+  const isPastBytes = after !== undefined && !after.startsWith(withDatabasePrefix(database, BYTES_PREFIX));
   const prefixes = isPlain ? (isPastBytes ? [prefix] : [BYTES_PREFIX + prefix, prefix]) : [''];
   const from = after === undefined ? '' : `${after}\u0000`;
-  for (const one of prefixes.map((text) => inDatabase(database, text))) {
+  for (const one of prefixes.map((text) => withDatabasePrefix(database, text))) {
     const isWithin = after === undefined || after.startsWith(one);
     const range: ListKeysOptions = { prefix: one, from: isWithin ? from : '' };
     for await (const some of store.listKeys({ ...range, pageSize })) yield { prefix: one, keys: some };

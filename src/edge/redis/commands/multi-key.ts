@@ -1,7 +1,7 @@
 /** Runs multi-key commands as concurrent, independent single-key operations. */
 import { FulcrumError } from '../../../core/errors.js';
 import type { Receipt } from '../../../core/receipt.js';
-import { replyFailure } from '../error-replies.js';
+import { toErrorReply } from '../error-replies.js';
 import { ErrorReply } from '../resp/reply.js';
 import type { CommandCall } from './command.js';
 
@@ -20,7 +20,7 @@ interface WithReceipt {
  * Runs `run` for every item in concurrent batches, and sets `call.receipt` from the result with the fewest durable
  * copies. If any item fails, throws an error that reports how many keys failed and how many were not tried.
  */
-export async function forEach<T, R extends WithReceipt>(
+export async function runInBatches<T, R extends WithReceipt>(
   call: CommandCall,
   items: readonly T[],
   run: (item: T) => Promise<R>,
@@ -50,7 +50,7 @@ export function weakerReceipt(next: Receipt, previous: Receipt = next): Receipt 
 }
 
 function partialFailure(reason: unknown, failed: number, all: number, tried: number): ErrorReply {
-  const { message } = replyFailure(reason);
+  const { message } = toErrorReply(reason);
   if (all === 1 || !(reason instanceof FulcrumError)) return new ErrorReply(message);
   const [word = ''] = message.split(' ', 1);
   const untried = all > tried ? `, and ${all - tried} were not tried` : '';

@@ -1,21 +1,21 @@
 /** Pub/sub commands for keyspace notifications, and CLIENT TRACKING for client-side caches. */
 import type { RedisSession } from '../session.js';
-import { INVALIDATE, Subscriptions } from '../pubsub/subscriptions.js';
-import { Tracking, type Invalidate } from '../pubsub/tracking.js';
-import { ErrorReply, OK, Push, MultiReply, type RespReply } from '../resp/reply.js';
+import { INVALIDATION_CHANNEL, Subscriptions } from '../pubsub/subscriptions.js';
+import { ClientCacheTracker, type Invalidate } from '../pubsub/tracking.js';
+import { ErrorReply, OK, PushReply, MultiReply, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { CommandCall, Command } from './command.js';
 
 const CHANNELS_MAX = 10_000;
 
-export const PUBSUB: readonly Command[] = [
+export const PUBSUB_COMMANDS: readonly Command[] = [
   {
     name: 'SUBSCRIBE',
     arity: -2,
     isBarrier: true,
     duringMulti: 'refused',
     summary: 'Subscribes to keyspace notification channels.',
-    run: (call) => begin(call, 'subscribe'),
+    run: (call) => runSubscribe(call, 'subscribe'),
   },
   {
     name: 'PSUBSCRIBE',
@@ -23,33 +23,33 @@ export const PUBSUB: readonly Command[] = [
     isBarrier: true,
     duringMulti: 'refused',
     summary: 'Subscribes to channels that match patterns.',
-    run: (call) => begin(call, 'psubscribe'),
+    run: (call) => runSubscribe(call, 'psubscribe'),
   },
   {
     name: 'UNSUBSCRIBE',
     arity: -1,
     duringMulti: 'refused',
     summary: 'Unsubscribes from channels.',
-    run: (call) => end(call, 'unsubscribe'),
+    run: (call) => runUnsubscribe(call, 'unsubscribe'),
   },
   {
     name: 'PUNSUBSCRIBE',
     arity: -1,
     duringMulti: 'refused',
     summary: 'Unsubscribes from patterns.',
-    run: (call) => end(call, 'punsubscribe'),
+    run: (call) => runUnsubscribe(call, 'punsubscribe'),
   },
 ];
 
 /** Subscribes, and replies only once the change feed is active, so that no later write is missed. */
-async function begin({ words, session }: CommandCall, how: 'subscribe' | 'psubscribe'): Promise<RespReply> {
-  const names = textsFrom(words, 1);
+async function runSubscribe({ words, session }: CommandCall, how: 'subscribe' | 'psubscribe'): Promise<RespReply> {
+  const names = latin1ArgsFrom(words, 1);
   const unknown = names.find((name) => how === 'subscribe' && !Subscriptions.isChannel(name));
   if (unknown !== undefined)
     throw new ErrorReply(
       `ERR Cannot subscribe to '${unknown}': PUBLISH is not supported. For key changes, use __keyspace@0__:KEY.`,
     );
-  const subscriptions = session.subscriptions ?? subscribed(session);
+  const subscriptions = session.subscriptions ?? createSubscriptions(session);
   if (subscriptions.count + names.length > CHANNELS_MAX)
     throw new ErrorReply('ERR too many channels for one connection');
   const present = how === 'subscribe' ? subscriptions.channels : subscriptions.patterns;
@@ -57,42 +57,42 @@ async function begin({ words, session }: CommandCall, how: 'subscribe' | 'psubsc
   return new MultiReply(
     names.map((name) => {
       present.add(name);
-      return new Push([how, Buffer.from(name, 'latin1'), subscriptions.count]);
+      return new PushReply([how, Buffer.from(name, 'latin1'), subscriptions.count]);
     }),
   );
 }
 
-function end({ words, session }: CommandCall, how: 'unsubscribe' | 'punsubscribe'): RespReply {
+function runUnsubscribe({ words, session }: CommandCall, how: 'unsubscribe' | 'punsubscribe'): RespReply {
   const { subscriptions } = session;
   const present = how === 'unsubscribe' ? subscriptions?.channels : subscriptions?.patterns;
-  const names = words.count > 1 ? textsFrom(words, 1) : [...(present ?? [])];
+  const names = words.count > 1 ? latin1ArgsFrom(words, 1) : [...(present ?? [])];
   const replies = names.map((name) => {
     present?.delete(name);
-    return new Push([how, Buffer.from(name, 'latin1'), subscriptions?.count ?? 0]);
+    return new PushReply([how, Buffer.from(name, 'latin1'), subscriptions?.count ?? 0]);
   });
   if (subscriptions?.count === 0) session.unsubscribe();
-  return new MultiReply(replies.length > 0 ? replies : [new Push([how, null, subscriptions?.count ?? 0])]);
+  return new MultiReply(replies.length > 0 ? replies : [new PushReply([how, null, subscriptions?.count ?? 0])]);
 }
 
-function subscribed(session: RedisSession): Subscriptions {
+function createSubscriptions(session: RedisSession): Subscriptions {
   const told = (text: string): Uint8Array => Buffer.from(text, 'latin1');
   const subscriptions = new Subscriptions((channel, payload, pattern) => {
     const found = pattern === undefined ? ['message'] : ['pmessage', told(pattern)];
-    session.push(new Push([...found, told(channel), told(payload)]));
+    session.push(new PushReply([...found, told(channel), told(payload)]));
   });
   session.subscribe(subscriptions);
   return subscriptions;
 }
 
 /** CLIENT TRACKING ON|OFF [REDIRECT id] [BCAST] [PREFIX prefix …] */
-export async function track({ words, session, endpoint }: CommandCall): Promise<RespReply> {
+export async function runClientTracking({ words, session, endpoint }: CommandCall): Promise<RespReply> {
   const how = words.count > 2 ? words.name(2) : '';
   if (how === 'OFF') {
     session.untrack();
     return OK;
   }
   if (how !== 'ON') throw new ErrorReply('ERR syntax error');
-  const { redirect, prefixes } = trackingIn(words);
+  const { redirect, prefixes } = parseTrackingOptions(words);
   const other = redirect === undefined ? undefined : endpoint.sessions.get(redirect);
   if (redirect !== undefined && other === undefined)
     throw new ErrorReply('ERR The client ID you want redirect to does not exist');
@@ -100,12 +100,21 @@ export async function track({ words, session, endpoint }: CommandCall): Promise<
     throw new ErrorReply(
       'ERR RESP2 tracking needs a second connection: use CLIENT TRACKING ON REDIRECT id, or switch with HELLO 3.',
     );
-  session.track(new Tracking(other === undefined ? pushedTo(session) : publishedTo(other), session, prefixes));
+  session.track(
+    new ClientCacheTracker(
+      other === undefined ? pushInvalidator(session) : redirectInvalidator(other),
+      session,
+      prefixes,
+    ),
+  );
   await session.feedReady;
   return OK;
 }
 
-function trackingIn(words: CommandArgs): { readonly redirect?: number; readonly prefixes?: readonly string[] } {
+function parseTrackingOptions(words: CommandArgs): {
+  readonly redirect?: number;
+  readonly prefixes?: readonly string[];
+} {
   let redirect: number | undefined;
   let isBroadcast = false;
   const prefixes: string[] = [];
@@ -123,17 +132,18 @@ function trackingIn(words: CommandArgs): { readonly redirect?: number; readonly 
   };
 }
 
-function pushedTo(session: RedisSession): Invalidate {
-  return (keys) => session.push(new Push(['invalidate', keys]));
+function pushInvalidator(session: RedisSession): Invalidate {
+  return (keys) => session.push(new PushReply(['invalidate', keys]));
 }
 
 /** Sends invalidations to the REDIRECT connection, if it has subscribed to the invalidation channel. */
-function publishedTo(session: RedisSession): Invalidate {
+function redirectInvalidator(session: RedisSession): Invalidate {
   return (keys) => {
-    if (session.subscriptions?.channels.has(INVALIDATE) === true) session.push(new Push(['message', INVALIDATE, keys]));
+    if (session.subscriptions?.channels.has(INVALIDATION_CHANNEL) === true)
+      session.push(new PushReply(['message', INVALIDATION_CHANNEL, keys]));
   };
 }
 
-function textsFrom(words: CommandArgs, first: number): string[] {
+function latin1ArgsFrom(words: CommandArgs, first: number): string[] {
   return Array.from({ length: words.count - first }, (_, index) => words.bytes(index + first).toString('latin1'));
 }

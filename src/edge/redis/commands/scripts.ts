@@ -8,50 +8,59 @@ import type { ServerContext } from '../server-context.js';
 import type { AsyncEdit, ExpiringValue } from '../store/read-modify-write.js';
 import { recordReceipt, type Command, type CommandCall } from './command.js';
 
-const FIRST_KEY = 3;
+const FIRST_KEY_INDEX = 3;
 const NO_SCRIPT = new ErrorReply('NOSCRIPT No matching script. Please use EVAL.');
-const SEVERAL_KEYS = new ErrorReply(
+const MULTI_KEY_ERROR = new ErrorReply(
   'ERR A script can use only one key. The script was not run. Store data that must change together in one value.',
 );
 
-const EVALUATE: Pick<Command, 'run' | 'script'> = { run: evaluate, script: { keyPositions, toEdit: queuedEdit } };
+const EVAL_HANDLERS: Pick<Command, 'run' | 'script'> = { run: evaluate, script: { keyPositions, toEdit: queuedEdit } };
 
-export const SCRIPTS: readonly Command[] = [
-  { name: 'EVAL', arity: -3, isWrite: true, summary: 'Runs a Lua script atomically on one key.', ...EVALUATE },
-  { name: 'EVALSHA', arity: -3, isWrite: true, summary: 'Runs a cached Lua script.', ...EVALUATE },
-  { name: 'EVAL_RO', arity: -3, summary: 'Runs a read-only Lua script.', ...EVALUATE },
-  { name: 'EVALSHA_RO', arity: -3, summary: 'Runs a cached read-only Lua script.', ...EVALUATE },
-  { name: 'SCRIPT', arity: -2, isBarrier: true, summary: 'Manages the script cache of this endpoint.', run: manage },
+export const SCRIPT_COMMANDS: readonly Command[] = [
+  { name: 'EVAL', arity: -3, isWrite: true, summary: 'Runs a Lua script atomically on one key.', ...EVAL_HANDLERS },
+  { name: 'EVALSHA', arity: -3, isWrite: true, summary: 'Runs a cached Lua script.', ...EVAL_HANDLERS },
+  { name: 'EVAL_RO', arity: -3, summary: 'Runs a read-only Lua script.', ...EVAL_HANDLERS },
+  { name: 'EVALSHA_RO', arity: -3, summary: 'Runs a cached read-only Lua script.', ...EVAL_HANDLERS },
+  {
+    name: 'SCRIPT',
+    arity: -2,
+    isBarrier: true,
+    summary: 'Manages the script cache of this endpoint.',
+    run: runScriptSubcommand,
+  },
 ];
 
 async function evaluate(call: CommandCall): Promise<RespReply> {
   const { words, session, endpoint } = call;
   const edit = scriptEdit(words, endpoint, session.user);
   if (keyCount(words) === 0) return (await edit(null, endpoint.nowMs())).reply;
-  const key = session.storedKey(words, FIRST_KEY);
+  const key = session.storedKey(words, FIRST_KEY_INDEX);
   session.tracking?.reads(key);
   return recordReceipt(call, await session.turns.change(key, edit, session.level)).reply;
 }
 
 function queuedEdit({ words, session, endpoint }: CommandCall): AsyncEdit {
-  session.tracking?.reads(session.storedKey(words, FIRST_KEY));
+  session.tracking?.reads(session.storedKey(words, FIRST_KEY_INDEX));
   return scriptEdit(words, endpoint, session.user);
 }
 
 /** Returns no positions if the key count is invalid, which is reported when the command runs. */
 function keyPositions(words: CommandArgs): number[] {
   const count = Number(parseInt64(words.text(2)) ?? 0);
-  return count > words.count - FIRST_KEY ? [] : Array.from({ length: count }, (_, at) => FIRST_KEY + at);
+  return count > words.count - FIRST_KEY_INDEX ? [] : Array.from({ length: count }, (_, at) => FIRST_KEY_INDEX + at);
 }
 
 /** Parses EVAL or one of its variants into an edit of the script's key. */
 function scriptEdit(words: CommandArgs, endpoint: ServerContext, user: string | undefined): AsyncEdit {
   const count = keyCount(words);
-  const given = Array.from({ length: words.count - FIRST_KEY }, (_, at) => new Uint8Array(words.bytes(FIRST_KEY + at)));
+  const given = Array.from(
+    { length: words.count - FIRST_KEY_INDEX },
+    (_, at) => new Uint8Array(words.bytes(FIRST_KEY_INDEX + at)),
+  );
   const [keys, args] = [given.slice(0, count), given.slice(count)];
-  if (keys.some((key) => !words.is(FIRST_KEY, key))) throw SEVERAL_KEYS;
+  if (keys.some((key) => !words.is(FIRST_KEY_INDEX, key))) throw MULTI_KEY_ERROR;
   const name = words.name(0);
-  const script = name.startsWith('EVALSHA') ? cached(words, endpoint, user) : scriptOf(words.bytes(1));
+  const script = name.startsWith('EVALSHA') ? requireCachedScript(words, endpoint, user) : scriptOf(words.bytes(1));
   endpoint.scripts.add(user, script);
   const mode = name.endsWith('_RO') ? 'read' : 'write';
   return (held, nowMs) => run(endpoint, { ...script, user, mode, keys, args, held, nowMs });
@@ -59,13 +68,13 @@ function scriptEdit(words: CommandArgs, endpoint: ServerContext, user: string | 
 
 async function run({ scripts, scriptRunner }: ServerContext, job: ScriptJob): Promise<Awaited<ReturnType<AsyncEdit>>> {
   const { held } = job;
-  const { reply, next, isInvalid } = await scriptRunner.run({ ...job, held: unpooled(held) });
+  const { reply, next, isInvalid } = await scriptRunner.run({ ...job, held: copyForWorker(held) });
   if (isInvalid === true) scripts.delete(job.user, job.sha);
   return { reply: replyOf(reply), next: next === undefined ? held : next && { value: held?.value, ...next } };
 }
 
 /** Copies a value out of a larger buffer, all of which would otherwise be cloned for the worker. */
-function unpooled(held: ExpiringValue | null): ExpiringValue | null {
+function copyForWorker(held: ExpiringValue | null): ExpiringValue | null {
   return held?.value instanceof Uint8Array ? { ...held, value: new Uint8Array(held.value) } : held;
 }
 
@@ -73,17 +82,18 @@ function keyCount(words: CommandArgs): number {
   const count = parseInt64(words.text(2));
   if (count === undefined) throw NOT_AN_INTEGER;
   if (count < 0) throw new ErrorReply("ERR Number of keys can't be negative");
-  if (count > words.count - FIRST_KEY) throw new ErrorReply("ERR Number of keys can't be greater than number of args");
+  if (count > words.count - FIRST_KEY_INDEX)
+    throw new ErrorReply("ERR Number of keys can't be greater than number of args");
   return Number(count);
 }
 
-function cached(words: CommandArgs, { scripts }: ServerContext, user: string | undefined): Script {
+function requireCachedScript(words: CommandArgs, { scripts }: ServerContext, user: string | undefined): Script {
   const script = scripts.get(user, words.text(1).toLowerCase());
   if (script === undefined) throw NO_SCRIPT;
   return script;
 }
 
-function manage({ words, endpoint, session: { user } }: CommandCall): RespReply | Promise<RespReply> {
+function runScriptSubcommand({ words, endpoint, session: { user } }: CommandCall): RespReply | Promise<RespReply> {
   const name = words.name(1);
   const rest = Array.from({ length: words.count - 2 }, (_, index) => index + 2);
   const wrongCount = new ErrorReply(`ERR wrong number of arguments for 'script|${name.toLowerCase()}' command`);

@@ -1,5 +1,5 @@
 /** Server commands: INFO, CONFIG and TIME. */
-import { DATABASES } from '../rules/databases.js';
+import { DATABASE_COUNT } from '../rules/databases.js';
 import { matchesGlob } from '../rules/glob.js';
 import { MapReply, ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
@@ -10,7 +10,7 @@ export const REDIS_VERSION = '7.2.0';
 /** Fixed CONFIG GET values for the settings that clients commonly check. */
 const SETTINGS: Readonly<Record<string, string>> = {
   appendonly: 'yes',
-  databases: String(DATABASES),
+  databases: String(DATABASE_COUNT),
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
   'notify-keyspace-events': 'AKE',
@@ -18,7 +18,7 @@ const SETTINGS: Readonly<Record<string, string>> = {
   timeout: '0',
 };
 
-export const SERVER: readonly Command[] = [
+export const SERVER_COMMANDS: readonly Command[] = [
   { name: 'INFO', arity: -1, summary: 'Describes this endpoint and its cluster.', run: info },
   { name: 'CONFIG', arity: -2, summary: 'CONFIG GET returns the settings that clients commonly check.', run: config },
   { name: 'TIME', arity: 1, summary: 'Returns the server time.', run: time },

@@ -4,35 +4,38 @@ import { valueProblem } from '../../../core/limits/key-value-limits.js';
 import type { GetResult } from '../../../client/results.js';
 import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from '../rules/expiry-rules.js';
 import { parseInteger, parseSafeInteger } from '../rules/numbers.js';
-import { parseSetOptions, PLAIN, SYNTAX, type SetOptions } from '../rules/set-options.js';
+import { parseSetOptions, DEFAULT_SET_OPTIONS, SYNTAX_ERROR, type SetOptions } from '../rules/set-options.js';
 import { bytesOfValue, changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { Edit, ExpiringValue, KnownValue } from '../store/read-modify-write.js';
 import type { KeyRead } from '../store/key-queues.js';
-import { change, readCommand, writeCommand, type Command, type CommandCall } from './command.js';
-import { forEach, REPLY_BYTES_MAX, replyTooLarge } from './multi-key.js';
+import { modifyKey, readCommand, writeCommand, type Command, type CommandCall } from './command.js';
+import { runInBatches, REPLY_BYTES_MAX, replyTooLarge } from './multi-key.js';
 
-const NO_VALUE = Buffer.alloc(0);
+const EMPTY_BYTES = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
-const UNPAIRED = new ErrorReply("ERR wrong number of arguments for 'mset' command");
-const READ: Edit = (held) => ({ reply: bytesOrNull(held), next: held });
+const MSET_ARITY_ERROR = new ErrorReply("ERR wrong number of arguments for 'mset' command");
+const GET_EDIT: Edit = (held) => ({ reply: bytesOrNull(held), next: held });
 
 type OptionsParser = (words: CommandArgs, nowMs: number) => SetOptions;
 
-export const STRINGS: readonly Command[] = [
-  readCommand('GET', 2, 'Returns the value of a key.', () => READ, get),
+export const STRING_COMMANDS: readonly Command[] = [
+  readCommand('GET', 2, 'Returns the value of a key.', () => GET_EDIT, get),
   setCommand('SET', -3, 'Sets the value of a key, with an optional condition and expiry.', 2, parseSetOptions),
   writeCommand('SETNX', 3, 'Sets a key only if it does not exist.', setnx, (call) =>
-    change(call, setnx(call.words), ABSENT),
+    modifyKey(call, setnx(call.words), ABSENT),
   ),
   setCommand('SETEX', 4, 'Sets a key with a TTL in seconds.', 3, withTtl('EX')),
   setCommand('PSETEX', 4, 'Sets a key with a TTL in milliseconds.', 3, withTtl('PX')),
-  setCommand('GETSET', 3, 'Sets a key and returns its previous value.', 2, () => ({ ...PLAIN, get: true })),
+  setCommand('GETSET', 3, 'Sets a key and returns its previous value.', 2, () => ({
+    ...DEFAULT_SET_OPTIONS,
+    get: true,
+  })),
   writeCommand('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
   writeCommand('DELIFEQ', 3, 'Deletes a key only if its value equals the argument.', delifeq),
   writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex, (call) =>
-    call.words.count === 2 ? get(call) : change(call, getex(call.words, call.endpoint.nowMs())),
+    call.words.count === 2 ? get(call) : modifyKey(call, getex(call.words, call.endpoint.nowMs())),
   ),
   {
     name: 'MGET',
@@ -63,10 +66,12 @@ function get(call: CommandCall): RespReply | Promise<RespReply> {
   const { turns, level } = session;
   const key = session.storedKey(words, 1);
   const held = turns.held(key, level);
-  return held === undefined ? turns.read(key, level).then((result) => given(call, result)) : given(call, held);
+  return held === undefined
+    ? turns.read(key, level).then((result) => toGetReply(call, result))
+    : toGetReply(call, held);
 }
 
-function given(call: CommandCall, result: KeyRead): RespReply {
+function toGetReply(call: CommandCall, result: KeyRead): RespReply {
   call.result = result;
   return result.found ? bytesOfValue(result.value) : null;
 }
@@ -77,16 +82,16 @@ function setCommand(name: string, arity: number, summary: string, valueAt: numbe
     name,
     arity,
     summary,
-    (words, nowMs) => replacing(words.bytes(valueAt), optionsOf(words, nowMs)),
-    (call) => store(call, call.words.bytes(valueAt), optionsOf(call.words, call.endpoint.nowMs())),
+    (words, nowMs) => buildSetEdit(words.bytes(valueAt), optionsOf(words, nowMs)),
+    (call) => runSet(call, call.words.bytes(valueAt), optionsOf(call.words, call.endpoint.nowMs())),
   );
 }
 
-function store(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
+function runSet(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
   const { words, session, endpoint } = call;
   const { condition, get: isAsked, expiry } = options;
   if (condition !== undefined || isAsked || expiry === 'keep')
-    return change(call, replacing(value, options), condition === 'absent' ? ABSENT : undefined);
+    return modifyKey(call, buildSetEdit(value, options), condition === 'absent' ? ABSENT : undefined);
   const key = session.storedKey(words, 1);
   const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - endpoint.nowMs());
   const done =
@@ -99,34 +104,34 @@ function store(call: CommandCall, value: Uint8Array, options: SetOptions): Promi
   });
 }
 
-function replacing(value: Uint8Array, { condition, get: isAsked, expiry }: SetOptions): Edit {
+function buildSetEdit(value: Uint8Array, { condition, get: isAsked, expiry }: SetOptions): Edit {
   checkSize(value);
   return (held) => {
-    const isDone = holds(held, condition);
+    const isDone = meetsCondition(held, condition);
     const before = held === null || !isAsked ? null : bytesOfValue(held.value);
-    return { reply: isAsked ? before : isDone ? OK : null, next: isDone ? expiring(value, expiry, held) : held };
+    return { reply: isAsked ? before : isDone ? OK : null, next: isDone ? withExpiry(value, expiry, held) : held };
   };
 }
 
-function holds(held: ExpiringValue | null, condition: SetOptions['condition']): boolean {
+function meetsCondition(held: ExpiringValue | null, condition: SetOptions['condition']): boolean {
   if (condition === undefined) return true;
   if (condition === 'absent') return held === null;
   return held !== null && (condition === 'present' || Buffer.compare(condition, bytesOfValue(held.value)) === 0);
 }
 
-function expiring(value: unknown, expiry: NewExpiry, before: ExpiringValue | null): ExpiringValue {
+function withExpiry(value: unknown, expiry: NewExpiry, before: ExpiringValue | null): ExpiringValue {
   if (expiry === 'keep') return { value, expiresAtMs: before?.expiresAtMs };
   return { value, expiresAtMs: expiry === 'never' ? undefined : expiry.atMs };
 }
 
 function setnx(words: CommandArgs): Edit {
-  const set = replacing(words.bytes(2), PLAIN);
+  const set = buildSetEdit(words.bytes(2), DEFAULT_SET_OPTIONS);
   return (held, nowMs) => (held === null ? { reply: 1, next: set(held, nowMs).next } : { reply: 0, next: held });
 }
 
 function withTtl(unit: 'EX' | 'PX'): OptionsParser {
   return (words, nowMs) => ({
-    ...PLAIN,
+    ...DEFAULT_SET_OPTIONS,
     expiry: parseExpiry(words.text(2), EXPIRY_UNITS.get(unit)!, nowMs, words.name(0).toLowerCase()),
   });
 }
@@ -137,19 +142,19 @@ function getdel(): Edit {
 
 function delifeq(words: CommandArgs): Edit {
   const expected = words.bytes(2);
-  return (held) => (holds(held, expected) ? { reply: 1, next: null } : { reply: 0, next: held });
+  return (held) => (meetsCondition(held, expected) ? { reply: 1, next: null } : { reply: 0, next: held });
 }
 
 function getex(words: CommandArgs, nowMs: number): Edit {
-  if (words.count === 2) return READ;
+  if (words.count === 2) return GET_EDIT;
   const name = words.name(2);
   const unit = EXPIRY_UNITS.get(name);
-  if (words.count !== (unit === undefined ? 3 : 4) || (unit === undefined && name !== 'PERSIST')) throw SYNTAX;
+  if (words.count !== (unit === undefined ? 3 : 4) || (unit === undefined && name !== 'PERSIST')) throw SYNTAX_ERROR;
   return (held) => {
     // As in Redis, the time is checked only if the key exists.
     if (held === null) return { reply: null, next: null };
     const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, nowMs, 'getex');
-    return { reply: bytesOfValue(held.value), next: expiring(held.value, expiry, held) };
+    return { reply: bytesOfValue(held.value), next: withExpiry(held.value, expiry, held) };
   };
 }
 
@@ -165,8 +170,8 @@ function mgetOneKey(words: CommandArgs): Edit {
 }
 
 function msetOneKey(words: CommandArgs): Edit {
-  if (words.count % 2 === 0) throw UNPAIRED;
-  return replacing(words.bytes(words.count - 1), PLAIN);
+  if (words.count % 2 === 0) throw MSET_ARITY_ERROR;
+  return buildSetEdit(words.bytes(words.count - 1), DEFAULT_SET_OPTIONS);
 }
 
 /**
@@ -197,14 +202,14 @@ async function mget(call: CommandCall): Promise<RespReply> {
     const { found, value, receipt } = await session.turns.read(key, session.level);
     return { bytes: found ? convert(value) : null, receipt };
   };
-  return (await forEach(call, keys, read, ({ bytes }) => bytes?.length ?? 0)).map(({ bytes }) => bytes);
+  return (await runInBatches(call, keys, read, ({ bytes }) => bytes?.length ?? 0)).map(({ bytes }) => bytes);
 }
 
 async function mset(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
-  if (words.count % 2 === 0) throw UNPAIRED;
+  if (words.count % 2 === 0) throw MSET_ARITY_ERROR;
   const indexes = Array.from({ length: (words.count - 1) / 2 }, (_, index) => 1 + index * 2);
-  await forEach(call, indexes, (at) =>
+  await runInBatches(call, indexes, (at) =>
     session.turns.put(session.storedKey(words, at), { value: words.bytes(at + 1), ttlMs: undefined }, session.level),
   );
   return OK;
@@ -214,7 +219,7 @@ function append(words: CommandArgs): Edit {
   const more = words.bytes(2);
   return (held) => {
     const bytes = Buffer.concat([bytesToChange(held), more]);
-    return { reply: bytes.length, next: changed(held, bytes) };
+    return { reply: bytes.length, next: withNewBytes(held, bytes) };
   };
 }
 
@@ -225,9 +230,9 @@ function strlen(): Edit {
 function getrange(words: CommandArgs): Edit {
   const [from, to] = [parseInteger(words.text(2)), parseInteger(words.text(3))];
   return (held) => {
-    const bytes = bytesOrNull(held) ?? NO_VALUE;
+    const bytes = bytesOrNull(held) ?? EMPTY_BYTES;
     const at = (index: bigint): number => (index < 0 ? Math.max(0, bytes.length + Number(index)) : Number(index));
-    return { reply: from < 0 && from > to ? NO_VALUE : bytes.subarray(at(from), at(to) + 1), next: held };
+    return { reply: from < 0 && from > to ? EMPTY_BYTES : bytes.subarray(at(from), at(to) + 1), next: held };
   };
 }
 
@@ -243,19 +248,19 @@ function setrange(words: CommandArgs): Edit {
     const bytes = Buffer.alloc(length);
     bytes.set(before);
     bytes.set(part, at);
-    return { reply: length, next: changed(held, bytes) };
+    return { reply: length, next: withNewBytes(held, bytes) };
   };
 }
 
 function bytesToChange(held: ExpiringValue | null): Uint8Array {
-  if (held === null) return NO_VALUE;
+  if (held === null) return EMPTY_BYTES;
   const bytes = changeableBytes(held.value);
   if (bytes === undefined) throw WRONG_TYPE;
   return bytes;
 }
 
 /** Replaces a value's bytes and keeps its expiry. A string stored by the SDK stays a string if it is still UTF-8. */
-function changed(held: ExpiringValue | null, bytes: Buffer): ExpiringValue {
+function withNewBytes(held: ExpiringValue | null, bytes: Buffer): ExpiringValue {
   checkSize(bytes);
   const value = typeof held?.value === 'string' && isUtf8(bytes) ? bytes.toString() : bytes;
   return { value, expiresAtMs: held?.expiresAtMs };

@@ -4,7 +4,7 @@ import { combinedScope, SEVERAL_KEYS, Transaction } from '../transaction.js';
 import { recordReceipt, type CommandCall, type Command } from './command.js';
 import { execAtomically, execInOrder } from './exec.js';
 
-export const TRANSACTIONS: readonly Command[] = [
+export const TRANSACTION_COMMANDS: readonly Command[] = [
   { name: 'MULTI', arity: 1, duringMulti: 'atOnce', summary: 'Queues commands until EXEC.', run: multi },
   {
     name: 'EXEC',
@@ -27,7 +27,7 @@ export const TRANSACTIONS: readonly Command[] = [
   { name: 'UNWATCH', arity: 1, summary: 'Cancels WATCH.', run: unwatch },
 ];
 
-const ONE_VALUE = 'Store data that must change together in one value.';
+const SINGLE_VALUE_ADVICE = 'Store data that must change together in one value.';
 
 function multi({ session }: CommandCall): RespReply {
   if (session.transaction !== undefined) throw new ErrorReply('ERR MULTI calls can not be nested');
@@ -51,7 +51,7 @@ async function watch(call: CommandCall): Promise<RespReply> {
   for (let at = 1; at < words.count; at += 1)
     if (session.storedKey(words, at) !== key)
       throw new ErrorReply(
-        `ERR WATCH supports only one key. The next EXEC fails unless you send UNWATCH. ${ONE_VALUE}`,
+        `ERR WATCH supports only one key. The next EXEC fails unless you send UNWATCH. ${SINGLE_VALUE_ADVICE}`,
       );
   if (before === undefined) {
     const sinceMs = endpoint.clock.monotonicMs();
@@ -71,14 +71,16 @@ function exec(call: CommandCall): Promise<RespReply> {
   const { transaction, watch: watched } = session;
   if (transaction === undefined) throw new ErrorReply('ERR EXEC without MULTI');
   session.transaction = session.watch = undefined;
-  if (transaction.isAborted) throw aborted('of previous errors.');
-  if (watched === 'refused') throw aborted('WATCH failed. Nothing was done; start again with WATCH on one key.');
+  if (transaction.isAborted) throw execAbortError('of previous errors.');
+  if (watched === 'refused') throw execAbortError('WATCH failed. Nothing was done; start again with WATCH on one key.');
   const scope = combinedScope(transaction.scope, watched?.key);
   if (scope === SEVERAL_KEYS) {
     if (watched !== undefined)
-      throw aborted(`WATCH can only guard commands on the watched key. Nothing was done. ${ONE_VALUE}`);
+      throw execAbortError(
+        `WATCH can only guard commands on the watched key. Nothing was done. ${SINGLE_VALUE_ADVICE}`,
+      );
     if (endpoint.strictTransactions)
-      throw aborted(
+      throw execAbortError(
         'it accesses several keys, and this endpoint accepts only atomic transactions. Nothing was done. ' +
           'Use one key per transaction, or a pipeline without MULTI.',
       );
@@ -91,6 +93,6 @@ function exec(call: CommandCall): Promise<RespReply> {
   return execAtomically(call, transaction, scope, watched);
 }
 
-function aborted(reason: string): ErrorReply {
+function execAbortError(reason: string): ErrorReply {
   return new ErrorReply(`EXECABORT Transaction discarded because ${reason}`);
 }

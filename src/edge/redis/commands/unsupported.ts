@@ -8,7 +8,7 @@ interface UnsupportedGroup {
   readonly instead: string;
 }
 
-const ONE_VALUE = 'Store one JSON value (SET key json), or use one key per item';
+const JSON_VALUE_ADVICE = 'Store one JSON value (SET key json), or use one key per item';
 
 export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
   {
@@ -16,14 +16,14 @@ export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
     names:
       'HDEL HEXISTS HEXPIRE HEXPIREAT HGET HGETALL HGETDEL HGETEX HINCRBY HINCRBYFLOAT HKEYS HLEN HMGET HMSET HPERSIST ' +
       'HPEXPIRE HPTTL HRANDFIELD HSCAN HSET HSETEX HSETNX HSTRLEN HTTL HVALS',
-    instead: `${ONE_VALUE} (SET user:1:name ada) and list them with SCAN 0 MATCH user:1:*`,
+    instead: `${JSON_VALUE_ADVICE} (SET user:1:name ada) and list them with SCAN 0 MATCH user:1:*`,
   },
   {
     what: 'lists',
     names:
       'BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX LRANGE LREM LSET LTRIM ' +
       'RPOP RPOPLPUSH RPUSH RPUSHX',
-    instead: `${ONE_VALUE}, numbered with INCR`,
+    instead: `${JSON_VALUE_ADVICE}, numbered with INCR`,
   },
   {
     what: 'sets',
@@ -79,13 +79,13 @@ export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
   },
 ];
 
-const GROUPS: ReadonlyMap<string, UnsupportedGroup> = new Map(
+const GROUP_BY_COMMAND: ReadonlyMap<string, UnsupportedGroup> = new Map(
   UNSUPPORTED_GROUPS.flatMap((group) => group.names.split(' ').map((name) => [name, group] as const)),
 );
 
 /** Returns the error for an unsupported or unknown command. */
 export function unsupportedCommand(name: string): ErrorReply {
-  const group = GROUPS.get(name);
+  const group = GROUP_BY_COMMAND.get(name);
   if (group === undefined)
     return new ErrorReply(`ERR unknown command '${name.slice(0, 128)}'. COMMAND LIST shows the supported commands.`);
   return new ErrorReply(`ERR ${name} is not supported: Fulcrum has no ${group.what}. ${group.instead}.`);

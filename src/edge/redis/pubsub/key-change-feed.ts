@@ -2,7 +2,7 @@
 import type { Client } from '../../../client/client.js';
 import type { KeyListener } from '../../../client/watch/key-listener.js';
 
-interface Following {
+interface FeedSubscription {
   /** Resolves once the feed is active. */
   readonly begun: Promise<void>;
   readonly stop: () => void;
@@ -10,7 +10,7 @@ interface Following {
 
 export class KeyChangeFeed {
   readonly #listeners = new Set<KeyListener>();
-  #following: Following | undefined;
+  #subscription: FeedSubscription | undefined;
 
   constructor(private readonly store: Pick<Client, 'subscribeToKeys'>) {}
 
@@ -19,21 +19,21 @@ export class KeyChangeFeed {
    * means that changes may have been lost.
    */
   get begun(): Promise<void> {
-    return this.#following?.begun ?? Promise.resolve();
+    return this.#subscription?.begun ?? Promise.resolve();
   }
 
   /** Adds a listener and returns a function that removes it. */
   listen(listener: KeyListener): () => void {
-    this.#following ??= this.#follow();
+    this.#subscription ??= this.#subscribe();
     this.#listeners.add(listener);
     return () => {
       if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
-      this.#following?.stop();
-      this.#following = undefined;
+      this.#subscription?.stop();
+      this.#subscription = undefined;
     };
   }
 
-  #follow(): Following {
+  #subscribe(): FeedSubscription {
     let begin: (() => void) | undefined;
     let fail: (reason: Error) => void;
     const begun = new Promise<void>((resolve, reject) => {

@@ -11,23 +11,23 @@ import { latin1OfKey } from '../rules/key-names.js';
 
 const KEY_CHANNEL = /^__key(?:space|event)@(\d+)__:/;
 /** The channel on which RESP2 clients receive cache invalidations. */
-export const INVALIDATE = '__redis__:invalidate';
+export const INVALIDATION_CHANNEL = '__redis__:invalidate';
 /** Number of keys tracked for deduplication, which is needed because every replica reports each change. */
-const RECENT_MAX = 10_000;
+const DEDUP_KEYS_MAX = 10_000;
 
 /** Delivers a message. `pattern` is set only for pattern subscriptions. Strings hold bytes as Latin-1. */
-type Message = (channel: string, payload: string, pattern: string | undefined) => void;
+type MessageHandler = (channel: string, payload: string, pattern: string | undefined) => void;
 
 export class Subscriptions implements Pick<KeyListener, 'changed'> {
   readonly channels = new Set<string>();
   readonly patterns = new Set<string>();
-  readonly #recent = new Map<string, Ballot>();
+  readonly #lastBallotByKey = new Map<string, Ballot>();
 
-  constructor(private readonly notify: Message) {}
+  constructor(private readonly notify: MessageHandler) {}
 
   /** Whether Fulcrum can publish on this channel. */
   static isChannel(name: string): boolean {
-    return name.startsWith(INVALIDATE) || parseDatabase(KEY_CHANNEL.exec(name)?.[1] ?? '') !== undefined;
+    return name.startsWith(INVALIDATION_CHANNEL) || parseDatabase(KEY_CHANNEL.exec(name)?.[1] ?? '') !== undefined;
   }
 
   get count(): number {
@@ -50,11 +50,12 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
   }
 
   #isNewChange({ key, accepted }: KeyChange): boolean {
-    const known = this.#recent.get(key);
+    const known = this.#lastBallotByKey.get(key);
     if (known !== undefined && compareBallots(accepted, known) <= 0) return false;
-    this.#recent.delete(key);
-    this.#recent.set(key, accepted);
-    if (this.#recent.size > RECENT_MAX) this.#recent.delete(this.#recent.keys().next().value!);
+    this.#lastBallotByKey.delete(key);
+    this.#lastBallotByKey.set(key, accepted);
+    if (this.#lastBallotByKey.size > DEDUP_KEYS_MAX)
+      this.#lastBallotByKey.delete(this.#lastBallotByKey.keys().next().value!);
     return true;
   }
 }

@@ -8,13 +8,13 @@ import { splitStoredKey } from '../rules/databases.js';
 import { bytesOfKey, latin1OfKey } from '../rules/key-names.js';
 
 /** Maximum number of tracked keys per connection. Exceeding it invalidates the client's entire cache. */
-const READ_MAX = 100_000;
+const TRACKED_KEYS_MAX = 100_000;
 
 /** Invalidates the given keys, or all keys if `keys` is null. */
 export type Invalidate = (keys: readonly Uint8Array[] | null) => void;
 
-export class Tracking implements KeyListener {
-  readonly #read = new Set<string>();
+export class ClientCacheTracker implements KeyListener {
+  readonly #trackedKeys = new Set<string>();
   /** In BCAST mode, the databases from which the client may have cached values. */
   readonly #readDatabases = new Set<number>();
 
@@ -28,8 +28,8 @@ export class Tracking implements KeyListener {
   /** Tracks a key. Call this before reading the key, so that a concurrent write is not missed. */
   reads(key: string): void {
     if (this.prefixes !== undefined) return void this.#readDatabases.add(splitStoredKey(key).database);
-    if (this.#read.size >= READ_MAX) this.missed();
-    this.#read.add(key);
+    if (this.#trackedKeys.size >= TRACKED_KEYS_MAX) this.missed();
+    this.#trackedKeys.add(key);
   }
 
   changed(changes: readonly KeyChange[]): void {
@@ -38,13 +38,13 @@ export class Tracking implements KeyListener {
   }
 
   missed(): void {
-    if (this.prefixes === undefined && this.#read.size === 0) return;
-    this.#read.clear();
+    if (this.prefixes === undefined && this.#trackedKeys.size === 0) return;
+    this.#trackedKeys.clear();
     this.notify(null);
   }
 
   #isCached(stored: string): boolean {
-    if (this.prefixes === undefined) return this.#read.delete(stored);
+    if (this.prefixes === undefined) return this.#trackedKeys.delete(stored);
     const { database, key } = splitStoredKey(stored);
     if (database !== this.connection.database && !this.#readDatabases.has(database)) return false;
     const name = latin1OfKey(key);

@@ -2,7 +2,7 @@
  * Incremental RESP command parser. Commands that arrive in one chunk are parsed without copying. Partial commands
  * accumulate in a buffer that doubles in size, so parsing takes linear time however the input is split.
  */
-import { inlineWords } from './inline-command.js';
+import { splitInlineCommand } from './inline-command.js';
 import { CommandArgs } from './command-args.js';
 
 /** The input is not valid RESP or exceeds a limit. The rest of the stream cannot be parsed. */
@@ -26,24 +26,24 @@ const LINE_BREAK_BYTES = 2;
 /** Maximum number of digits in a length prefix. */
 const DIGITS_MAX = 12;
 const INLINE_BYTES_MAX = 16 * 1024;
-const COLLECTED_BYTES_MIN = 16 * 1024;
-const NOTHING = Buffer.alloc(0);
+const BUFFER_BYTES_MIN = 16 * 1024;
+const EMPTY_BUFFER = Buffer.alloc(0);
 
 export class CommandReader {
   limits: ReaderLimits;
-  #buffer: Buffer = NOTHING;
+  #buffer: Buffer = EMPTY_BUFFER;
   /** End offset of the received data. */
-  #end = 0;
-  #at = 0;
+  #endOffset = 0;
+  #readOffset = 0;
   /** Start offset of the command being parsed. */
-  #from = 0;
+  #commandStart = 0;
   /** Whether the reader allocated the buffer and may therefore append to it. */
-  #isOwn = false;
+  #ownsBuffer = false;
   #offsets: number[] = [];
   /** Arguments remaining in the current command, or 0 between commands. */
-  #left = 0;
+  #remainingArgs = 0;
   /** Length of the next argument, or -1 if its header has not been parsed. */
-  #length = -1;
+  #nextArgLength = -1;
 
   constructor(limits: ReaderLimits) {
     this.limits = limits;
@@ -51,110 +51,111 @@ export class CommandReader {
 
   /** Number of buffered bytes not yet returned as commands. */
   get held(): number {
-    return this.#end - this.#from;
+    return this.#endOffset - this.#commandStart;
   }
 
   /** Adds input. The reader may retain `chunk`, so the caller must not modify it afterwards. */
   feed(chunk: Buffer): void {
     if (this.held === 0) {
       this.#buffer = chunk;
-      this.#end = chunk.length;
-      this.#isOwn = false;
-      this.#moveTo(0);
+      this.#endOffset = chunk.length;
+      this.#ownsBuffer = false;
+      this.#rebaseOffsets(0);
       return;
     }
-    if (!this.#isOwn || this.#end + chunk.length > this.#buffer.length) this.#collect(chunk.length);
-    chunk.copy(this.#buffer, this.#end);
-    this.#end += chunk.length;
+    if (!this.#ownsBuffer || this.#endOffset + chunk.length > this.#buffer.length) this.#growBuffer(chunk.length);
+    chunk.copy(this.#buffer, this.#endOffset);
+    this.#endOffset += chunk.length;
   }
 
   /** Returns the next command, or undefined if more input is needed. Throws {@link ProtocolError}. */
   next(): CommandArgs | undefined {
-    while (this.#left === 0) {
-      if (this.#at === this.#end) return undefined;
-      if (this.#buffer[this.#at] !== STAR) return this.#inline();
-      const count = this.#number();
+    while (this.#remainingArgs === 0) {
+      if (this.#readOffset === this.#endOffset) return undefined;
+      if (this.#buffer[this.#readOffset] !== STAR) return this.#parseInlineCommand();
+      const count = this.#parseLength();
       if (count === undefined) return undefined;
       if (count > this.limits.words) throw new ProtocolError('invalid multibulk length');
-      if (count > 0) this.#left = count;
-      else this.#from = this.#at;
+      if (count > 0) this.#remainingArgs = count;
+      else this.#commandStart = this.#readOffset;
     }
-    while (this.#left > 0) if (!this.#word()) return undefined;
+    while (this.#remainingArgs > 0) if (!this.#parseArgument()) return undefined;
     const words = new CommandArgs(this.#buffer, this.#offsets);
     this.#offsets = [];
-    this.#from = this.#at;
+    this.#commandStart = this.#readOffset;
     return words;
   }
 
   /** Parses the next argument. Returns false if it is incomplete. */
-  #word(): boolean {
-    if (this.#length < 0) {
-      if (this.#at === this.#end) return false;
-      const first = this.#buffer[this.#at]!;
+  #parseArgument(): boolean {
+    if (this.#nextArgLength < 0) {
+      if (this.#readOffset === this.#endOffset) return false;
+      const first = this.#buffer[this.#readOffset]!;
       if (first !== DOLLAR) throw new ProtocolError(`expected '$', got '${String.fromCharCode(first)}'`);
-      const length = this.#number();
+      const length = this.#parseLength();
       if (length === undefined) return false;
       if (length < 0 || length > this.limits.wordBytes) throw new ProtocolError('invalid bulk length');
-      if (this.#at - this.#from + length > this.limits.commandBytes) throw new ProtocolError('the command is too long');
-      this.#length = length;
+      if (this.#readOffset - this.#commandStart + length > this.limits.commandBytes)
+        throw new ProtocolError('the command is too long');
+      this.#nextArgLength = length;
     }
-    const end = this.#at + this.#length;
-    if (end + LINE_BREAK_BYTES > this.#end) return false;
-    this.#offsets.push(this.#at, end);
-    this.#at = end + LINE_BREAK_BYTES;
-    this.#length = -1;
-    this.#left -= 1;
+    const end = this.#readOffset + this.#nextArgLength;
+    if (end + LINE_BREAK_BYTES > this.#endOffset) return false;
+    this.#offsets.push(this.#readOffset, end);
+    this.#readOffset = end + LINE_BREAK_BYTES;
+    this.#nextArgLength = -1;
+    this.#remainingArgs -= 1;
     return true;
   }
 
   /** Parses a length line such as `$12`. Returns undefined if the line is incomplete. */
-  #number(): number | undefined {
+  #parseLength(): number | undefined {
     const buffer = this.#buffer;
-    const start = this.#at + 1;
-    const isNegative = start < this.#end && buffer[start] === MINUS;
+    const start = this.#readOffset + 1;
+    const isNegative = start < this.#endOffset && buffer[start] === MINUS;
     let at = isNegative ? start + 1 : start;
     let number = 0;
-    for (; at < this.#end && buffer[at] !== CR; at += 1) {
+    for (; at < this.#endOffset && buffer[at] !== CR; at += 1) {
       const digit = buffer[at]! - 0x30;
       if (digit < 0 || digit > 9 || at - start > DIGITS_MAX) throw new ProtocolError('length is not a number');
       number = number * 10 + digit;
     }
-    if (at + LINE_BREAK_BYTES > this.#end) return undefined;
-    this.#at = at + LINE_BREAK_BYTES;
+    if (at + LINE_BREAK_BYTES > this.#endOffset) return undefined;
+    this.#readOffset = at + LINE_BREAK_BYTES;
     return isNegative ? -number : number;
   }
 
-  #inline(): CommandArgs | undefined {
+  #parseInlineCommand(): CommandArgs | undefined {
     for (;;) {
-      const end = this.#buffer.subarray(0, this.#end).indexOf(LF, this.#at);
+      const end = this.#buffer.subarray(0, this.#endOffset).indexOf(LF, this.#readOffset);
       if (end < 0 && this.held <= INLINE_BYTES_MAX) return undefined;
-      if (end < 0 || end - this.#at > INLINE_BYTES_MAX) throw new ProtocolError('too big inline request');
-      const words = inlineWords(this.#buffer.toString('latin1', this.#at, end));
+      if (end < 0 || end - this.#readOffset > INLINE_BYTES_MAX) throw new ProtocolError('too big inline request');
+      const words = splitInlineCommand(this.#buffer.toString('latin1', this.#readOffset, end));
       if (words === undefined) throw new ProtocolError('unbalanced quotes in request');
-      this.#at = end + 1;
-      this.#from = this.#at;
+      this.#readOffset = end + 1;
+      this.#commandStart = this.#readOffset;
       if (words.length > 0) return CommandArgs.of(words);
-      if (this.#at === this.#end) return undefined;
-      if (this.#buffer[this.#at] === STAR) return this.next();
+      if (this.#readOffset === this.#endOffset) return undefined;
+      if (this.#buffer[this.#readOffset] === STAR) return this.next();
     }
   }
 
   /** Copies the remaining input to a new buffer. The old one stays intact, because returned commands refer to it. */
-  #collect(more: number): void {
+  #growBuffer(more: number): void {
     const { held } = this;
-    const room = Buffer.allocUnsafeSlow(Math.max((held + more) * 2, COLLECTED_BYTES_MIN));
-    this.#buffer.copy(room, 0, this.#from, this.#end);
+    const room = Buffer.allocUnsafeSlow(Math.max((held + more) * 2, BUFFER_BYTES_MIN));
+    this.#buffer.copy(room, 0, this.#commandStart, this.#endOffset);
     this.#buffer = room;
-    this.#end = held;
-    this.#isOwn = true;
-    this.#moveTo(0);
+    this.#endOffset = held;
+    this.#ownsBuffer = true;
+    this.#rebaseOffsets(0);
   }
 
   /** Adjusts all offsets so that the current command starts at `from`. */
-  #moveTo(from: number): void {
-    const by = from - this.#from;
+  #rebaseOffsets(from: number): void {
+    const by = from - this.#commandStart;
     for (let i = 0; i < this.#offsets.length; i += 1) this.#offsets[i]! += by;
-    this.#at += by;
-    this.#from = from;
+    this.#readOffset += by;
+    this.#commandStart = from;
   }
 }

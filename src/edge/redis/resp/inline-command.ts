@@ -1,14 +1,14 @@
 /** Parses inline commands, as typed over telnet: space-separated arguments with optional quotes. */
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\u0007' };
-const WORD = /"((?:[^"\\]|\\[^])*)"(?=\s|$)|'((?:[^'\\]|\\[^])*)'(?=\s|$)|([^\s"']\S*)/y;
+const ARGUMENT_PATTERN = /"((?:[^"\\]|\\[^])*)"(?=\s|$)|'((?:[^'\\]|\\[^])*)'(?=\s|$)|([^\s"']\S*)/y;
 
 /** Splits a Latin-1 line into arguments. Returns undefined if its quotes are unbalanced. */
-export function inlineWords(line: string): Buffer[] | undefined {
+export function splitInlineCommand(line: string): Buffer[] | undefined {
   const words: Buffer[] = [];
-  for (let at = skipSpace(line, 0); at < line.length; at = skipSpace(line, WORD.lastIndex)) {
-    WORD.lastIndex = at;
-    const found = WORD.exec(line);
+  for (let at = skipSpace(line, 0); at < line.length; at = skipSpace(line, ARGUMENT_PATTERN.lastIndex)) {
+    ARGUMENT_PATTERN.lastIndex = at;
+    const found = ARGUMENT_PATTERN.exec(line);
     if (found === null) return undefined;
     const [, double, single, plain] = found;
     const word = plain ?? (double === undefined ? single!.replaceAll("\\'", "'") : unescaped(double));

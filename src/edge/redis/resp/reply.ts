@@ -7,19 +7,19 @@ export type RespReply =
   | bigint
   | string
   | Uint8Array
-  | Status
+  | StatusReply
   | ErrorReply
   | MapReply
-  | Push
+  | PushReply
   | MultiReply
   | readonly RespReply[];
 
 /** A RESP simple string, such as OK. */
-export class Status {
+export class StatusReply {
   constructor(readonly text: string) {}
 }
 
-export const OK = new Status('OK');
+export const OK = new StatusReply('OK');
 
 /** The reply of an EXEC whose watched key has changed. It is recognized by identity and sent as a null array. */
 export const NULL_ARRAY: readonly RespReply[] = Object.freeze([]);
@@ -37,7 +37,7 @@ export class MapReply {
 }
 
 /** An unsolicited message: a push in RESP3, an array in RESP2. */
-export class Push {
+export class PushReply {
   constructor(readonly parts: readonly RespReply[]) {}
 }
 

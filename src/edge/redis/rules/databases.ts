@@ -8,7 +8,7 @@ import { ErrorReply } from '../resp/reply.js';
 import { BYTES_PREFIX, isEscaped } from './key-names.js';
 import { parseInt64 } from './numbers.js';
 
-export const DATABASES = 16;
+export const DATABASE_COUNT = 16;
 
 const PREFIX = /^\$bytes:db([1-9]|1[0-5]):/;
 
@@ -21,17 +21,17 @@ interface DatabaseKey {
 /** Parses the argument of SELECT. Returns undefined if there is no such database. */
 export function parseDatabase(text: string): number | undefined {
   const index = parseInt64(text);
-  return index !== undefined && index >= 0 && index < DATABASES ? Number(index) : undefined;
+  return index !== undefined && index >= 0 && index < DATABASE_COUNT ? Number(index) : undefined;
 }
 
 export const NO_SUCH_DATABASE = new ErrorReply('ERR DB index is out of range');
 
 /** Returns the stored key for a key, or the stored prefix for a prefix. */
-export function inDatabase(database: number, key: string): string {
+export function withDatabasePrefix(database: number, key: string): string {
   return database === 0 ? key : `${BYTES_PREFIX}db${database}:${Buffer.from(key).toString('latin1')}`;
 }
 
-/** The inverse of `inDatabase`. */
+/** The inverse of `withDatabasePrefix`. */
 export function splitStoredKey(stored: string): DatabaseKey {
   const match = PREFIX.exec(stored);
   if (match !== null && isEscaped(stored)) {

@@ -10,7 +10,7 @@ const NOT_FINITE = new ErrorReply('ERR increment would produce NaN or Infinity')
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 const INFINITY = /^[+-]?inf(inity)?$/i;
 const TEXT_LENGTH_MAX = 5_119;
-const PLACES = 17;
+const DECIMAL_PLACES = 17;
 /** Bounds on the number of digits before the decimal point, which is negative for leading zeros after it. */
 const MAGNITUDE_MAX = 4_932;
 const MAGNITUDE_MIN = -4_950;
@@ -25,14 +25,14 @@ interface Decimal {
 export function decimalSum(first: string, second: string): string {
   const [a, b] = [parseDecimal(first), parseDecimal(second)];
   if (a === 'infinite' || b === 'infinite') throw NOT_FINITE;
-  const exponent = Math.min(a.exponent, b.exponent, -PLACES);
+  const exponent = Math.min(a.exponent, b.exponent, -DECIMAL_PLACES);
   const sum = a.digits * powerOfTen(a.exponent - exponent) + b.digits * powerOfTen(b.exponent - exponent);
-  const unit = powerOfTen(-PLACES - exponent);
+  const unit = powerOfTen(-DECIMAL_PLACES - exponent);
   const rounded = ((sum < 0n ? -sum : sum) + unit / 2n) / unit;
-  const text = rounded.toString().padStart(PLACES + 1, '0');
-  if (text.length - PLACES > MAGNITUDE_MAX) throw NOT_FINITE;
-  const fraction = text.slice(-PLACES).replace(/0+$/, '');
-  return `${sum < 0n && rounded > 0n ? '-' : ''}${text.slice(0, -PLACES)}${fraction === '' ? '' : '.'}${fraction}`;
+  const text = rounded.toString().padStart(DECIMAL_PLACES + 1, '0');
+  if (text.length - DECIMAL_PLACES > MAGNITUDE_MAX) throw NOT_FINITE;
+  const fraction = text.slice(-DECIMAL_PLACES).replace(/0+$/, '');
+  return `${sum < 0n && rounded > 0n ? '-' : ''}${text.slice(0, -DECIMAL_PLACES)}${fraction === '' ? '' : '.'}${fraction}`;
 }
 
 function parseDecimal(text: string): Decimal | 'infinite' {

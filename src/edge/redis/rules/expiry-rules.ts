@@ -27,14 +27,14 @@ export const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
 export function parseExpiry(text: string, unit: ExpiryUnit, nowMs: number, command: string): { readonly atMs: number } {
   const amount = parseInteger(text);
   if (amount <= 0) throw invalidTime(command);
-  return { atMs: timeOf(amount, unit, nowMs, command) };
+  return { atMs: toExpiryTimeMs(amount, unit, nowMs, command) };
 }
 
 /**
  * Converts a TTL or timestamp argument to an expiry time in Unix milliseconds, capped at the longest TTL. Throws
  * "invalid expire time" if it overflows 64 bits, as Redis does.
  */
-export function timeOf(amount: bigint, { ms, isAbsolute }: ExpiryUnit, nowMs: number, command: string): number {
+export function toExpiryTimeMs(amount: bigint, { ms, isAbsolute }: ExpiryUnit, nowMs: number, command: string): number {
   const amountMs = amount * BigInt(ms);
   const atMs = amountMs + BigInt(isAbsolute ? 0 : nowMs);
   if (!isInt64(amountMs) || !isInt64(atMs)) throw invalidTime(command);

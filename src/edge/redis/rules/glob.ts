@@ -10,7 +10,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
       starFrom = from;
       continue;
     }
-    const next = at < pattern.length ? oneEnd(pattern, at, text.charCodeAt(from)) : -1;
+    const next = at < pattern.length ? matchCharacter(pattern, at, text.charCodeAt(from)) : -1;
     if (next >= 0) {
       at = next;
       from += 1;
@@ -36,17 +36,17 @@ export function literalPrefix(pattern: string): string {
 }
 
 /** Matches one character against the pattern element at `at`. Returns the next pattern index, or -1 on a mismatch. */
-function oneEnd(pattern: string, at: number, code: number): number {
+function matchCharacter(pattern: string, at: number, code: number): number {
   const first = pattern[at]!;
   if (first === '?') return at + 1;
-  if (first === '[') return setEnd(pattern, at + 1, code);
+  if (first === '[') return matchCharacterClass(pattern, at + 1, code);
   const isEscaped = first === '\\' && at + 1 < pattern.length;
   const literal = isEscaped ? at + 1 : at;
   return pattern.charCodeAt(literal) === code ? literal + 1 : -1;
 }
 
 /** Matches a character class and returns the next index, or -1. As in Redis, the closing bracket is optional. */
-function setEnd(pattern: string, start: number, code: number): number {
+function matchCharacterClass(pattern: string, start: number, code: number): number {
   const isNegated = pattern[start] === '^';
   let at = isNegated ? start + 1 : start;
   let isIn = false;

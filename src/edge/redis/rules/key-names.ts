@@ -3,24 +3,24 @@
  * start with `$bytes:` are escaped as `$bytes:` followed by one character per byte.
  */
 import { isUtf8 } from 'node:buffer';
-import { isReserved } from '../../../core/idempotency/idempotency-record.js';
+import { isReservedKey } from '../../../core/idempotency/idempotency-record.js';
 import type { CommandArgs } from '../resp/command-args.js';
 
 export const BYTES_PREFIX = '$bytes:';
 
-const MARK_CODE = BYTES_PREFIX.charCodeAt(0);
-const REPLACED = '\ufffd';
+const PREFIX_FIRST_CHAR_CODE = BYTES_PREFIX.charCodeAt(0);
+const REPLACEMENT_CHARACTER = '\ufffd';
 
 /** Converts the argument at `index` to a Fulcrum key. */
-export function keyIn(words: CommandArgs, index: number): string {
+export function keyFromArgument(words: CommandArgs, index: number): string {
   const text = words.text(index);
-  const isPlain = !text.includes(REPLACED) || isUtf8(words.bytes(index));
+  const isPlain = !text.includes(REPLACEMENT_CHARACTER) || isUtf8(words.bytes(index));
   return isPlain && !needsEscaping(text) ? text : BYTES_PREFIX + words.bytes(index).toString('latin1');
 }
 
 /** Whether a UTF-8 key needs escaping. The first character rules out most keys cheaply. */
 function needsEscaping(text: string): boolean {
-  return text.charCodeAt(0) <= MARK_CODE && (text.startsWith(BYTES_PREFIX) || isReserved(text));
+  return text.charCodeAt(0) <= PREFIX_FIRST_CHAR_CODE && (text.startsWith(BYTES_PREFIX) || isReservedKey(text));
 }
 
 /** Converts a Fulcrum key to a Redis key. */

@@ -11,14 +11,14 @@ export interface SetOptions {
   readonly expiry: NewExpiry;
 }
 
-export const PLAIN: SetOptions = { condition: undefined, get: false, expiry: 'never' };
+export const DEFAULT_SET_OPTIONS: SetOptions = { condition: undefined, get: false, expiry: 'never' };
 
-export const SYNTAX = new ErrorReply('ERR syntax error');
+export const SYNTAX_ERROR = new ErrorReply('ERR syntax error');
 
 /** Parses the options, resolving TTLs against the Unix time `nowMs`. Throws the Redis error if they are invalid. */
 export function parseSetOptions(words: CommandArgs, nowMs: number): SetOptions {
-  if (words.count === 3) return PLAIN;
-  let { condition, get } = PLAIN;
+  if (words.count === 3) return DEFAULT_SET_OPTIONS;
+  let { condition, get } = DEFAULT_SET_OPTIONS;
   // As in Redis, an option may be repeated, and the time is checked after the syntax.
   let expiryAt: number | undefined;
   for (let at = 3; at < words.count; at += 1) {
@@ -26,7 +26,7 @@ export function parseSetOptions(words: CommandArgs, nowMs: number): SetOptions {
     const hasArgument = at + 1 < words.count;
     if (name === 'GET') get = true;
     else if (name === 'KEEPTTL' || (EXPIRY_UNITS.has(name) && hasArgument)) {
-      if (expiryAt !== undefined && words.name(expiryAt) !== name) throw SYNTAX;
+      if (expiryAt !== undefined && words.name(expiryAt) !== name) throw SYNTAX_ERROR;
       expiryAt = at;
       if (name !== 'KEEPTTL') at += 1;
     } else if (name === 'IFEQ' && hasArgument && condition === undefined) condition = words.bytes((at += 1));
@@ -37,7 +37,7 @@ export function parseSetOptions(words: CommandArgs, nowMs: number): SetOptions {
 
 function existenceCondition(name: string, before: SetOptions['condition']): 'absent' | 'present' {
   const condition = name === 'NX' ? 'absent' : 'present';
-  if ((name !== 'NX' && name !== 'XX') || (before ?? condition) !== condition) throw SYNTAX;
+  if ((name !== 'NX' && name !== 'XX') || (before ?? condition) !== condition) throw SYNTAX_ERROR;
   return condition;
 }
 

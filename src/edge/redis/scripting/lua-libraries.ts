@@ -3,7 +3,7 @@
  * and 64 in Redis, so 64-bit integers are computed here as a high and a low half. The original functions still check
  * the arguments, and are kept in variables of the same name because Lua puts that name in error messages.
  */
-const INTEGERS = `
+const INTEGER_HELPERS_LUA = `
 local tonumber, select, floor, modf, rep = tonumber, select, math.floor, math.modf, string.rep
 
 local function truncate(number, limit)
@@ -27,7 +27,7 @@ local function areWithin(least, limit, ...)
 end
 `;
 
-const FORMAT = `
+const STRING_FORMAT_LUA = `
 local format = string.format
 local BASES = {d = 10, i = 10, u = 10, o = 8, x = 16, X = 16}
 
@@ -73,7 +73,7 @@ end
 `;
 
 /** With a base other than 10, Lua calls `strtoul`, which saturates on overflow and negates modulo 2^64. */
-const TONUMBER = `
+const TONUMBER_LUA = `
 function _G.tonumber(...)
   local narrow, text, base = tonumber(...), ...
   -- musl accepts '0x' without digits.
@@ -95,7 +95,7 @@ function _G.tonumber(...)
 end
 `;
 
-const STRUCT = `
+const STRUCT_LUA = `
 local spread, pack, unpack, size = unpack, struct.pack, struct.unpack, struct.size
 local LONGS = {l = 'i8 ', L = 'I8 ', T = 'I8 '}
 
@@ -176,7 +176,7 @@ end
 `;
 
 /** The runtime clamps numbers outside the 64-bit range, which Redis packs as floats. Such values are packed again. */
-const MSGPACK = `
+const MSGPACK_LUA = `
 local pack = cmsgpack.pack
 local HIGHEST, LOWEST, DEPTH_MAX = pack(2^63), pack(-2^63), 16
 
@@ -213,7 +213,7 @@ end
 `;
 
 /** Redis uses the POSIX `lrand48` generator, and the low 32 bits of each argument. The state has two 24-bit halves. */
-const RANDOM = `
+const MATH_RANDOM_LUA = `
 local random, randomseed = math.random, math.randomseed
 local high, low = 0, 0
 
@@ -251,7 +251,8 @@ return seed48
 
 /** The chunk returns a function that seeds `math.random` with 48 bits. */
 export const LUA_LIBRARIES =
-  INTEGERS + [FORMAT, TONUMBER, STRUCT, MSGPACK, RANDOM].map((part) => `do${part}end\n`).join('');
+  INTEGER_HELPERS_LUA +
+  [STRING_FORMAT_LUA, TONUMBER_LUA, STRUCT_LUA, MSGPACK_LUA, MATH_RANDOM_LUA].map((part) => `do${part}end\n`).join('');
 
 /** The tables that the chunk modifies. */
 export const LIBRARY_TABLES = ['_G', 'string', 'struct', 'cmsgpack', 'math'];

@@ -4,8 +4,11 @@ import type { LuaEngine } from 'lua-redis-wasm';
 /** The initial stack pointer, which is the first global of the WebAssembly module. The heap starts here. */
 const STACK_TOP = 96_800;
 const STACK_BYTES = 65_536;
-/** The guard is larger than any stack frame, so that no call can skip it. */
-const UNTOUCHED = Buffer.alloc(8_192, 0xa5);
+/**
+ * The byte pattern written at the end of the C stack to detect an overflow. It is larger than any stack frame, so that
+ * no call can skip over it.
+ */
+const STACK_CANARY = Buffer.alloc(8_192, 0xa5);
 /** Offset of the `readonly` field that Redis adds to Lua's `Table` struct. */
 const READONLY_OFFSET = 8;
 const SNAPSHOT_BYTES_MAX = 512 * 1024;
@@ -17,10 +20,10 @@ const SNAPSHOT_BYTES_MAX = 512 * 1024;
 export function guardStack(engine: LuaEngine): () => boolean {
   const guard = memoryOf(engine)
     .subarray(STACK_TOP - STACK_BYTES)
-    .subarray(0, UNTOUCHED.length);
+    .subarray(0, STACK_CANARY.length);
   expectLayout(guard.every((byte) => byte === 0));
-  guard.set(UNTOUCHED);
-  return () => !UNTOUCHED.equals(guard);
+  guard.set(STACK_CANARY);
+  return () => !STACK_CANARY.equals(guard);
 }
 
 /** Calls `change` while the read-only tables with these Lua expressions are writable. The runtime has no API for it. */

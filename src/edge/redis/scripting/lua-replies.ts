@@ -1,6 +1,6 @@
 /** Converts between the values of the Lua runtime and Redis replies, with the error messages of Redis 7. */
 import type { ReplyValue } from 'lua-redis-wasm';
-import { ErrorReply, Status, type Protocol, type RespReply } from '../resp/reply.js';
+import { ErrorReply, StatusReply, type Protocol, type RespReply } from '../resp/reply.js';
 import type { PlainReply } from './messages.js';
 
 /** The runtime raises its own errors as `__RLUA_E__:KIND` or `__RLUA_E__:KIND:NAME`. */
@@ -10,7 +10,7 @@ const RUNTIME_ERROR = /__RLUA_E__:([a-z-]+)(?::(.*))?/s;
 export function luaValueOf(reply: RespReply): ReplyValue {
   if (reply === null || typeof reply === 'number' || typeof reply === 'bigint') return reply;
   if (typeof reply === 'string' || reply instanceof Uint8Array) return Buffer.from(reply);
-  if (reply instanceof Status) return { ok: Buffer.from(reply.text) };
+  if (reply instanceof StatusReply) return { ok: Buffer.from(reply.text) };
   if (reply instanceof ErrorReply) return { err: Buffer.from(reply.message) };
   return (reply as readonly RespReply[]).map(luaValueOf);
 }

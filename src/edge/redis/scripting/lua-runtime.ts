@@ -7,7 +7,7 @@ import { installDriver } from './lua-driver.js';
 import { guardStack, snapshot } from './lua-memory.js';
 import { luaValueOf, plainReplyOf, raisedError } from './lua-replies.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
-import { ScriptKey, type EditLookup } from './script-key.js';
+import { ScriptKeyState, type EditLookup } from './script-key.js';
 
 /** scripts/copy-lua.mjs copies the runtime here, so that it is not a dependency of the package. */
 const RUNTIME = new URL('lua/index.node.mjs', import.meta.url);
@@ -29,7 +29,7 @@ export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => S
   const { load } = (await import(RUNTIME.href)) as typeof Lua;
   const limits = { maxFuel: INSTRUCTIONS_MAX, maxReplyBytes: REPLY_BYTES_MAX };
   const module = await load({ profile: 'redis-7.2', limits, redisProps: REDIS_PROPERTIES });
-  let key: ScriptKey;
+  let key: ScriptKeyState;
   const call = (words: Buffer[]): Lua.ReplyValue => luaValueOf(key.call(words));
   const engine = module.create({ redisCall: call, redisPcall: call, log: () => undefined });
   const hasOverflowed = guardStack(engine);
@@ -37,7 +37,7 @@ export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => S
   const restore = snapshot(engine);
   return (job) => {
     restore();
-    key = new ScriptKey(job, editOf);
+    key = new ScriptKeyState(job, editOf);
     try {
       const args = [...job.args, job.source, job.mode, String(randomInt(SEED_MAX))];
       const result = engine.evalWithArgs(driver, [...job.keys], args);
@@ -53,7 +53,7 @@ function fatal(cause: string): ScriptOutcome {
   return { reply: { error: `ERR The script ${cause}. Nothing was written.` }, isFatal: true };
 }
 
-function outcomeOf(result: Lua.ReplyValue, { sha }: ScriptJob, key: ScriptKey): ScriptOutcome {
+function outcomeOf(result: Lua.ReplyValue, { sha }: ScriptJob, key: ScriptKeyState): ScriptOutcome {
   if (key.refusal !== undefined) return { reply: { error: key.refusal } };
   if (!Array.isArray(result)) {
     const { error } = plainReplyOf(result, 2) as { readonly error: string };

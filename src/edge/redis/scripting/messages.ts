@@ -1,5 +1,5 @@
 /** Messages between the endpoint and its script worker. Structured cloning drops classes, so they are plain data. */
-import { ErrorReply, MapReply, Status, type RespReply } from '../resp/reply.js';
+import { ErrorReply, MapReply, StatusReply, type RespReply } from '../resp/reply.js';
 import type { ExpiringValue } from '../store/read-modify-write.js';
 
 export interface ScriptJob {
@@ -39,7 +39,7 @@ export interface ScriptOutcome {
 
 export function replyOf(plain: PlainReply): RespReply {
   if (plain === null || typeof plain !== 'object' || plain instanceof Uint8Array) return plain;
-  if ('status' in plain) return new Status(plain.status.replaceAll(/[\r\n]/g, ' '));
+  if ('status' in plain) return new StatusReply(plain.status.replaceAll(/[\r\n]/g, ' '));
   if ('error' in plain) return new ErrorReply(plain.error);
   if ('list' in plain) return plain.list.map(replyOf);
   return new MapReply(plain.map.map(([name, value]) => [name, replyOf(value)]));

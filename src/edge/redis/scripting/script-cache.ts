@@ -29,12 +29,12 @@ interface UserScripts {
 
 export class ScriptCache {
   /** By user name, which is undefined for anonymous connections. */
-  readonly #users = new Map<string | undefined, UserScripts>();
+  readonly #scriptsByUser = new Map<string | undefined, UserScripts>();
   #count = 0;
   #bytes = 0;
 
   get(user: string | undefined, sha: string): Script | undefined {
-    for (const { scripts } of this.#users.values()) {
+    for (const { scripts } of this.#scriptsByUser.values()) {
       const script = scripts.get(sha);
       if (script === undefined) continue;
       this.add(user, script);
@@ -45,8 +45,8 @@ export class ScriptCache {
 
   add(user: string | undefined, script: Script): void {
     this.delete(user, script.sha);
-    const own = this.#users.get(user) ?? { scripts: new Map<string, Script>(), bytes: 0 };
-    this.#users.set(user, own);
+    const own = this.#scriptsByUser.get(user) ?? { scripts: new Map<string, Script>(), bytes: 0 };
+    this.#scriptsByUser.set(user, own);
     own.scripts.set(script.sha, script);
     own.bytes += script.source.length;
     this.#bytes += script.source.length;
@@ -56,23 +56,25 @@ export class ScriptCache {
   }
 
   delete(user: string | undefined, sha: string): void {
-    const own = this.#users.get(user);
+    const own = this.#scriptsByUser.get(user);
     const script = own?.scripts.get(sha);
     if (own === undefined || script === undefined) return;
     own.scripts.delete(sha);
     own.bytes -= script.source.length;
     this.#bytes -= script.source.length;
     this.#count -= 1;
-    if (own.scripts.size === 0) this.#users.delete(user);
+    if (own.scripts.size === 0) this.#scriptsByUser.delete(user);
   }
 
   clear(user: string | undefined): void {
-    for (const sha of this.#users.get(user)?.scripts.keys() ?? []) this.delete(user, sha);
+    for (const sha of this.#scriptsByUser.get(user)?.scripts.keys() ?? []) this.delete(user, sha);
   }
 
   /** Evicts the least recently used script of the user with the highest usage. */
   #evict(usage: (own: UserScripts) => number): void {
-    const [user, { scripts }] = [...this.#users].reduce((max, next) => (usage(next[1]) > usage(max[1]) ? next : max));
+    const [user, { scripts }] = [...this.#scriptsByUser].reduce((max, next) =>
+      usage(next[1]) > usage(max[1]) ? next : max,
+    );
     this.delete(user, scripts.keys().next().value!);
   }
 }

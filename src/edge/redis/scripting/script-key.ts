@@ -1,6 +1,6 @@
 /** The state of a script's key while the script runs. Implements `redis.call`. */
 import { CommandArgs } from '../resp/command-args.js';
-import { ErrorReply, Status, type RespReply } from '../resp/reply.js';
+import { ErrorReply, StatusReply, type RespReply } from '../resp/reply.js';
 import { unlessExpired, type Edit, type ExpiringValue } from '../store/read-modify-write.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
 
@@ -8,20 +8,20 @@ export type EditLookup = (
   words: CommandArgs,
 ) => { readonly key: Uint8Array; readonly isWrite: boolean; readonly edit: Edit } | undefined;
 
-export class ScriptKey {
+export class ScriptKeyState {
   /** Set once the script has used an unsupported command or another key. `pcall` cannot undo that. */
   refusal: string | undefined;
-  #held: ExpiringValue | null;
+  #currentValue: ExpiringValue | null;
 
   constructor(
     private readonly job: ScriptJob,
     private readonly editOf: EditLookup,
   ) {
-    this.#held = job.held;
+    this.#currentValue = job.held;
   }
 
   get next(): ScriptOutcome['next'] {
-    const [before, after] = [this.job.held, this.#held];
+    const [before, after] = [this.job.held, this.#currentValue];
     if (after === before) return undefined;
     return after !== null && after.value === before?.value ? { expiresAtMs: after.expiresAtMs } : after;
   }
@@ -39,21 +39,21 @@ export class ScriptKey {
   #run(words: CommandArgs): RespReply {
     const { keys, mode, nowMs } = this.job;
     const command = this.editOf(words);
-    if (command === undefined) return this.#withoutKey(words);
+    if (command === undefined) return this.#runKeylessCommand(words);
     if (keys[0] === undefined || Buffer.compare(keys[0], command.key) !== 0)
       return this.#refuse('accessed a key other than KEYS[1]', 'Use one key per script, and pass it in KEYS');
     if (command.isWrite && mode === 'read')
       return new ErrorReply('ERR Write commands are not allowed from read-only scripts.');
-    const { reply, next } = command.edit(this.#held, nowMs);
-    this.#held = unlessExpired(next, nowMs);
+    const { reply, next } = command.edit(this.#currentValue, nowMs);
+    this.#currentValue = unlessExpired(next, nowMs);
     return reply;
   }
 
-  #withoutKey(words: CommandArgs): RespReply {
+  #runKeylessCommand(words: CommandArgs): RespReply {
     const { nowMs } = this.job;
     const name = words.name(0);
     if (name === 'TIME' && words.count === 1) return [`${Math.floor(nowMs / 1_000)}`, `${(nowMs % 1_000) * 1_000}`];
-    if (name === 'PING' && words.count === 1) return new Status('PONG');
+    if (name === 'PING' && words.count === 1) return new StatusReply('PONG');
     if ((name === 'PING' || name === 'ECHO') && words.count === 2) return words.bytes(1);
     return this.#refuse(
       `called ${name.slice(0, 64)}, which is unsupported in scripts or names several keys`,

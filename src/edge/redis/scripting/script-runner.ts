@@ -13,12 +13,12 @@ const TIME_LIMIT_MS = 1_000;
 /** Limit of the worker's JavaScript heap. Lua has a separate, fixed memory of 64 MiB. */
 const HEAP_MB = 128;
 
-const TOO_SLOW = new ErrorReply(
+const TIMEOUT_ERROR = new ErrorReply(
   `ERR The script was stopped after ${TIME_LIMIT_MS} ms. Nothing was written. Do less work in one script.`,
 );
 const CLOSED = new ErrorReply('TRYAGAIN The endpoint is shutting down. The script was not run.');
 
-interface Waiting {
+interface QueuedJob {
   readonly job: ScriptJob;
   readonly resolve: (outcome: ScriptOutcome) => void;
   readonly reject: (error: ErrorReply) => void;
@@ -26,7 +26,7 @@ interface Waiting {
 
 export class ScriptRunner {
   /** The non-empty queue of each user, in serving order. */
-  readonly #queues = new Map<string | undefined, Waiting[]>();
+  readonly #queues = new Map<string | undefined, QueuedJob[]>();
   #worker: Worker | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -40,7 +40,7 @@ export class ScriptRunner {
       const queue = this.#queues.get(job.user) ?? [];
       queue.push({ job, resolve, reject });
       this.#queues.set(job.user, queue);
-      if (wasIdle) this.#next();
+      if (wasIdle) this.#runNextJob();
     });
   }
 
@@ -53,23 +53,24 @@ export class ScriptRunner {
   }
 
   /** The job that is running, or waits for the worker to start. */
-  get #first(): Waiting | undefined {
+  get #currentJob(): QueuedJob | undefined {
     return this.#queues.values().next().value?.[0];
   }
 
-  #next(): void {
-    const first = this.#first;
+  #runNextJob(): void {
+    const first = this.#currentJob;
     if (first === undefined) return;
     try {
       if (this.#worker === undefined) return this.#start();
       this.#worker.postMessage(first.job);
     } catch (error) {
-      return this.#fail(failure(error));
+      return this.#fail(workerFailureError(error));
     }
-    // The check is deferred because a result may be waiting if this thread was busy.
+    // Handle pending messages before reporting a timeout: if this thread was busy, the worker's result may already be
+    // queued.
     this.#timer = this.clock.setTimer(TIME_LIMIT_MS, () =>
       this.clock.defer(() => {
-        if (this.#first === first) this.#fail(TOO_SLOW);
+        if (this.#currentJob === first) this.#fail(TIMEOUT_ERROR);
       }),
     );
   }
@@ -82,12 +83,12 @@ export class ScriptRunner {
     this.#worker = worker;
     worker.on('message', (message: ScriptOutcome | 'ready') => {
       if (this.#worker !== worker) return;
-      if (message === 'ready') return this.#next();
+      if (message === 'ready') return this.#runNextJob();
       if (message.isFatal === true) this.#discardWorker();
       this.#finish(({ resolve }) => resolve(message));
     });
     const lost = (error: unknown): void => {
-      if (this.#worker === worker) this.#fail(failure(error));
+      if (this.#worker === worker) this.#fail(workerFailureError(error));
     };
     worker.on('error', lost);
     worker.on('exit', (code) => lost(`exit code ${code}`));
@@ -98,7 +99,7 @@ export class ScriptRunner {
     this.#finish(({ reject }) => reject(error));
   }
 
-  #finish(settle: (waiting: Waiting) => void): void {
+  #finish(settle: (waiting: QueuedJob) => void): void {
     this.#timer?.cancel();
     const [served] = this.#queues;
     if (served === undefined) return;
@@ -106,7 +107,7 @@ export class ScriptRunner {
     settle(queue.shift()!);
     this.#queues.delete(user);
     if (queue.length > 0) this.#queues.set(user, queue);
-    this.#next();
+    this.#runNextJob();
   }
 
   #discardWorker(): void {
@@ -115,6 +116,6 @@ export class ScriptRunner {
   }
 }
 
-function failure(error: unknown): ErrorReply {
+function workerFailureError(error: unknown): ErrorReply {
   return new ErrorReply(`ERR The script worker failed (${messageOf(error)}). Nothing was written.`);
 }

@@ -18,7 +18,7 @@ import {
   type AsyncEdit,
   type KnownValue,
   type RequiredVersion,
-  type WaitingEdit,
+  type PendingEdit,
 } from './read-modify-write.js';
 
 /** The part of the SDK client that the Redis endpoint uses. */
@@ -49,7 +49,7 @@ interface QueueDeps {
 /** A consistency level, or undefined for the client's default. */
 type RequestedLevel = Level | undefined;
 
-interface Put {
+interface PendingPut {
   readonly value: Uint8Array;
   readonly ttlMs: number | undefined;
 }
@@ -58,7 +58,7 @@ interface Put {
 export type KeyRead = Pick<GetResult, 'found' | 'value' | 'receipt'>;
 
 /** Result of a SET. */
-type Written = Pick<MutateResult, 'receipt'>;
+type WriteResult = Pick<MutateResult, 'receipt'>;
 
 class KeyBatch {
   /** The batch's result. Its type depends on `kind`. */
@@ -66,9 +66,9 @@ class KeyBatch {
   /** Whether more commands of the same kind and level may join the batch. */
   isOpen = true;
   /** The value that a `put` batch writes. */
-  put: Put | undefined;
+  put: PendingPut | undefined;
   /** The read-modify-write commands in this batch. Used only if `kind` is `change`. */
-  waiting: WaitingEdit[] = NO_EDITS;
+  waiting: PendingEdit[] = NO_EDITS;
 
   constructor(
     readonly kind: 'read' | 'put' | 'delete' | 'change',
@@ -80,22 +80,22 @@ class KeyBatch {
   }
 }
 
-const NO_EDITS: WaitingEdit[] = [];
+const NO_EDITS: PendingEdit[] = [];
 
 export class KeyQueues {
   /** The last batch in each key's queue. */
-  readonly #last = new Map<string, KeyBatch>();
+  readonly #lastBatchByKey = new Map<string, KeyBatch>();
   /** Recently written keys for which the cluster node in this process may still hold an older value. */
   readonly #remoteWrites: RecentKeys;
   /** Read batches started in this event loop iteration. They are sent when it ends. */
-  #unsent: KeyBatch[] = [];
+  #unsentReadBatches: KeyBatch[] = [];
 
   constructor(private readonly deps: QueueDeps) {
     this.#remoteWrites = new RecentKeys(deps.clock);
   }
 
   read(key: string, level: RequestedLevel): Promise<GetResult> {
-    const before = this.#last.get(key);
+    const before = this.#lastBatchByKey.get(key);
     if (before?.isFor('read', level) === true) return before.done as Promise<GetResult>;
     const turn = new KeyBatch('read', level);
     return this.#enqueue(key, turn, before, () => {
@@ -109,16 +109,16 @@ export class KeyQueues {
    * an asynchronous read is required.
    */
   held(key: string, level: RequestedLevel): KeyRead | undefined {
-    if (this.#last.has(key) || this.#remoteWrites.has(key)) return undefined;
+    if (this.#lastBatchByKey.has(key) || this.#remoteWrites.has(key)) return undefined;
     const { store } = this.deps;
     return (level === undefined ? store.nearCache?.fresh(key) : undefined) ?? store.readLocal(key, level);
   }
 
-  put(key: string, put: Put, level: RequestedLevel): Promise<Written> {
-    const before = this.#last.get(key);
+  put(key: string, put: PendingPut, level: RequestedLevel): Promise<WriteResult> {
+    const before = this.#lastBatchByKey.get(key);
     if (before?.isFor('put', level) === true) {
       before.put = put;
-      return before.done as Promise<Written>;
+      return before.done as Promise<WriteResult>;
     }
     const turn = new KeyBatch('put', level);
     turn.put = put;
@@ -135,7 +135,7 @@ export class KeyQueues {
   delete(key: string, level: RequestedLevel): Promise<MutateResult> {
     const turn = new KeyBatch('delete', level);
     turn.isOpen = false;
-    return this.#enqueue(key, turn, this.#last.get(key), () =>
+    return this.#enqueue(key, turn, this.#lastBatchByKey.get(key), () =>
       retryTransient(this.deps.clock, () => this.#delete(key, level)),
     );
   }
@@ -147,7 +147,7 @@ export class KeyQueues {
   change(key: string, change: AsyncEdit, asked: RequestedLevel, guess?: KnownValue): Promise<EditResult> {
     const level = asked === 'ALL' ? 'ALL' : 'QUORUM';
     return new Promise((resolve, reject) => {
-      const before = this.#last.get(key);
+      const before = this.#lastBatchByKey.get(key);
       const one = { change, resolve, reject };
       if (before?.isFor('change', level) === true) {
         before.waiting.push(one);
@@ -170,7 +170,7 @@ export class KeyQueues {
     turn.isOpen = false;
     return new Promise((resolve, reject) => {
       const waiting = [{ change, resolve, reject }];
-      void this.#enqueue(key, turn, this.#last.get(key), () =>
+      void this.#enqueue(key, turn, this.#lastBatchByKey.get(key), () =>
         applyChanges(this.deps, { key, level, waiting, known: undefined, required }),
       );
     });
@@ -178,12 +178,12 @@ export class KeyQueues {
 
   /** Appends a batch to the key's queue, starting it immediately if the queue is empty. */
   #enqueue<T>(key: string, turn: KeyBatch, before: KeyBatch | undefined, begin: () => Promise<T>): Promise<T> {
-    this.#last.set(key, turn);
+    this.#lastBatchByKey.set(key, turn);
     const done = before === undefined ? begin() : before.done.then(begin, begin);
     turn.done = done;
     const leave = (result: unknown): void => {
-      if (this.#last.get(key) === turn) this.#last.delete(key);
-      if (turn.kind !== 'read') this.#trackRemoteWrite(key, result as Partial<Written> | undefined);
+      if (this.#lastBatchByKey.get(key) === turn) this.#lastBatchByKey.delete(key);
+      if (turn.kind !== 'read') this.#trackRemoteWrite(key, result as Partial<WriteResult> | undefined);
     };
     done.then(leave, leave);
     return done;
@@ -193,7 +193,7 @@ export class KeyQueues {
    * Remembers a key whose write was not confirmed by the cluster node in this process, so that the next reads use a
    * quorum instead of the possibly stale local copy.
    */
-  #trackRemoteWrite(key: string, written: Partial<Written> | undefined): void {
+  #trackRemoteWrite(key: string, written: Partial<WriteResult> | undefined): void {
     const { localNodeId } = this.deps.store;
     if (localNodeId === undefined) return;
     const { coordinator, replicas } = written?.receipt ?? {};
@@ -213,13 +213,13 @@ export class KeyQueues {
     return store.get(key, { level });
   }
 
-  #put(key: string, { value, ttlMs }: Put, level: RequestedLevel): Promise<Written> {
+  #put(key: string, { value, ttlMs }: PendingPut, level: RequestedLevel): Promise<WriteResult> {
     const { store, clock } = this.deps;
     return retryTransient(clock, () => store.put(key, value, ttlMs === undefined ? { level } : { level, ttlMs }));
   }
 
   /** Retries a put only if it was definitely not applied. A duplicate could overwrite a later write. */
-  async #putAgain(key: string, put: Put, level: RequestedLevel, error: unknown): Promise<Written> {
+  async #putAgain(key: string, put: PendingPut, level: RequestedLevel, error: unknown): Promise<WriteResult> {
     const found = await resolveUnknownOutcome(this.deps, key, error);
     return found?.receipt === undefined ? this.#put(key, put, level) : { receipt: found.receipt };
   }
@@ -238,10 +238,10 @@ export class KeyQueues {
    * read that joined later could receive a stale result.
    */
   #closeWhenSent(turn: KeyBatch): void {
-    if (this.#unsent.push(turn) > 1) return;
+    if (this.#unsentReadBatches.push(turn) > 1) return;
     this.deps.clock.defer(() => {
-      for (const one of this.#unsent) one.isOpen = false;
-      this.#unsent = [];
+      for (const one of this.#unsentReadBatches) one.isOpen = false;
+      this.#unsentReadBatches = [];
     });
   }
 }

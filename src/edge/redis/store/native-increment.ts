@@ -60,7 +60,10 @@ export function incrementFor(edits: readonly object[], value: unknown): BoundedI
   return { by: Number(sum), min: Number(lowest + sum), max: Number(highest + sum) };
 }
 
-/** Excludes strings and bigints, whose type an increment keeps. INCR turns a string into bytes, and refuses a bigint. */
+/**
+ * Returns the integer in a value that is stored as bytes or as a number. Returns undefined for strings and bigints: the
+ * cluster's increment would keep their type, whereas INCR turns a string into bytes and refuses a bigint.
+ */
 function integerOf(value: unknown): number | undefined {
   if (value instanceof Uint8Array) return decodeInteger({ value, encoding: 'bytes' })?.integer;
   return typeof value === 'number' && Number.isInteger(value) ? value : undefined;

@@ -12,7 +12,7 @@ import type { Clock } from '../../../ports/clock.js';
 import type { Random } from '../../../ports/random.js';
 import type { RespReply } from '../resp/reply.js';
 import { incrementFor, sendIncrement } from './native-increment.js';
-import { resolveUnknownOutcome, backOff, type FoundWrite } from './unknown-outcomes.js';
+import { resolveUnknownOutcome, backOff, type AppliedWrite } from './unknown-outcomes.js';
 import { retryTransient } from './transient-retry.js';
 
 /** A decoded value and its expiry time in Unix milliseconds. */
@@ -38,13 +38,13 @@ export interface EditResult {
   readonly receipt: Receipt;
 }
 
-export interface WaitingEdit {
+export interface PendingEdit {
   readonly change: AsyncEdit;
   readonly resolve: (answered: EditResult) => void;
   readonly reject: (error: unknown) => void;
 }
 
-type Answer = { readonly reply: RespReply } | Error;
+type ReplyOrError = { readonly reply: RespReply } | Error;
 
 /** A key's last known value and version. */
 export interface KnownValue {
@@ -58,10 +58,10 @@ interface EditDeps {
   readonly random: Random;
 }
 
-interface ChangePlan {
+interface EditBatch {
   readonly key: string;
   readonly level: Exclude<Level, 'ONE'>;
-  readonly waiting: readonly WaitingEdit[];
+  readonly waiting: readonly PendingEdit[];
   /** The expected current value. If it is correct, no read is needed. */
   readonly known: KnownValue | undefined;
   /** If set, the edits fail with `VersionChanged` unless the key has this version. `known` must then be undefined. */
@@ -80,7 +80,7 @@ export class VersionChanged extends Error {}
 const RETRY_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD'];
 
 /** Applies the edits and settles their promises. Resolves to the resulting value, or undefined if it is unknown. */
-export async function applyChanges(deps: EditDeps, plan: ChangePlan): Promise<KnownValue | undefined> {
+export async function applyChanges(deps: EditDeps, plan: EditBatch): Promise<KnownValue | undefined> {
   try {
     return await new ReadModifyWrite(deps, plan).run();
   } catch (error) {
@@ -94,13 +94,13 @@ class ReadModifyWrite {
 
   constructor(
     private readonly deps: EditDeps,
-    private readonly plan: ChangePlan,
+    private readonly plan: EditBatch,
   ) {
     this.#deadlineMs = deps.clock.monotonicMs() + TOTAL_TIMEOUT_MS;
   }
 
   async run(): Promise<KnownValue | undefined> {
-    const known = this.plan.known && (await this.#try(this.plan.known));
+    const known = this.plan.known && (await this.#tryApplyEdits(this.plan.known));
     if (known !== undefined) return known;
     for (let attempt = 0; ; attempt += 1) {
       const { found, value, expiresAtMs, version, receipt } = await this.#read();
@@ -108,7 +108,7 @@ class ReadModifyWrite {
       const held = found ? { value, expiresAtMs } : null;
       if (attempt > 0 && (await this.#increment(held))) return undefined;
       const current = { held, version: found && version !== undefined ? version : 'absent' };
-      const done = await this.#try(current, receipt);
+      const done = await this.#tryApplyEdits(current, receipt);
       if (done !== undefined) return done;
       await backOff(this.deps, attempt);
     }
@@ -119,9 +119,9 @@ class ReadModifyWrite {
    * caller must read the key and retry: either the write was not applied, or no write was needed and the assumed value
    * is still unverified.
    */
-  async #try(current: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
+  async #tryApplyEdits(current: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
     const nowMs = this.#nowMs();
-    const { answers, held } = await applied(this.plan.waiting, current.held, nowMs);
+    const { answers, held } = await applyEdits(this.plan.waiting, current.held, nowMs);
     const isUnchanged = held === current.held;
     if (isUnchanged && read === undefined) return undefined;
     const written = isUnchanged ? { version: current.version, receipt: read } : await this.#write(current, held);
@@ -137,14 +137,14 @@ class ReadModifyWrite {
     const edits = waiting.map(({ change }) => change);
     const increment = incrementFor(edits, held?.value);
     if (increment === undefined) return false;
-    const result = await sendIncrement(this.deps, key, increment, () => ({ level, timeoutMs: this.#leftMs() }));
+    const result = await sendIncrement(this.deps, key, increment, () => ({ level, timeoutMs: this.#remainingMs() }));
     if (result === undefined) return false;
     const before = { value: result.value - increment.by, expiresAtMs: undefined };
-    this.#settle((await applied(waiting, before, this.#nowMs())).answers, result.receipt);
+    this.#settle((await applyEdits(waiting, before, this.#nowMs())).answers, result.receipt);
     return true;
   }
 
-  #settle(answers: readonly Answer[], receipt: Receipt): void {
+  #settle(answers: readonly ReplyOrError[], receipt: Receipt): void {
     this.plan.waiting.forEach(({ resolve, reject }, index) => {
       const answer = answers[index]!;
       if (answer instanceof Error) reject(answer);
@@ -155,19 +155,19 @@ class ReadModifyWrite {
   #read(): ReturnType<Client['get']> {
     const { store, clock } = this.deps;
     const { key, level } = this.plan;
-    return retryTransient(clock, () => store.get(key, { level, timeoutMs: this.#leftMs() }));
+    return retryTransient(clock, () => store.get(key, { level, timeoutMs: this.#remainingMs() }));
   }
 
   /** Writes with compare-and-set. Returns undefined if the write was not applied. */
   async #write(
     { held: before, version: expect }: KnownValue,
     next: ExpiringValue | null,
-  ): Promise<FoundWrite | undefined> {
+  ): Promise<AppliedWrite | undefined> {
     const { store, clock } = this.deps;
     const { key, level } = this.plan;
     try {
       return await retryTransient(clock, () => {
-        const terms = { expect, level, timeoutMs: this.#leftMs() };
+        const terms = { expect, level, timeoutMs: this.#remainingMs() };
         if (next === null) return store.delete(key, terms);
         if (before !== null && next.expiresAtMs === before.expiresAtMs)
           return store.compareAndSet(key, next.value, { ...terms, keepExpiry: true });
@@ -180,7 +180,7 @@ class ReadModifyWrite {
     }
   }
 
-  #leftMs(): number {
+  #remainingMs(): number {
     const leftMs = this.#deadlineMs - this.deps.clock.monotonicMs();
     if (leftMs > 0) return leftMs;
     const message = `the update of ${JSON.stringify(this.plan.key)} timed out. Nothing was written; try it again`;
@@ -193,13 +193,13 @@ class ReadModifyWrite {
 }
 
 /** Applies the edits in order. An edit that throws leaves the value unchanged. */
-async function applied(
-  waiting: readonly WaitingEdit[],
+async function applyEdits(
+  waiting: readonly PendingEdit[],
   first: ExpiringValue | null,
   nowMs: number,
-): Promise<{ readonly answers: readonly Answer[]; readonly held: ExpiringValue | null }> {
+): Promise<{ readonly answers: readonly ReplyOrError[]; readonly held: ExpiringValue | null }> {
   let held = first;
-  const answers: Answer[] = [];
+  const answers: ReplyOrError[] = [];
   for (const { change } of waiting) {
     try {
       const result = change(held, nowMs);

@@ -5,7 +5,7 @@ import type { Clock } from '../../../ports/clock.js';
 export class RecentKeys {
   readonly #clock: Clock;
   /** Monotonic expiry time per key, earliest first. */
-  readonly #untilMs = new Map<string, number>();
+  readonly #expiryTimesMs = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -13,20 +13,20 @@ export class RecentKeys {
 
   add(key: string): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#untilMs.delete(key);
-    this.#untilMs.set(key, nowMs + SUSPECT_AFTER_MS);
-    for (const [oldest, untilMs] of this.#untilMs) {
+    this.#expiryTimesMs.delete(key);
+    this.#expiryTimesMs.set(key, nowMs + SUSPECT_AFTER_MS);
+    for (const [oldest, untilMs] of this.#expiryTimesMs) {
       if (untilMs > nowMs) return;
-      this.#untilMs.delete(oldest);
+      this.#expiryTimesMs.delete(oldest);
     }
   }
 
   delete(key: string): void {
-    this.#untilMs.delete(key);
+    this.#expiryTimesMs.delete(key);
   }
 
   has(key: string): boolean {
-    const untilMs = this.#untilMs.get(key);
+    const untilMs = this.#expiryTimesMs.get(key);
     return untilMs !== undefined && untilMs > this.#clock.monotonicMs();
   }
 }

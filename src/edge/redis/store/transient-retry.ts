@@ -10,13 +10,13 @@ const RETRY_DELAY_MS = 50;
 
 /** Runs `call`, retrying transient errors for up to `TOTAL_TIMEOUT_MS`. */
 export function retryTransient<T>(clock: Clock, call: () => Promise<T>): Promise<T> {
-  return call().catch((error: unknown) => again(clock, call, error));
+  return call().catch((error: unknown) => retryUntilDeadline(clock, call, error));
 }
 
-async function again<T>(clock: Clock, call: () => Promise<T>, first: unknown): Promise<T> {
+async function retryUntilDeadline<T>(clock: Clock, call: () => Promise<T>, first: unknown): Promise<T> {
   const untilMs = clock.monotonicMs() + TOTAL_TIMEOUT_MS;
   for (let error = first; ;) {
-    const waitMs = waitAfter(error);
+    const waitMs = retryDelayMs(error);
     if (waitMs === undefined || clock.monotonicMs() + waitMs > untilMs) throw error;
     await new Promise<void>((resolve) => void clock.setTimer(waitMs, resolve));
     try {
@@ -27,7 +27,7 @@ async function again<T>(clock: Clock, call: () => Promise<T>, first: unknown): P
   }
 }
 
-function waitAfter(error: unknown): number | undefined {
+function retryDelayMs(error: unknown): number | undefined {
   if (!(error instanceof FulcrumError) || !error.definite || !TRANSIENT_CODES.includes(error.code)) return undefined;
   if (isDiskFullError(error)) return undefined;
   return Math.max(1, error.retryAfterMs ?? RETRY_DELAY_MS);

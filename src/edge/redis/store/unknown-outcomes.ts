@@ -16,13 +16,13 @@ interface ResolveDeps {
 /**
  * A write that is known to have been applied. If a follow-up read had to confirm this, `receipt` describes that read.
  */
-export interface FoundWrite {
+export interface AppliedWrite {
   readonly version: string | undefined;
   readonly receipt: Receipt | undefined;
 }
 
-const PAUSE_MIN_MS = 2;
-const PAUSE_MAX_MS = 500;
+const BACKOFF_MIN_MS = 2;
+const BACKOFF_MAX_MS = 500;
 /** Time limit for finding out whether a write was applied, well above the time needed to detect a failed node. */
 const RESOLVE_TIMEOUT_MS = 2 * TOTAL_TIMEOUT_MS;
 
@@ -34,7 +34,7 @@ export async function resolveUnknownOutcome(
   deps: ResolveDeps,
   key: string,
   error: unknown,
-): Promise<FoundWrite | undefined> {
+): Promise<AppliedWrite | undefined> {
   if (!(error instanceof FulcrumError) || error.code !== 'OUTCOME_UNKNOWN' || error.operation === undefined)
     throw error;
   const { clock, store } = deps;
@@ -52,6 +52,6 @@ export async function resolveUnknownOutcome(
 
 /** Waits using exponential backoff with full jitter. */
 export function backOff({ clock, random }: Pick<ResolveDeps, 'clock' | 'random'>, attempt: number): Promise<void> {
-  const boundMs = exponentialBackoffMs(attempt, PAUSE_MIN_MS, PAUSE_MAX_MS);
+  const boundMs = exponentialBackoffMs(attempt, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
   return new Promise((resolve) => void clock.setTimer(random.unit() * boundMs, resolve));
 }

@@ -7,9 +7,9 @@ import type { Policy } from '../../../../src/core/policy.js';
 import type { NodeState, NodeStats } from '../../../../src/core/live/node-stats.js';
 import type {
   AdminService,
-  ConflictsDone,
+  ConflictsCallback,
   PolicyStep,
-  RecordsDone,
+  RecordsCallback,
   RecordsRequest,
   RefusedChange,
 } from '../../../../src/ports/admin.js';
@@ -37,7 +37,7 @@ export class FakeAdmin implements AdminService {
     for (const step of this.policySteps) report(step);
   }
 
-  conflicts(after: string, limit: number, done: ConflictsDone): void {
+  conflicts(after: string, limit: number, done: ConflictsCallback): void {
     const from = after === '' ? 0 : Number(after);
     const next = from + limit < this.ledger.length ? String(from + limit) : undefined;
     done(null, this.ledger.slice(from, from + limit), next);
@@ -66,7 +66,7 @@ export class FakeAdmin implements AdminService {
     done({ keys: [from], ballots: [''], through: '', missing: [] });
   }
 
-  records({ keys }: RecordsRequest, done: RecordsDone): void {
+  records({ keys }: RecordsRequest, done: RecordsCallback): void {
     done(
       null,
       keys.map(() => null),

@@ -3,7 +3,7 @@ import { credentials, loadPackageDefinition, status, type ServiceError } from '@
 import { loadFileDescriptorSetFromBuffer, loadSync, type PackageDefinition } from '@grpc/proto-loader';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { LOOK_UP } from '../../../../src/core/register/operation.js';
+import { OUTCOME_LOOKUP } from '../../../../src/core/register/operation.js';
 import { formatOperationId } from '../../../../src/core/register/operation-id.js';
 import type { Reply } from '../../../../src/core/requests/request.js';
 import { formatVersion, parseVersion } from '../../../../src/core/register/version.js';
@@ -145,7 +145,11 @@ test('Resolve finds a write by ID or idempotency key, and returns UNKNOWN as a n
     const [sent, looked] = fake.asked;
     if (sent?.kind !== 'mutate' || looked?.kind !== 'mutate') return t.fail();
     t.deepEqual(looked.operation.id, sent.operation.id);
-    t.like(looked, { level: 'QUORUM', idempotencyKey: null, operation: { form: 'consensus', mutation: LOOK_UP } });
+    t.like(looked, {
+      level: 'QUORUM',
+      idempotencyKey: null,
+      operation: { form: 'consensus', mutation: OUTCOME_LOOKUP },
+    });
     await replyTo(kv, 'Resolve', { key: 'k', operationName: 'order 7' });
     t.like(fake.asked[2], { idempotencyKey: 'order 7' });
     const receipt = RECEIPT;

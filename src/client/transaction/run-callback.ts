@@ -1,0 +1,30 @@
+/** Runs a transaction's function once, and collects the checks and writes to commit. */
+import type { TransactionItem } from '../../core/register/transaction.js';
+import type { ReadWriteSet } from './read-write-set.js';
+import { Transaction } from './transaction.js';
+
+export interface CallbackResult {
+  /**
+   * The callback's return value or exception. It must not be passed to the caller until the version checks in `items`
+   * have succeeded.
+   */
+  readonly outcome: { readonly value: unknown } | { readonly error: unknown };
+  /** The version checks and writes to commit. Contains no writes if the outcome is an error. */
+  readonly items: readonly TransactionItem[];
+}
+
+/** Runs the transaction's callback once and captures its result or exception. Rejects only if a read failed. */
+export async function runTransactionCallback(
+  run: (tx: Transaction) => unknown,
+  buffer: ReadWriteSet,
+): Promise<CallbackResult> {
+  let outcome: CallbackResult['outcome'];
+  try {
+    outcome = { value: await run(new Transaction(buffer)) };
+    await buffer.finish();
+  } catch (error) {
+    outcome = { error };
+  }
+  buffer.end();
+  return { outcome, items: await buffer.items('value' in outcome) };
+}
