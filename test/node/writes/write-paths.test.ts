@@ -23,7 +23,7 @@ function write(
     replicas: REPLICAS,
     unreachable,
     request: { operation: { form, mutation: { kind } } },
-  } as PendingWrite;
+  } as unknown as PendingWrite;
 }
 
 const ON_ARRIVAL: readonly (readonly [

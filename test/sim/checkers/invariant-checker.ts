@@ -23,6 +23,7 @@ import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/regi
 import type { MembershipConfig } from '../../../src/core/members/membership-config.js';
 import { MEMBERSHIP_KEY } from '../../../src/core/placement/ring.js';
 import type { PolicyState } from '../../../src/core/policy.js';
+import type { ReceiptShape } from '../../../src/core/receipt.js';
 import {
   isRangeRequest,
   isTransaction,
@@ -206,9 +207,7 @@ export class InvariantChecker implements Observer {
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
     // The disk with a write's only copy can be lost while the write's reply is still being forwarded to the client.
-    const isGone =
-      reply.receipt?.durableCopies === 1 && reply.receipt.replicas.some((one) => this.#nodesWithLostDisk.has(one));
-    if (!isGone) this.lineage.answered(node, request.key, reply, held);
+    if (!this.#isOnlyCopyLost(reply.receipt)) this.lineage.answered(node, request.key, reply, held);
     if (request.kind === 'mutate' && reply.kind === 'error' && !reply.error.definite) {
       const replicas = this.#placement.of(request.key);
       for (const one of replicas.includes(node) ? [node] : replicas)
@@ -216,6 +215,10 @@ export class InvariantChecker implements Observer {
     }
     this.#writeOrder.answered(request, reply);
     checkReceipt(node, request.key, reply, this.#disks, this.#placement);
+  }
+
+  #isOnlyCopyLost(receipt: ReceiptShape | undefined): boolean {
+    return receipt?.durableCopies === 1 && receipt.replicas.some((one) => this.#nodesWithLostDisk.has(one));
   }
 
   /** Checks each item of a page like the reply to a get. */

@@ -107,7 +107,7 @@ function describePeerReply(reply: PeerReply): string {
 function describeState(state: State | null): string {
   if (state === null) return '';
   const value = state.value === null ? 'absent' : Buffer.from(state.value).toString('utf8');
-  const flags = `${state.lww ? ' weak' : ''}${state.blind ? ' blind' : ''}`;
+  const flags = `${state.lww ? ' lww' : ''}${state.blind ? ' blind' : ''}`;
   const owner = state.owner === null ? '' : ` owner ${state.owner.node}/${state.owner.incarnation.slice(0, 4)}`;
   return ` = ${value}${flags}${owner} window ${state.window.size}`;
 }

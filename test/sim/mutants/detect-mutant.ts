@@ -40,6 +40,7 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, fir
   if (isAsked('enabling')) failures.set('enabling', errorOf(checkEnabling));
   if (isAsked('backup reads')) failures.set('backup reads', errorOf(checkBackupReads));
   for (const [title, check] of Object.entries(RETAINED_CHECKS)) if (isAsked(title)) failures.set(title, errorOf(check));
+  for (const failure of failures.values()) checkPatchRuns(failure);
   const directed = [...failures.keys()].filter((name) => failures.get(name) !== undefined);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)
     directed.push('D10');
@@ -52,12 +53,19 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, fir
     seeds += 1;
     const { violation } = runPlan(drawPlan(seed));
     if (violation !== undefined) {
+      checkPatchRuns(violation.message);
       const assertions = assertionsIn([...failures.values(), violation.message]);
       return { directed, seed, seeds, seconds: seconds(), invariant: violation.invariant, assertions };
     }
   }
   const assertions = assertionsIn([...failures.values()]);
   return { directed, seed: undefined, seeds, seconds: seconds(), invariant: undefined, assertions };
+}
+
+/** A patch that uses an outdated name crashes every run, which says nothing about the checkers. */
+function checkPatchRuns(failure = ''): void {
+  const crash = /\S+ is not (defined|a function)/.exec(failure);
+  if (crash !== null) throw new Error(`the patch of the planted bug needs updating: ${crash[0]}`);
 }
 
 /** Reads the names from the failure reports, as an operator would from a log. */

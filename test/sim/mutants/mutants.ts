@@ -111,7 +111,7 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
     name: 'every operation of a batch applied to the initial state',
     file: 'core/register/mutation',
     find: 'known ?? applyOne(draft, op,',
-    by: 'known ?? applyOne(index === 0 ? draft : Object.assign(draft, fieldsOf(base)), op,',
+    by: 'known ?? applyOne(index === 0 ? draft : Object.assign(draft, draftOf(base, context.owner, draft.retained)), op,',
   },
 ];
 
