@@ -262,7 +262,7 @@ function requiredProxiesOf({ nodes }: Topology, clients: readonly NamedClient[])
   ]);
 }
 
-/** Returns the named clients that have proxies. Throws INVALID_ARGUMENT if a node has the name of one. */
+/** Returns the named clients that have proxies. Throws INVALID_ARGUMENT if a client and a node share a name. */
 function clientsOf({ nodes }: Topology, proxies: readonly ProxyId[]): NamedClient[] {
   const zones = new Map(
     proxies.flatMap(({ from, client }) => (client === undefined ? [] : [[from, client.zone] as const])),

@@ -100,8 +100,8 @@ test('no test is unconditionally skipped or marked as exclusive', (t) => {
 });
 
 test('the layer check reports an import of a higher layer', (t) => {
-  const sources = sourcesOf({ 'src/core/placement/ring.ts': `import { Replica } from '../node/replica.js';` });
-  t.deepEqual(layerViolations(sources), ['src/core/placement/ring.ts may not import ../node/replica.js']);
+  const sources = sourcesOf({ 'src/core/level.ts': `import { Replica } from '../node/replica.js';` });
+  t.deepEqual(layerViolations(sources), ['src/core/level.ts may not import ../node/replica.js']);
 });
 
 test('the layer check reports every form of import', (t) => {

@@ -3,7 +3,7 @@ import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { fromJson, toJson, type Json } from '../../src/core/values/json-value.js';
 import { parseRecord } from '../../src/bin/importing/json-record-parser.js';
-import { pairOf } from '../../src/bin/importing/pairs.js';
+import { pairOf } from '../../src/bin/importing/key-value-pairs.js';
 import { Warnings } from '../../src/bin/importing/records.js';
 import { formatLine, linesOf, type Line, type KeyValuePair } from '../../src/bin/ndjson.js';
 import { EXIT, exitCodeOf } from '../../src/bin/terminal/exit-codes.js';

@@ -10,7 +10,7 @@ import {
   type Directory,
   type SegmentRewrite,
 } from './index-directory.js';
-import { boundariesOf, newSegments, targetKeysPerSegment } from './index-plan.js';
+import { boundariesOf, newSegments, targetKeysPerSegment } from './index-rewrite-plan.js';
 import { hasWorkLeft, Rewriter } from './index-rewrite.js';
 import { CREATE_DIRECTORY } from './index-tables.js';
 import { FIRST_TOKEN, liveKeysFrom } from './live-keys.js';

@@ -1,7 +1,7 @@
 /** Sweeps a schema 2 key index: samples every segment, and rewrites those that are too large, too small or stale. */
 import { compareKeys } from '../../core/scan/key-range.js';
 import { NO_INDEX, SCHEMA_1_SEGMENT_ID, type Segment } from './index-directory.js';
-import { boundariesOf, planRewrites, type SegmentSizing, type SegmentEstimate } from './index-plan.js';
+import { boundariesOf, planRewrites, type SegmentSizing, type SegmentEstimate } from './index-rewrite-plan.js';
 import { listPartitionKeys, hasWorkLeft, Rewriter } from './index-rewrite.js';
 import { filterCommittedKeys } from './live-keys.js';
 import { groupsOf, type MaintenanceSession } from './maintenance-session.js';

@@ -18,7 +18,7 @@ interface RequestContextDeps {
 
 export class RequestContext {
   readonly #deadlineMs: number;
-  readonly #startedMs: number;
+  readonly #startedAtMs: number;
   /** Number of statements executed. */
   rounds = 0;
   coordinator = '';
@@ -30,8 +30,8 @@ export class RequestContext {
     readonly level: Level,
     timeoutMs: number,
   ) {
-    this.#startedMs = deps.clock.monotonicMs();
-    this.#deadlineMs = this.#startedMs + timeoutMs;
+    this.#startedAtMs = deps.clock.monotonicMs();
+    this.#deadlineMs = this.#startedAtMs + timeoutMs;
   }
 
   get leftMs(): number {
@@ -39,7 +39,7 @@ export class RequestContext {
   }
 
   get serverMicros(): Micros {
-    return Math.round((this.deps.clock.monotonicMs() - this.#startedMs) * 1_000);
+    return Math.round((this.deps.clock.monotonicMs() - this.#startedAtMs) * 1_000);
   }
 
   async run(statement: Statement, values: readonly unknown[], level: CqlLevel = this.level): Promise<CqlResult> {

@@ -63,7 +63,7 @@ export interface LevelTuning {
   readonly compression?: boolean | undefined;
 }
 
-/** Selects keys as bytes, for those that need not be valid UTF-8. */
+/** LevelDB options for keys that may not be valid UTF-8. */
 export const BYTE_KEYS = { keyEncoding: 'buffer' } as const;
 
 /** Keys are UTF-8 and sort bytewise. Values are bytes. */

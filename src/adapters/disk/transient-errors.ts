@@ -5,7 +5,7 @@ import { innermostMessage, isDiskFull } from './store-failures.js';
 
 /** EMFILE and ENFILE, as libuv, glibc and musl word them. LevelDB's errors have no error code. */
 const NO_DESCRIPTORS = /too many open files|file table overflow|no file descriptors available/i;
-/** With {@link NO_DESCRIPTORS}, the errors that LevelDB gets when it opens or maps a file, but not when it syncs one. */
+/** Errors that LevelDB gets from opening or mapping a file, never from a sync. See also {@link NO_DESCRIPTORS}. */
 const OPEN_FAILURE_PATTERN = /: (cannot allocate memory|out of memory|permission denied)$/i;
 const MISSING_FILE_PATTERN = /no such file or directory/i;
 

@@ -20,7 +20,7 @@ import { recordOfEntry, type EntryLocation } from './value-entry.js';
 
 /** The markers differ from the format byte with which an encoded record starts. */
 const WITHOUT_HEADER = 0xf0;
-const WITH_HEADER = 0xf1;
+const WITH_HEADER_TAG = 0xf1;
 /** The header has changed since the entry was written, because the node made a promise while the entry was damaged. */
 const WITH_NEWER_HEADER = 0xf2;
 const CHECKSUM_OFFSET = 17;
@@ -102,7 +102,7 @@ export function pointerWithHeader(
   record: ReplicaRecord,
   encoded: Uint8Array,
 ): Uint8Array {
-  return encodeWithHeader(key, WITH_HEADER, location, headerOf(record), checksumInRecord(encoded));
+  return encodeWithHeader(key, WITH_HEADER_TAG, location, headerOf(record), checksumInRecord(encoded));
 }
 
 /** Replaces the header and keeps the entry, which may become readable again. The accepted ballot must be the same. */

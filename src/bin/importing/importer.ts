@@ -3,7 +3,7 @@ import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '..
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import type { KeyValuePair } from '../ndjson.js';
 import type { Source } from './formats.js';
-import { pairOf } from './pairs.js';
+import { pairOf } from './key-value-pairs.js';
 import { quoted, type ReadOptions, type RecordContext, type SourceRecord, type Warnings } from './records.js';
 
 export interface ImporterOptions extends ReadOptions {

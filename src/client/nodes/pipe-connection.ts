@@ -61,7 +61,7 @@ export class PipeConnection implements PipeEvents {
   readonly #unanswered = new IdTable<CallAttempt>();
   #pipe: Pipe | undefined;
   #phase: 'opening' | 'open' | 'closed' = 'opening';
-  #startedMs = 0;
+  #startedAtMs = 0;
   #connectTimer: Timer | undefined;
   #queue: CallAttempt[] = [];
   #congested = false;
@@ -182,7 +182,7 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
     this.#connectTimer?.cancel();
-    const exchange = this.#measureRoundTrip(this.#startedMs, hello.clock);
+    const exchange = this.#measureRoundTrip(this.#startedAtMs, hello.clock);
     this.#staleCheck = new StaleConnectionDetector(this.deps.clock);
     this.#staleTimeoutMs = Math.max(STALE_TIMEOUT_MIN_MS, 2 * (exchange.receivedMs - exchange.sentMs));
     this.owner.opened(hello, exchange);
@@ -251,7 +251,7 @@ export class PipeConnection implements PipeEvents {
 
   #startConnectTimer(): void {
     const { clock } = this.deps;
-    this.#startedMs = clock.monotonicMs();
+    this.#startedAtMs = clock.monotonicMs();
     this.#connectTimer = setConnectTimer(clock, this.#timeoutMs, () => {
       if (this.#phase === 'opening') this.close(new Error(`the node did not answer within ${this.#timeoutMs} ms`));
     });

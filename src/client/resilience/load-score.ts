@@ -33,7 +33,7 @@ export class LoadScore implements Scored {
   readonly #decayMs: number;
   /** The moving average of the latency, or 0 before the first reply. */
   #latencyMs = 0;
-  #updatedMs = 0;
+  #updatedAtMs = 0;
   #inFlight = 0;
 
   constructor(options: LoadScoreOptions = {}) {
@@ -59,7 +59,7 @@ export class LoadScore implements Scored {
     } else {
       this.#latencyMs = latest + (this.#latencyMs - latest) * this.#decayFactor(nowMs);
     }
-    this.#updatedMs = Math.max(this.#updatedMs, nowMs);
+    this.#updatedAtMs = Math.max(this.#updatedAtMs, nowMs);
   }
 
   /** Ends a request without recording a latency. */
@@ -80,6 +80,6 @@ export class LoadScore implements Scored {
   }
 
   #decayFactor(nowMs: number): number {
-    return nowMs > this.#updatedMs ? Math.exp((this.#updatedMs - nowMs) / this.#decayMs) : 1;
+    return nowMs > this.#updatedAtMs ? Math.exp((this.#updatedAtMs - nowMs) / this.#decayMs) : 1;
   }
 }

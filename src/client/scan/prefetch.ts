@@ -6,7 +6,7 @@ import type { PageResult } from './page-plan.js';
 const AGE_MAX_MS = 250;
 
 export class Prefetch {
-  readonly #startedMs: number;
+  readonly #startedAtMs: number;
   readonly #writeCountAtStart: number;
   readonly #page: Promise<PageResult | undefined>;
 
@@ -14,7 +14,7 @@ export class Prefetch {
     private readonly engine: Engine,
     page: Promise<PageResult>,
   ) {
-    this.#startedMs = engine.exactNow();
+    this.#startedAtMs = engine.exactNow();
     this.#writeCountAtStart = engine.writesEnded;
     // A failure is not reported from here. If the caller reaches this page, it is read again and fails then.
     this.#page = page.catch(() => undefined);
@@ -25,7 +25,7 @@ export class Prefetch {
    * show that write, although a read that started now would.
    */
   take(): Promise<PageResult | undefined> {
-    const isFresh = this.engine.exactNow() - this.#startedMs <= AGE_MAX_MS;
+    const isFresh = this.engine.exactNow() - this.#startedAtMs <= AGE_MAX_MS;
     return isFresh && this.engine.writesEnded === this.#writeCountAtStart ? this.#page : Promise.resolve(undefined);
   }
 }

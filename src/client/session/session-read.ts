@@ -101,7 +101,7 @@ export class SessionRead {
   #handlePollReply(target: AttemptChannel, times: number, result: GetResult, reply: Reply): void {
     const value = reply as ValueReply;
     if (this.#isFreshEnough(value)) this.#finish(() => this.waiter.resolve(result, reply));
-    else if (isNoBallot(value.accepted) && this.#areAllEmpty(target))
+    else if (isNoBallot(value.accepted) && this.#areAllReplicasEmpty(target))
       this.#finish(() => this.waiter.resolve(result, reply));
     else this.#scheduleNextPoll(target, times, isNoBallot(value.accepted) ? 'empty' : 'behind');
   }
@@ -109,7 +109,7 @@ export class SessionRead {
   /**
    * Returns whether no replica has a record: the key was deleted and its tombstone purged (docs/protocol.md rule 17).
    */
-  #areAllEmpty(last: AttemptChannel): boolean {
+  #areAllReplicasEmpty(last: AttemptChannel): boolean {
     const empty = [...this.#pollResultsByNode].filter(([name, finding]) => finding === 'empty' && name !== last.name);
     return empty.length + 1 >= this.deps.engine.nodes.ring.replicasOf(this.key).length;
   }

@@ -32,7 +32,7 @@ const REPORT_WAIT_MS = 2_000;
 const REPORT_TIMEOUT_MS = 1_000;
 const POLL_MIN_MS = 4;
 const POLL_MAX_MS = 100;
-/** A record that would list more attempts is marked as shared instead, which bounds its size. */
+/** The most attempts that an idempotency record lists. Beyond that, its `shared` flag is set, which bounds its size. */
 const ATTEMPTS_MAX = 16;
 
 export interface IdempotentWriteDeps {

@@ -40,7 +40,7 @@ export class LiveStatsCollector implements LiveSource {
   readonly #watchers = new Watchers();
   readonly #counterfactuals: CounterfactualSampler;
   #timer: Timer | undefined;
-  #startedMs = 0;
+  #startedAtMs = 0;
   #sequence = 0;
   #conflictsBefore = 0;
 
@@ -58,7 +58,7 @@ export class LiveStatsCollector implements LiveSource {
   }
 
   start(): void {
-    this.#startedMs = this.#deps.context.clock.monotonicMs();
+    this.#startedAtMs = this.#deps.context.clock.monotonicMs();
     this.#scheduleNextSample();
   }
 
@@ -188,7 +188,7 @@ export class LiveStatsCollector implements LiveSource {
       sequence: this.#sequence,
       atMs: Math.floor(clock.physicalMicros() / 1_000),
       seconds,
-      uptimeSeconds: (nowMs - this.#startedMs) / 1_000,
+      uptimeSeconds: (nowMs - this.#startedAtMs) / 1_000,
       ready,
       inFlightRequests,
       policy: { ...policyState, defaultLevel: defaultLevel(policyState.policy) },

@@ -34,7 +34,7 @@ export class SampledRead implements ReplySink {
   readonly #otherReplicas: readonly string[];
   readonly #onTimed: ReadToSample['onTimed'];
   readonly #onDone: (done: SampledRead) => void;
-  readonly #startedMs: number;
+  readonly #startedAtMs: number;
   #localVersion: HeldVersion | undefined;
   #outstanding: number;
 
@@ -45,7 +45,7 @@ export class SampledRead implements ReplySink {
     this.#otherReplicas = sample.replicas.filter((id) => id !== self.node);
     this.#onTimed = sample.onTimed;
     this.#onDone = onDone;
-    this.#startedMs = clock.monotonicMs();
+    this.#startedAtMs = clock.monotonicMs();
     // Wait for the local record, the reply to the client, and each other replica's version and acknowledged writes.
     this.#outstanding = 2 + this.#otherReplicas.length * 2;
     this.read = new CounterfactualRead({
@@ -111,7 +111,7 @@ export class SampledRead implements ReplySink {
   }
 
   #elapsedMs(): number {
-    return this.#context.clock.monotonicMs() - this.#startedMs;
+    return this.#context.clock.monotonicMs() - this.#startedAtMs;
   }
 
   #countReplies(answers: number): void {

@@ -157,7 +157,7 @@ export class WalStore implements LoggedStore {
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.unlisted(), done, NO_RECORDS, (got) => {
+    this.#flushThenQuery(pending.unlisted(), done, NO_RECORDS, (got) => {
       const newest = pending.pinnedLookup();
       store.scan(after, limit, (error, { entries, more }) => {
         got(error, { entries: entries.map(({ key, record }) => ({ key, record: newest(key) ?? record })), more });
@@ -173,12 +173,14 @@ export class WalStore implements LoggedStore {
     done: Done<readonly MetadataEntry[]>,
   ): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.metadataOf(space), done, [], (got) => store.metadata(space, prefix, after, limit, got));
+    this.#flushThenQuery(pending.metadataOf(space), done, [], (got) =>
+      store.metadata(space, prefix, after, limit, got),
+    );
   }
 
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
     const { store, pending } = this.#deps;
-    this.#afterFlush(pending.expiringBy(until), done, [], (got) => store.expiring(after, until, limit, got));
+    this.#flushThenQuery(pending.expiringBy(until), done, [], (got) => store.expiring(after, until, limit, got));
   }
 
   forgetExpiries(expiries: readonly Expiry[], done: WriteCallback): void {
@@ -337,7 +339,7 @@ export class WalStore implements LoggedStore {
   }
 
   /** Flushes the changes in `slices` to the backing store, then runs the query `ask`, which needs to see them. */
-  #afterFlush<T>(
+  #flushThenQuery<T>(
     slices: FlushBatches,
     done: Done<T>,
     nothing: NoInfer<T>,

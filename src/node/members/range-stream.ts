@@ -75,13 +75,13 @@ export class RangeStream {
   #pageLimits = FIRST_PAGE_LIMITS;
   #scannedValues = 0;
   #storedValues = 0;
-  readonly #beganMs: number;
+  readonly #beganAtMs: number;
 
   constructor(
     private readonly deps: RangeStreamDeps,
     readonly groups: readonly string[],
   ) {
-    this.#beganMs = deps.context.clock.monotonicMs();
+    this.#beganAtMs = deps.context.clock.monotonicMs();
   }
 
   /** Fraction completed, 0 to 1. */
@@ -94,7 +94,7 @@ export class RangeStream {
   get remainingMs(): number | undefined {
     const { progress } = this;
     if (progress < 0.01 || progress === 1) return undefined;
-    return ((this.deps.context.clock.monotonicMs() - this.#beganMs) * (1 - progress)) / progress;
+    return ((this.deps.context.clock.monotonicMs() - this.#beganAtMs) * (1 - progress)) / progress;
   }
 
   /** Starts or resumes the copy. Earlier pages are stored while the next one is fetched. */

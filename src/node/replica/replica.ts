@@ -242,7 +242,7 @@ export class Replica {
     this.#recordLoader.load(key, (entry) => {
       const floor = floorAfterPurge(entry.record, accepted, olderThan);
       if (floor === undefined) return done(false);
-      this.#setFloor(maxBallot(this.#floor, floor));
+      this.#setBallotFloor(maxBallot(this.#floor, floor));
       this.#change('purge', key, entry, emptyRecord(this.#floor), this.#options.self.node);
       this.#commit.whenDurable(entry.commit, () => {
         done(true);
@@ -286,10 +286,10 @@ export class Replica {
    * writes to keys whose tombstones the peer purged.
    */
   raiseFloor(floor: Ballot): void {
-    if (compareBallots(floor, this.#floor) > 0) this.#setFloor(floor);
+    if (compareBallots(floor, this.#floor) > 0) this.#setBallotFloor(floor);
   }
 
-  #setFloor(floor: Ballot): void {
+  #setBallotFloor(floor: Ballot): void {
     const invariant = floorViolation(this.#floor, floor);
     if (invariant !== undefined) failInvariant(this.#options.onFatal, invariant, { before: this.#floor, after: floor });
     this.#floor = floor;

@@ -44,7 +44,7 @@ export class BackupMarkCall {
 
   start(known: MembershipConfig): void {
     if (known.transactions === true) return this.#changeAll();
-    // This node may not have heard yet that transactions were enabled.
+    // The membership configuration says whether transactions are enabled, and this node's copy may be outdated.
     this.deps.calls.get(MEMBERSHIP_KEY, this.#deadlineMs, (reply) => {
       if (reply.kind === 'error') return this.done(new FulcrumError(reply.error));
       const config = reply.value && (JSON.parse(new TextDecoder().decode(reply.value)) as MembershipConfig);

@@ -37,7 +37,7 @@ const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite> {
   readonly #epochs = this.context.links.epochs;
   readonly #now = this.context.links.now();
-  readonly #openedMs = this.context.clock.monotonicMs();
+  readonly #openedAtMs = this.context.clock.monotonicMs();
   #isSent = false;
   #ticks = 0;
 
@@ -77,7 +77,7 @@ export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite> {
   override tick(nowMs: number): void {
     this.#ticks += 1;
     // The slow path can reach a majority without the local disk.
-    if (!this.#isSent && this.#ticks >= SLOW_DISK_TICKS_MIN && nowMs >= this.#openedMs + PREPARE_FAN_OUT_AFTER_MS) {
+    if (!this.#isSent && this.#ticks >= SLOW_DISK_TICKS_MIN && nowMs >= this.#openedAtMs + PREPARE_FAN_OUT_AFTER_MS) {
       this.context.prepareQuorums.wasLate(this.context.self.node);
       this.#abandon();
     }

@@ -20,7 +20,7 @@ const FAR_ROUND_TRIP_MS = 180;
  * The minimum timeout of a write to distant replicas, in round trips. It is twice the four that a write needs in a
  * burst on an idle key: one for forwarding, two for the burst's first write, and one for itself.
  */
-const FAR_TIMEOUT_ROUND_TRIPS = 8;
+const DISTANT_PEER_TIMEOUT_ROUND_TRIPS = 8;
 /**
  * The round-trip time from which a replica may be skipped as too slow for a request's timeout. Nearer replicas are not
  * skipped, so that callers with very short timeouts do not make coordinators compete.
@@ -54,7 +54,7 @@ export class WriteRouter implements ForwardingNode {
     const quorumMs = quorumDistanceMs(context, replicas, quorumSize(pending));
     const roundTripMs = Math.max(context.links.clocks.baseRoundTripMs(first), quorumMs);
     if (roundTripMs < FAR_ROUND_TRIP_MS || !canAnswerInTime(roundTripMs, request)) return pending;
-    const timeoutMs = Math.max(request.timeoutMs, Math.ceil(FAR_TIMEOUT_ROUND_TRIPS * roundTripMs));
+    const timeoutMs = Math.max(request.timeoutMs, Math.ceil(DISTANT_PEER_TIMEOUT_ROUND_TRIPS * roundTripMs));
     return pending.attempt({ ...request, timeoutMs }, (reply) => pending.answer(reply));
   }
 

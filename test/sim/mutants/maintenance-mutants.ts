@@ -5,7 +5,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'tombstones purged without raising the ballot floor',
     file: 'node/replica/replica',
-    find: 'this.#setFloor(maxBallot(this.#floor, floor));',
+    find: 'this.#setBallotFloor(maxBallot(this.#floor, floor));',
     by: '',
   },
   {

@@ -7,7 +7,7 @@ import { firstReply, type AdminPool } from './admin-pool.js';
 
 const TIMEOUT_MS = 5_000;
 
-/** The first of the `seeds` to reply names the key's replicas. Rejects only if none of them replies. */
+/** Asks the `seeds` for the key's replicas, and uses the first reply. Rejects only if no seed replies. */
 export async function inspectKey(pool: AdminPool, seeds: readonly string[], key: string): Promise<ReplicaComparison> {
   const problem = keyProblem(key);
   if (problem !== undefined) throw invalidArgument(`The key is invalid: ${problem}. Nothing was read.`);
