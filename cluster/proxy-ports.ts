@@ -1,6 +1,6 @@
 /**
- * Ports of a cluster started with `up --chaos`. The client proxies take the well-known gRPC ports (7401, …) and the nodes
- * listen on random ones, so that a client with a hard-coded address cannot bypass a fault.
+ * Ports of a cluster started with `up --chaos`. The client proxies take the well-known gRPC ports (7401, …) and the
+ * nodes listen on random ones, so that a client with a hard-coded address cannot bypass a fault.
  */
 import { parseAddress } from '../src/core/cluster-file/address.js';
 import { clientAddress, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';

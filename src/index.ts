@@ -154,8 +154,8 @@ export interface ConnectOptions extends ClientOptions {
    */
   readonly token?: string | undefined;
   /**
-   * How long to wait for a cluster that is still starting, in milliseconds: until its cluster file exists and it serves a
-   * read at this client's level. Default: 0, which fails immediately. `Infinity` waits without a limit.
+   * How long to wait for a cluster that is still starting, in milliseconds: until its cluster file exists and it serves
+   * a read at this client's level. Default: 0, which fails immediately. `Infinity` waits without a limit.
    */
   readonly waitForReadyMs?: number | undefined;
 }

@@ -21,7 +21,10 @@ export function writeFill(folder: string, fill: Fill): void {
   writeFileSync(join(folder, FILL_FILE), JSON.stringify(fill));
 }
 
-/** Copies a stopped cluster and returns `to`. A node never changes the tables and value files that it finds, so those are hard links. */
+/**
+ * Copies a stopped cluster and returns `to`. A node never changes the tables and value files that it finds, so those
+ * are hard links.
+ */
 export function copyCluster(from: string, to: string): string {
   mkdirSync(to, { recursive: true, mode: 0o700 });
   for (const entry of readdirSync(from, { withFileTypes: true })) {

@@ -121,7 +121,9 @@ export async function gets(context: StepContext): Promise<void> {
   reportEach('uncached gets, relative to the baseline', ratios, { atLeast: 1 });
 }
 
-/** Returns the rates in the first and the third interval. The first includes JIT compilation and LevelDB's compactions. */
+/**
+ * Returns the rates in the first and the third interval. The first includes JIT compilation and LevelDB's compactions.
+ */
 async function uncachedRates(cluster: LocalCluster, { keys, valueBytes, seconds }: StepContext): Promise<number[]> {
   await awaitTrees(cluster);
   const client = await cluster.connect();

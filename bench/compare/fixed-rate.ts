@@ -65,7 +65,9 @@ async function measureSide(planned: PlannedSide, options: FixedRateOptions): Pro
   return rows;
 }
 
-/** The rounds are joined into one interval, because a median of rounds would drop the stalls that this test looks for. */
+/**
+ * The rounds are joined into one interval, because a median of rounds would drop the stalls that this test looks for.
+ */
 function stepsOf({ rate = DEFAULT_RATE, seconds: roundSeconds, rounds, warmup }: FixedRateOptions): Step[] {
   const seconds = Number((roundSeconds * rounds).toFixed(3));
   const steps: Step[] = [

@@ -1,4 +1,7 @@
-/** Soak test: overwrites the same keys, or transfers between them, at full speed and tracks throughput, memory and disk use. */
+/**
+ * Soak test: overwrites the same keys, or transfers between them, at full speed and tracks throughput, memory and disk
+ * use.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';

@@ -10,7 +10,9 @@ const USUAL = { side: 'usual', nodes: 3, concurrency: 256 };
 const CALLS = ['put-quorum', 'get-quorum', 'get-one'] as const;
 const ZONES = ['a', 'b', 'c'];
 
-/** Returns the clusters to compare and their targets. Every cluster gets the same number of calls in flight per node. */
+/**
+ * Returns the clusters to compare and their targets. Every cluster gets the same number of calls in flight per node.
+ */
 export function growthPlan({ keys, nodes }: Pick<BenchOptions, 'keys' | 'nodes'>): {
   sides: PlannedSide[];
   targets: ComparisonTarget[];

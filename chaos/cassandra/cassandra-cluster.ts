@@ -189,7 +189,10 @@ export class CassandraCluster implements AsyncDisposable {
   }
 }
 
-/** Readiness queries: LOCAL_TABLE_QUERY reads a node-local table, REPLICATED_TABLE_QUERY a table that is replicated to three nodes. */
+/**
+ * Readiness queries: LOCAL_TABLE_QUERY reads a node-local table, REPLICATED_TABLE_QUERY a table that is replicated to
+ * three nodes.
+ */
 const LOCAL_TABLE_QUERY = 'SELECT key FROM system.local';
 const REPLICATED_TABLE_QUERY =
   "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'a' AND view_name = 'a'";

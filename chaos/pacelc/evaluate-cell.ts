@@ -92,8 +92,8 @@ function countClaimedGuarantees(answered: readonly Operation[]): Record<Guarante
  * Counts the keys on which one side of a partition lost its last write: the final value is older, or is the other
  * side's.
  *
- * Overlapping writes can be acknowledged in either order, so the one acknowledged last may already be overwritten on its
- * own side. The heal then discards the write that the side held, and the conflict ledger must list that one.
+ * Overlapping writes can be acknowledged in either order, so the one acknowledged last may already be overwritten on
+ * its own side. The heal then discards the write that the side held, and the conflict ledger must list that one.
  */
 function countLostKeys(
   operations: readonly Operation[],

@@ -1,4 +1,7 @@
-/** Generates docs/experiments/pacelc.md. The prose repeats no measured figure, so it stays valid after a new measurement. */
+/**
+ * Generates docs/experiments/pacelc.md. The prose repeats no measured figure, so it stays valid after a new
+ * measurement.
+ */
 import type { Matrix } from './matrix.js';
 import { COLUMN_HEADERS, machineText, rowOf, summaryOf } from './tables.js';
 
@@ -6,8 +9,8 @@ import { COLUMN_HEADERS, machineText, rowOf, summaryOf } from './tables.js';
 const COMPARISON_HEADING = '## Results with Cassandra';
 
 /**
- * Writes the results into the text of docs/experiments/pacelc.md. Replaces either the Fulcrum section or the Cassandra comparison,
- * depending on what was measured.
+ * Writes the results into the text of docs/experiments/pacelc.md. Replaces either the Fulcrum section or the Cassandra
+ * comparison, depending on what was measured.
  */
 export function withMatrix(page: string, matrix: Matrix, command: string): string {
   const at = page.indexOf(COMPARISON_HEADING);

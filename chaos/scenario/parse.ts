@@ -1,4 +1,7 @@
-/** Parses scenario files, which have one directive per line. See "Scenario files" in docs/experiments/chaos.md for the format. */
+/**
+ * Parses scenario files, which have one directive per line. See "Scenario files" in docs/experiments/chaos.md for the
+ * format.
+ */
 import { plannedNodes } from '../../cluster/planned-topology.js';
 import { checkZones } from '../../cluster/planned-zones.js';
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';

@@ -96,8 +96,9 @@ import { Watches } from './watch/watches.js';
 const NO_OPTIONS: GetOptions = Object.freeze({});
 
 /**
- * The names of the internal members of `Client`. Editors do not suggest a member whose name is computed from an exported
- * constant, yet `client.listKeys()` compiles and runs as usual. `private` or `stripInternal` would break such callers.
+ * The names of the internal members of `Client`. Editors do not suggest a member whose name is computed from an
+ * exported constant, yet `client.listKeys()` compiles and runs as usual. `private` or `stripInternal` would break such
+ * callers.
  */
 export const INTERNAL = {
   withTap: 'withTap',

@@ -28,7 +28,9 @@ export interface GetResult<T = unknown, Found extends boolean = boolean> {
 /** The result of a read without `knownVersion`. If `found` is true, `value` and `version` are defined. */
 export type ReadResult<T = unknown> = GetResult<T, true> | GetResult<T, false>;
 
-/** The result of a read that may have a `knownVersion`. `value` is defined if `found` is true and `unchanged` is false. */
+/**
+ * The result of a read that may have a `knownVersion`. `value` is defined if `found` is true and `unchanged` is false.
+ */
 export type ConditionalReadResult<T = unknown> =
   | (GetResult<T, true> & { readonly unchanged: false })
   | (GetResult<T> & { readonly found: true; readonly unchanged: true; readonly version: string })

@@ -1,6 +1,7 @@
 /**
  * The invariants that a node asserts about its own decisions (docs/protocol.md, "Invariants that nodes check"). Input
- * is never asserted: the protocol rules refuse or ignore a bad message, and a violation means that those rules are wrong.
+ * is never asserted: the protocol rules refuse or ignore a bad message, and a violation means that those rules are
+ * wrong.
  */
 export type Invariant =
   // Records

@@ -1,6 +1,6 @@
 /**
- * Serves HTTP and, if certificates are configured, HTTPS on the same port. Handlers use {@link ConnectionSecurity} to restrict plain
- * HTTP to local clients and public routes.
+ * Serves HTTP and, if certificates are configured, HTTPS on the same port. Handlers use {@link ConnectionSecurity} to
+ * restrict plain HTTP to local clients and public routes.
  */
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';

@@ -1,7 +1,7 @@
 /**
- * Decides whether a node is ready, which in a rolling restart means that the next node may be stopped. A majority is not
- * enough for that, because the next node may be part of it. After its start, a node therefore also waits until it and
- * each running peer count each other as reachable voters.
+ * Decides whether a node is ready, which in a rolling restart means that the next node may be stopped. A majority is
+ * not enough for that, because the next node may be part of it. After its start, a node therefore also waits until it
+ * and each running peer count each other as reachable voters.
  */
 import { PROBATION_MAX_MS, RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '../core/defaults.js';
 import { majority } from '../core/level.js';

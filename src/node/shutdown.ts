@@ -1,6 +1,6 @@
 /**
- * Stops a node within a bounded time. It refuses new requests, tells its peers to forward no more, finishes the requests
- * in flight, and only then closes its links. Until then it still votes.
+ * Stops a node within a bounded time. It refuses new requests, tells its peers to forward no more, finishes the
+ * requests in flight, and only then closes its links. Until then it still votes.
  */
 import { SUSPECT_AFTER_MS, TOTAL_TIMEOUT_MS } from '../core/defaults.js';
 import type { LoggedStore } from '../ports/store.js';

@@ -73,8 +73,8 @@ export interface StoreBatch {
 }
 
 /**
- * New records of a bulk copy, with their index entries. A page is written atomically, but possibly after its batch, so a
- * crash can keep the batch without it. Its keys must have no record, and must not change until `done` is called.
+ * New records of a bulk copy, with their index entries. A page is written atomically, but possibly after its batch, so
+ * a crash can keep the batch without it. Its keys must have no record, and must not change until `done` is called.
  */
 export interface CopiedPage {
   readonly records: readonly StoreEntry[];

@@ -1,4 +1,6 @@
-/** `npm run test:upgrade`: upgrades a real cluster of an earlier release node by node under load, then rolls it back. */
+/**
+ * `npm run test:upgrade`: upgrades a real cluster of an earlier release node by node under load, then rolls it back.
+ */
 import assert from 'node:assert/strict';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';

@@ -37,7 +37,9 @@ export interface Expected {
   readonly sessionToken: string;
   /** A scan cursor positioned after the first two keys. */
   readonly cursor: string;
-  /** The final value of both keys of {@link PAIR}. Absent if the release has no transactions, counters or value files. */
+  /**
+   * The final value of both keys of {@link PAIR}. Absent if the release has no transactions, counters or value files.
+   */
   readonly commits?: number | undefined;
 }
 

@@ -2,8 +2,9 @@
 import ts from 'typescript';
 
 /**
- * A tree of the steps that a program can take from a type: `.member`, `(0)` for a parameter, `()` for a result, `new(0)`
- * for a constructor parameter, `<0>` for a type argument, `[]` for an index signature, and `=string` for a leaf type.
+ * A tree of the steps that a program can take from a type: `.member`, `(0)` for a parameter, `()` for a result,
+ * `new(0)` for a constructor parameter, `<0>` for a type argument, `[]` for an index signature, and `=string` for a
+ * leaf type.
  */
 interface Shape {
   readonly [step: string]: Shape;

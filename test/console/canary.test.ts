@@ -10,8 +10,8 @@ import { receiptOf } from './scripted-cluster.js';
 import { consoleClockOf } from './virtual-clock.js';
 
 /**
- * Runs a linearizability monitor for five seconds, with fake clients that either share one value or each keep their own. Every
- * response reports `guarantee`.
+ * Runs a linearizability monitor for five seconds, with fake clients that either share one value or each keep their
+ * own. Every response reports `guarantee`.
  */
 async function verdictOver(isShared: boolean, guarantee: Guarantee): Promise<CanaryView> {
   const shared = { value: undefined as unknown };

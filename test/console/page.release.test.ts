@@ -1,4 +1,6 @@
-/** Tests the console in Chromium against a real cluster. The tests share one page, and each leaves the cluster healthy. */
+/**
+ * Tests the console in Chromium against a real cluster. The tests share one page, and each leaves the cluster healthy.
+ */
 import test from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { loseDisk } from '../../chaos/index.js';

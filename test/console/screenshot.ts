@@ -1,4 +1,6 @@
-/** `npm run screenshot`: regenerates docs/experiments/console.png, showing three zones after one of them was isolated. */
+/**
+ * `npm run screenshot`: regenerates docs/experiments/console.png, showing three zones after one of them was isolated.
+ */
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -101,9 +101,9 @@ async function loadTlsOptions(
 }
 
 /**
- * The driver connects to IP addresses, so Node alone would never check a host name. This check accepts a certificate for
- * any host name in the URL. It also accepts one for the server's IP address, except where a forged DNS answer could lead
- * to a stranger's address with a certificate from a public CA.
+ * The driver connects to IP addresses, so Node alone would never check a host name. This check accepts a certificate
+ * for any host name in the URL. It also accepts one for the server's IP address, except where a forged DNS answer could
+ * lead to a stranger's address with a certificate from a public CA.
  */
 function identityCheck(hosts: readonly string[], hasOwnCa: boolean): typeof checkServerIdentity {
   const names = hosts.filter((host) => isIP(host) === 0);

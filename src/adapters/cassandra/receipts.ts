@@ -52,8 +52,8 @@ export class ReceiptBuilder {
   }
 
   /**
-   * Quorums of different datacenters do not overlap, so a LOCAL_* level guarantees only `eventual` for the keyspace as a
-   * whole. ALL reaches every datacenter, but a transaction at ALL still checks its condition in one.
+   * Quorums of different datacenters do not overlap, so a LOCAL_* level guarantees only `eventual` for the keyspace as
+   * a whole. ALL reaches every datacenter, but a transaction at ALL still checks its condition in one.
    */
   #guaranteeFields({ guarantee, level, isTransaction }: ReceiptInput): Pick<ReceiptShape, 'guarantee' | 'local'> {
     const { local } = this.cql;

@@ -49,8 +49,8 @@ export function encodeStateCell(state: State): Buffer {
 }
 
 /**
- * Returns the row TTL in seconds for a state written at `now`, or 0 for no TTL. A value that outlives Cassandra's limits
- * gets no row TTL, but still expires, because readers check the expiry time in its state.
+ * Returns the row TTL in seconds for a state written at `now`, or 0 for no TTL. A value that outlives Cassandra's
+ * limits gets no row TTL, but still expires, because readers check the expiry time in its state.
  */
 export function secondsToKeep({ hasValue, expiresAt }: State, now: Micros): number {
   if (hasValue && expiresAt === 0) return 0;

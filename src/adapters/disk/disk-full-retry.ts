@@ -41,8 +41,8 @@ async function waitForSpaceToRetry(space: FreeSpace, bytes: number, failures: nu
 }
 
 /**
- * Starts a write only if it fits, because LevelDB rejects all writes after a failed one. The wait is outside the store's
- * queue, so garbage collection goes on. Writes must not overlap.
+ * Starts a write only if it fits, because LevelDB rejects all writes after a failed one. The wait is outside the
+ * store's queue, so garbage collection goes on. Writes must not overlap.
  */
 export function storeWaitingForSpace(store: Store, space: FreeSpace, folder: string): Store {
   const noSpace = (): Error => writeFailure(folder, new Error(NO_SPACE));

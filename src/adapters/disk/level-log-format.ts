@@ -15,7 +15,9 @@ const LAST_FRAGMENT = 4;
 /** LevelDB rotates each CRC and adds this constant, because a CRC over data that contains CRCs is weak. */
 const MASK_DELTA = 0xa282ead8;
 
-/** A log record is a write batch. Its header holds the first sequence number (8 bytes) and the number of changes (4). */
+/**
+ * A log record is a write batch. Its header holds the first sequence number (8 bytes) and the number of changes (4).
+ */
 const CHANGE_COUNT_OFFSET = 8;
 const BATCH_HEAD_BYTES = 12;
 const PUT = 1;

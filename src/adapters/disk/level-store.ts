@@ -58,7 +58,9 @@ export interface LevelStoreOptions extends LevelTuning {
    * their records back into LevelDB while the store opens.
    */
   readonly valueFiles?: (() => boolean) | 'remove' | undefined;
-  /** Like `valueFiles`, for format 5: record headers and retained outcomes. Removing the value files removes these too. */
+  /**
+   * Like `valueFiles`, for format 5: record headers and retained outcomes. Removing the value files removes these too.
+   */
   readonly recordHeaders?: (() => boolean) | 'remove' | undefined;
   /** Called before the value files are removed. Resolving with false cancels the removal. */
   readonly mayConvert?: (store: Store) => Promise<boolean>;

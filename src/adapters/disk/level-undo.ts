@@ -1,8 +1,8 @@
 /**
- * Makes the opening of a LevelDB database reversible. LevelDB replays and deletes its logs while it opens, and starts to
- * compact, before anything can check the result. It appends to none of the files that it found, so hard links to them
- * preserve the previous state at almost no cost. The links are valid while they include CURRENT, which is therefore
- * linked last and removed first.
+ * Makes the opening of a LevelDB database reversible. LevelDB replays and deletes its logs while it opens, and starts
+ * to compact, before anything can check the result. It appends to none of the files that it found, so hard links to
+ * them preserve the previous state at almost no cost. The links are valid while they include CURRENT, which is
+ * therefore linked last and removed first.
  */
 import { constants } from 'node:fs';
 import { copyFile, link, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';

@@ -1,4 +1,6 @@
-/** Finds and rewrites pointers by reading LevelDB in key order, for the jobs that cannot rely on a value file's content. */
+/**
+ * Finds and rewrites pointers by reading LevelDB in key order, for the jobs that cannot rely on a value file's content.
+ */
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { RECORD_PREFIX, RECORDS_END, type LevelDatabase } from './level-database.js';

@@ -1,7 +1,9 @@
 /** Reads many large files in sequence, so that the disk reads one file while the caller processes the previous one. */
 import { open } from 'node:fs/promises';
 
-/** Yields each file's content, or undefined for a missing file. The content is valid until the next one is requested. */
+/**
+ * Yields each file's content, or undefined for a missing file. The content is valid until the next one is requested.
+ */
 export async function* readAhead(paths: readonly string[]): AsyncGenerator<Buffer | undefined> {
   const readers = [createSingleBufferReader(), createSingleBufferReader()];
   const start = (index: number): Promise<Buffer | undefined> | undefined =>
@@ -16,7 +18,9 @@ export async function* readAhead(paths: readonly string[]): AsyncGenerator<Buffe
   }
 }
 
-/** Returns a function that reads files into one buffer. The page faults of a new buffer cost more than a cached read. */
+/**
+ * Returns a function that reads files into one buffer. The page faults of a new buffer cost more than a cached read.
+ */
 function createSingleBufferReader(): (path: string) => Promise<Buffer | undefined> {
   let buffer = Buffer.alloc(0);
   return async (path) => {

@@ -2,7 +2,10 @@
 import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js';
 import { CodecError } from '../wire/codec-error.js';
 
-/** Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes (damaged-store-guard.ts). */
+/**
+ * Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes
+ * (damaged-store-guard.ts).
+ */
 export class DamagedStore extends FulcrumError {}
 
 /** Reports a write-ahead log that lacks acknowledged writes, of which no other node has a copy. */

@@ -1,7 +1,8 @@
 /**
  * Garbage collection of value files. An entry is live while its key's pointer names it. The collector moves a file's
  * live entries through the store's write queue, unlists the file, and only then deletes it, so a crash at any step
- * leaves every pointer valid. A file stays for as long as it has a live entry that is damaged, which may be the last copy.
+ * leaves every pointer valid. A file stays for as long as it has a live entry that is damaged, which may be the last
+ * copy.
  */
 import { formatEntry, RECORD_PREFIX } from './level-database.js';
 import type { LevelChange } from './level-writer.js';

@@ -9,7 +9,9 @@ import { isUnreadableSector } from './store-failures.js';
 import type { EntryLocation } from './value-entry.js';
 import type { ValueFiles } from './value-files.js';
 
-/** A read that takes longer than this, plus the time to copy its bytes into new memory, probably waited for the disk. */
+/**
+ * A read that takes longer than this, plus the time to copy its bytes into new memory, probably waited for the disk.
+ */
 const SLOW_READ_MS = 0.08;
 const COPIED_BYTES_PER_MS = 512 * 1024;
 /** Adjacent entries share a read up to this size. From 128 KiB on, malloc maps new pages instead of reusing memory. */
@@ -60,7 +62,9 @@ export class ValueReader {
     private readonly monotonicMs: () => number = () => performance.now(),
   ) {}
 
-  /** Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there. */
+  /**
+   * Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there.
+   */
   async read(locations: readonly (Location | undefined)[]): Promise<Entries> {
     const entries: Entries = new Array<Buffer | undefined>(locations.length);
     const deferred: CoalescedRead[] = [];

@@ -69,7 +69,9 @@ export function withDeferredParsing(service: ServiceDefinition): ServiceDefiniti
   );
 }
 
-/** Replaces the call's {@link UnparsedRequest} with its message, or returns the refusal. Authenticate the call first. */
+/**
+ * Replaces the call's {@link UnparsedRequest} with its message, or returns the refusal. Authenticate the call first.
+ */
 export function parseRequest(call: { request: unknown }): CallStatus | undefined {
   try {
     call.request = (call.request as UnparsedRequest).parse();

@@ -4,7 +4,9 @@ import { Server } from '@grpc/grpc-js';
 import { SERVER_KEEPALIVE, SERVER_OPTIONS } from './grpc-options.js';
 import { keepAlive } from './keepalive.js';
 
-/** Creates a server for {@link keepSessionsAlive}. It uses the keepalive of grpc-js if its sessions are inaccessible. */
+/**
+ * Creates a server for {@link keepSessionsAlive}. It uses the keepalive of grpc-js if its sessions are inaccessible.
+ */
 export function createServer(): Server {
   const server = new Server(SERVER_OPTIONS);
   if (listenersOf(server) !== undefined) return server;

@@ -1,4 +1,6 @@
-/** Reads files from a disk that may have unreadable sectors. Any other read error is thrown, because it is not damage. */
+/**
+ * Reads files from a disk that may have unreadable sectors. Any other read error is thrown, because it is not damage.
+ */
 import { open, readdir, readFile } from 'node:fs/promises';
 
 const PAGE_BYTES = 4_096;

@@ -1,4 +1,6 @@
-/** Reads every intact entry of a damaged write-ahead log (WAL), and finds out whether entries are missing at its end. */
+/**
+ * Reads every intact entry of a damaged write-ahead log (WAL), and finds out whether entries are missing at its end.
+ */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { entriesIn, ENTRY_HEAD_BYTES, isTorn, type LogEntry } from '../../core/log/entry.js';

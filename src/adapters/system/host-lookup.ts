@@ -1,6 +1,6 @@
 /**
- * Resolves host names for every outgoing connection of this process. A look-up cannot be cancelled and occupies a thread
- * of libuv's pool, which the write-ahead log also uses, so connections share look-ups and their results.
+ * Resolves host names for every outgoing connection of this process. A look-up cannot be cancelled and occupies a
+ * thread of libuv's pool, which the write-ahead log also uses, so connections share look-ups and their results.
  */
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';

@@ -1,6 +1,7 @@
 /**
- * Reads the stored value format (docs/sdk/values.md) with time and memory proportional to the input. msgpackr has no such
- * bound: it compiles code for records, parses regular expressions, captures stacks and converts any value to a string.
+ * Reads the stored value format (docs/sdk/values.md) with time and memory proportional to the input. msgpackr has no
+ * such bound: it compiles code for records, parses regular expressions, captures stacks and converts any value to a
+ * string.
  */
 import { Unpackr } from 'msgpackr';
 import { DecodeBudget } from '../../core/values/decode-budget.js';

@@ -51,7 +51,10 @@ const packr = new Packr({ useRecords: false, moreTypes: false });
 export interface MessageCodec<M> {
   readonly pack: (message: M) => Uint8Array;
   readonly unpack: (bytes: Uint8Array) => M;
-  /** Packs several messages together, which halves the cost per message. The next call of msgpackr overwrites the result. */
+  /**
+   * Packs several messages together, which halves the cost per message. The next call of msgpackr overwrites the
+   * result.
+   */
   readonly packAll: (messages: readonly M[]) => Uint8Array;
   readonly unpackAll: (bytes: Uint8Array) => M[];
 }

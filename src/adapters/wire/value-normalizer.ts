@@ -206,8 +206,9 @@ function copyLeafToThisRealm(value: object): object | undefined {
 }
 
 /**
- * msgpackr takes a typed array's bytes and the name of its constructor, and requires the realm of the global Uint8Array.
- * In a sandbox, Buffer and the other array classes can belong to another realm, so each is passed as a labelled Uint8Array.
+ * msgpackr takes a typed array's bytes and the name of its constructor, and requires the realm of the global
+ * Uint8Array. In a sandbox, Buffer and the other array classes can belong to another realm, so each is passed as a
+ * labelled Uint8Array.
  */
 function viewInThisRealm(view: ArrayBufferView): ArrayBufferView {
   if (view instanceof Uint8Array && (view.constructor === Buffer || view.constructor === Uint8Array)) return view;

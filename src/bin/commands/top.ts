@@ -29,7 +29,10 @@ interface ScreenFrame {
 /** How long to wait for the first statistics from every node. Nodes send statistics once per second. */
 const FIRST_SAMPLES_TIMEOUT_MS = 4 * LIVE_PERIOD_MS;
 
-/** xterm control sequences. ENTER_ALT_SCREEN switches to the alternate screen and hides the cursor; LEAVE_ALT_SCREEN reverses that. */
+/**
+ * xterm control sequences. ENTER_ALT_SCREEN switches to the alternate screen and hides the cursor; LEAVE_ALT_SCREEN
+ * reverses that.
+ */
 const ENTER_ALT_SCREEN = '\u001b[?1049h\u001b[?25l';
 const LEAVE_ALT_SCREEN = '\u001b[?25h\u001b[?1049l';
 const CURSOR_HOME = '\u001b[H';

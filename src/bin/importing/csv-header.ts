@@ -1,4 +1,6 @@
-/** Finds the delimiter and the header row of a CSV or TSV file. The header is the first row that names the key column. */
+/**
+ * Finds the delimiter and the header row of a CSV or TSV file. The header is the first row that names the key column.
+ */
 import { parse, type Options } from 'csv-parse/sync';
 import { invalidArgument } from '../../core/errors.js';
 import { quoted, quotedList, type Quoting, type ReadOptions, type Warnings } from './records.js';

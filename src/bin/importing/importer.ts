@@ -70,7 +70,9 @@ export class Importer {
     return this.#counts.imported;
   }
 
-  /** Stops at the first failed record, unless `skipInvalid` applies to it. Throws if a non-empty input yields nothing. */
+  /**
+   * Stops at the first failed record, unless `skipInvalid` applies to it. Throws if a non-empty input yields nothing.
+   */
   async run(): Promise<ImportCounts> {
     const options = { ...this.options, format: this.source.format };
     try {

@@ -1,7 +1,7 @@
 /**
  * Streams the records of JSON documents: the elements of a top-level array, other top-level objects, the elements of an
- * array in a top-level field, or the fields of a map. The tokenizer only finds the boundaries. Each record is then parsed
- * like a line of NDJSON, so that numbers and strings mean the same in both formats.
+ * array in a top-level field, or the fields of a map. The tokenizer only finds the boundaries. Each record is then
+ * parsed like a line of NDJSON, so that numbers and strings mean the same in both formats.
  */
 import { isUtf8 } from 'node:buffer';
 import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@streamparser/json';

@@ -1,4 +1,7 @@
-/** Fills a new LevelDB store with a backup's records. It needs no write-ahead log, because a failed restore is discarded. */
+/**
+ * Fills a new LevelDB store with a backup's records. It needs no write-ahead log, because a failed restore is
+ * discarded.
+ */
 import { constants } from 'node:fs';
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * A separate queue for commits. Each costs several replicated writes per key, so a burst within `maxInFlight` would time
- * out on the nodes with unknown outcomes. Commits wait in the client instead, where a failure is definite.
+ * A separate queue for commits. Each costs several replicated writes per key, so a burst within `maxInFlight` would
+ * time out on the nodes with unknown outcomes. Commits wait in the client instead, where a failure is definite.
  */
 import type { FulcrumError } from '../../core/errors.js';
 import type { Call } from '../call.js';

@@ -48,8 +48,9 @@ export interface ClientOptions {
    */
   readonly throttle?: ThrottleOption | undefined;
   /**
-   * Whether reads and writes wait for `throttle` and the nodes' rate limits beyond `timeoutMs`, which then restarts when
-   * the call is sent. Suits bulk jobs. Default: false; only batches, scans and watches with the default timeout do so.
+   * Whether reads and writes wait for `throttle` and the nodes' rate limits beyond `timeoutMs`, which then restarts
+   * when the call is sent. Suits bulk jobs. Default: false; only batches, scans and watches with the default timeout do
+   * so.
    */
   readonly waitForRateLimit?: boolean | undefined;
   /**
@@ -67,13 +68,15 @@ export interface ClientOptions {
   /** The names of nearby nodes. Reads prefer these nodes for the keys that they store. Default: none. */
   readonly preferNodes?: readonly string[] | undefined;
   /**
-   * The zone in which this client runs. Reads go to the key's replica in that zone while it is healthy, so a read at ONE
-   * stays inside the zone. It has no effect while the cluster has no node in that zone. Default: none.
+   * The zone in which this client runs. Reads go to the key's replica in that zone while it is healthy, so a read at
+   * ONE stays inside the zone. It has no effect while the cluster has no node in that zone. Default: none.
    */
   readonly zone?: string | undefined;
   /** Enables the in-process cache `client.nearCache`. Default: disabled. */
   readonly nearCache?: NearCacheOptions | undefined;
-  /** A hook around every call, for tracers and meters such as OpenTelemetry's: see {@link CallHook}. None by default. */
+  /**
+   * A hook around every call, for tracers and meters such as OpenTelemetry's: see {@link CallHook}. None by default.
+   */
   readonly onCall?: CallHook | undefined;
   /** Whether to record call counts and latencies for `client.metrics()`. Default: true. */
   readonly metrics?: boolean | undefined;
@@ -202,8 +205,8 @@ export interface SessionOptions {
 
 export interface UpdateOptions extends CallOptions {
   /**
-   * An idempotency key of 1 to 255 characters. For 24 hours, at most one update with this `opId` takes effect, whichever
-   * process sends it. Later calls succeed with `receipt.replayed` set.
+   * An idempotency key of 1 to 255 characters. For 24 hours, at most one update with this `opId` takes effect,
+   * whichever process sends it. Later calls succeed with `receipt.replayed` set.
    */
   readonly opId?: string | undefined;
   /** How often the function may be called before the update gives up with CONDITION_FAILED; 25 by default. */

@@ -20,7 +20,9 @@ interface Grant {
 export type OpenLeases = Map<Lease, () => Promise<void>>;
 
 export class Lease implements AsyncDisposable {
-  /** The fencing token, which rises with every holder. A resource should refuse tokens below the highest it has seen. */
+  /**
+   * The fencing token, which rises with every holder. A resource should refuse tokens below the highest it has seen.
+   */
   readonly token: number;
   readonly #context: LockContext;
   readonly #openLeases: OpenLeases;

@@ -1,4 +1,6 @@
-/** The locks that one client holds or awaits. Calls for one key queue locally, and only the first contacts the cluster. */
+/**
+ * The locks that one client holds or awaits. Calls for one key queue locally, and only the first contacts the cluster.
+ */
 import { onAbort, pause } from '../calls/aborts.js';
 import { Acquisition } from './acquisition.js';
 import type { Lease, OpenLeases } from './lease.js';

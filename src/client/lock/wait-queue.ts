@@ -30,7 +30,9 @@ interface InferredExpiry {
   readonly expiresAtMs: number;
 }
 
-/** Listings recognize a queue by the names and order of its fields, including nested ones (core/requests/lock-queue.ts). */
+/**
+ * Listings recognize a queue by the names and order of its fields, including nested ones (core/requests/lock-queue.ts).
+ */
 interface QueueRecord {
   readonly waiters: readonly Waiter[];
   readonly inferred: InferredExpiry | null;

@@ -32,7 +32,10 @@ export interface PagePlan extends PageRequestOptions {
 export interface PageResult {
   readonly count: number;
   readonly keys: readonly string[];
-  /** Returns the items, if the plan asked for values. Decoding is a separate step, so that a scan can request the next page first. */
+  /**
+   * Returns the items, if the plan asked for values. Decoding is a separate step, so that a scan can request the next
+   * page first.
+   */
   decode(): readonly ScanItem[];
   /** The last key that was processed, or undefined at the end of the range. */
   readonly position: string | undefined;

@@ -81,8 +81,8 @@ export class ReadWriteSet {
 
   /**
    * Called when the function has returned. Waits for its remaining reads and for the code that they resume, and rejects
-   * if that code writes: it may also have thrown unnoticed, so its writes cannot be taken as complete. Also rejects if an
-   * asynchronous schema has refused a written value, or if an increment is known to be refused.
+   * if that code writes: it may also have thrown unnoticed, so its writes cannot be taken as complete. Also rejects if
+   * an asynchronous schema has refused a written value, or if an increment is known to be refused.
    */
   async finish(): Promise<void> {
     if (this.#phase === 'running') this.#phase = 'returned';

@@ -1,4 +1,6 @@
-/** Counts a node's application keys that have a value, from one scan of the store and the writes that run alongside it. */
+/**
+ * Counts a node's application keys that have a value, from one scan of the store and the writes that run alongside it.
+ */
 import { isReservedKey } from '../idempotency/idempotency-record.js';
 import { compareKeys } from '../scan/key-range.js';
 

@@ -1,4 +1,6 @@
-/** One options object may be passed to several data calls. Each call ignores the options of the others, if that is safe. */
+/**
+ * One options object may be passed to several data calls. Each call ignores the options of the others, if that is safe.
+ */
 
 type Options = Readonly<Record<string, unknown>>;
 

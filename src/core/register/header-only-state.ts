@@ -1,4 +1,6 @@
-/** The state of a record whose value was not read. It has no content, so it cannot pass for a damaged or empty state. */
+/**
+ * The state of a record whose value was not read. It has no content, so it cannot pass for a damaged or empty state.
+ */
 import type { Micros } from './ballot.js';
 import type { RecordHeader } from './register.js';
 import type { Version } from './version.js';

@@ -143,7 +143,9 @@ export function blockingIntent(state: State, op: Operation, now: Micros): Intent
   return outcome?.kind === 'blocked' ? outcome.intent : undefined;
 }
 
-/** Returns the outcome of an operation that leaves the state as it is, or undefined if the operation must be applied. */
+/**
+ * Returns the outcome of an operation that leaves the state as it is, or undefined if the operation must be applied.
+ */
 function outcomeWithoutChange(draft: StateDraft, op: Operation, now: Micros): Outcome | undefined {
   const { mutation } = op;
   const { intent } = draft;

@@ -83,7 +83,10 @@ interface FoundReply {
   readonly state: State | null;
 }
 
-/** The replica ignored the message: its disk is full (OVERLOADED), its record is damaged (UNAVAILABLE) or its epoch differs. */
+/**
+ * The replica ignored the message: its disk is full (OVERLOADED), its record is damaged (UNAVAILABLE) or its epoch
+ * differs.
+ */
 interface RefusedReply {
   readonly kind: 'refused';
   readonly code: 'OVERLOADED' | 'STALE_EPOCH' | 'UNAVAILABLE';

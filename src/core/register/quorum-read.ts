@@ -45,8 +45,8 @@ export class QuorumRead {
   /** A bitmask of the replicas that were unreachable or refused. */
   #failedMask = 0;
   /**
-   * A bitmask of the replicas that rejected read repair because they hold an unrelated newer write. They count as replies at level
-   * ALL, but not as votes for the repaired state (rule 10).
+   * A bitmask of the replicas that rejected read repair because they hold an unrelated newer write. They count as
+   * replies at level ALL, but not as votes for the repaired state (rule 10).
    */
   #supersededMask = 0;
   #queriedMask = 0;

@@ -165,7 +165,9 @@ export function accept(
   return { kind: 'changed', record: { promised: ballot, accepted: ballot, state, maxOpTime } };
 }
 
-/** Handles an accept of the ballot that the record has. It restores a damaged state, and keeps the promise (rule 28c). */
+/**
+ * Handles an accept of the ballot that the record has. It restores a damaged state, and keeps the promise (rule 28c).
+ */
 function acceptAgain(record: ReplicaRecord, held: State, state: State): RecordChanged | RecordUnchanged | Alarm {
   if (!(held.isDamaged ? sameVersion(held.version, state.version) : sameState(held, state)))
     return { kind: 'alarm', reason: 'protocol violation: two different states of one key have the same ballot' };

@@ -30,8 +30,8 @@ export function transferBytes(key: string, { state }: TransferredRecord): number
 }
 
 /**
- * Applies a record of a learner's bulk copy (rule 18h). The learner's floor does not apply: it would reject every record
- * older than the last purged tombstone, and the learner does not vote on the key before it is settled.
+ * Applies a record of a learner's bulk copy (rule 18h). The learner's floor does not apply: it would reject every
+ * record older than the last purged tombstone, and the learner does not vote on the key before it is settled.
  */
 export function mergeForCopy(before: ReplicaRecord, copied: TransferredRecord, floor: Ballot): ReplicaRecord {
   const { accepted, state, maxOpTime } = copied;

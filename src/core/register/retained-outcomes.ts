@@ -154,7 +154,9 @@ export class RetainedOutcomes {
     return new RetainedOutcomes(this.floor, length === 0 ? NO_BYTES : kept.subarray(0, length));
   }
 
-  /** Adds an entry. Evicts leading entries that exceed the size limit or a record's lifetime, which raises the floor. */
+  /**
+   * Adds an entry. Evicts leading entries that exceed the size limit or a record's lifetime, which raises the floor.
+   */
   with(entry: RetainedOutcome, now: Micros): RetainedOutcomes {
     const { bytes } = this;
     const entryBytesMax = KEY_AT + 3 * entry.idempotencyKey.length;

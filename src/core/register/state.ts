@@ -37,7 +37,9 @@ export interface StateFields {
   readonly retained?: RetainedOutcomes | null;
   /** The lock of a transaction, if the key has one. */
   readonly intent?: Intent | null;
-  /** True if the disk has lost the value, the pending value and the window. The other fields are still known (rule 28). */
+  /**
+   * True if the disk has lost the value, the pending value and the window. The other fields are still known (rule 28).
+   */
   readonly isDamaged?: boolean;
 }
 

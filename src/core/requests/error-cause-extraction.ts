@@ -14,7 +14,9 @@ const TRAILING_CONJUNCTION = /[.,;:]? ?(?:\b(?:and|so) )?$/;
 /** The client's own refusals state the effect first: `the put of "k" was not sent: CAUSE. REMEDY`. */
 const NOT_SENT_PREFIX = /^[^.:(]* was not sent: /;
 
-/** Returns the cause that a message states, without any claim that the request had no effect and the advice after it. */
+/**
+ * Returns the cause that a message states, without any claim that the request had no effect and the advice after it.
+ */
 export function extractCause(message: string): string {
   // Mask quoted keys and operation ids, so that user text cannot match phrases such as "nothing was done".
   const masked = message.replace(QUOTED, (text) => '_'.repeat(text.length));

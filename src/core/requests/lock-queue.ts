@@ -10,7 +10,10 @@ export const LOCK_QUEUE_SUFFIX = '#lock-queue';
 export type StoredValue = Pick<ValueReply, 'value' | 'encoding'>;
 export type StoredValueReader = (key: string) => Promise<StoredValue>;
 
-/** Returns a pattern for the start of an object in the stored format (docs/sdk/values.md): a record's ID and field names. */
+/**
+ * Returns a pattern for the start of an object in the stored format (docs/sdk/values.md): a record's ID and field
+ * names.
+ */
 function recordPrefixPattern(...names: readonly string[]): string {
   const fields = names.map((name) => String.fromCharCode(0xa0 + name.length) + name);
   return `\xd4r.${String.fromCharCode(0x90 + names.length)}${fields.join('')}`;

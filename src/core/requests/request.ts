@@ -148,7 +148,9 @@ export interface ValueReply {
   readonly expiresAt?: Micros | undefined;
   /** The full state, if the request set `fullState` and the key has a value. */
   readonly state?: State | undefined;
-  /** For a validation of a key without a state: the answering replica's ballot floor and membership epoch (rule T15). */
+  /**
+   * For a validation of a key without a state: the answering replica's ballot floor and membership epoch (rule T15).
+   */
   readonly floor?: { readonly ballot: Ballot; readonly epoch: number } | undefined;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;

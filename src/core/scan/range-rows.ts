@@ -11,7 +11,9 @@ const ROW_BYTES = 64;
 /** The parts of a state that a scan returns to its caller. */
 export type RowContent = Pick<StateFields, 'version' | 'value' | 'encoding' | 'expiresAt' | 'lww'>;
 
-/** Expiry is judged by the clock of the replica that lists the row. A `pending` row has a transaction's pending write. */
+/**
+ * Expiry is judged by the clock of the replica that lists the row. A `pending` row has a transaction's pending write.
+ */
 export const ROW_STATUSES = ['live', 'deleted', 'expired', 'pending'] as const;
 export type RowStatus = (typeof ROW_STATUSES)[number];
 

@@ -42,7 +42,9 @@ export function isFull(level: DiskLevel): boolean {
   return level === 'full' || level === 'critical';
 }
 
-/** A full disk is the only cause of an OVERLOADED error that is not retryable. Older SDKs know no other fitting code. */
+/**
+ * A full disk is the only cause of an OVERLOADED error that is not retryable. Older SDKs know no other fitting code.
+ */
 export function isDiskFullError({ code, retryable }: Pick<ErrorDetails, 'code' | 'retryable'>): boolean {
   return code === 'OVERLOADED' && !retryable;
 }

@@ -4,7 +4,9 @@
  * so that it stays in the young generation.
  */
 
-/** The least number of deletions between two copies. A larger map waits longer, so the cost per deletion is constant. */
+/**
+ * The least number of deletions between two copies. A larger map waits longer, so the cost per deletion is constant.
+ */
 const DELETIONS_MIN = 512;
 
 export class TransientMap<K, V> {

@@ -1,6 +1,6 @@
 /**
- * Parses dates that mean the same instant on every machine. `new Date` alone would guess at 04/03/2024, turn 30 February
- * into March, and use the machine's time zone.
+ * Parses dates that mean the same instant on every machine. `new Date` alone would guess at 04/03/2024, turn 30
+ * February into March, and use the machine's time zone.
  */
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
 
@@ -36,7 +36,9 @@ const LENGTH_MAX = 200;
 
 type DateParts = Readonly<Record<string, string | undefined>>;
 
-/** Returns the date, and whether the text has a time without a zone, which is read as UTC. Undefined if it is invalid. */
+/**
+ * Returns the date, and whether the text has a time without a zone, which is read as UTC. Undefined if it is invalid.
+ */
 export function parseDate(text: string): { readonly date: Date; readonly lacksZone: boolean } | undefined {
   if (text.length > LENGTH_MAX) return undefined;
   const normalized = text.trim().replace(/\s+/g, ' ').toLowerCase();

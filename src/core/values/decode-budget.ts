@@ -11,7 +11,9 @@ interface ProcessClocks {
 const INSERT_MS_MAX = 500;
 const INSERTS_PER_CHECK = 512;
 
-/** V8 expands each `\p{…}` when it parses a pattern, and cannot be interrupted. The unit is one `\p{L}` with flag `u`. */
+/**
+ * V8 expands each `\p{…}` when it parses a pattern, and cannot be interrupted. The unit is one `\p{L}` with flag `u`.
+ */
 const PATTERN_COST_MAX = 10_000;
 const SET_MODE_PROPERTY_COST = 5;
 const SET_MODE_CHARACTER_COST = 0.25;

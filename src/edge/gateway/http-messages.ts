@@ -8,7 +8,9 @@ export interface GatewayRequest {
   readonly path: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  /** Reads and decompresses the body; call it only once. Rejects with {@link BodyTooLargeError} beyond the size limit. */
+  /**
+   * Reads and decompresses the body; call it only once. Rejects with {@link BodyTooLargeError} beyond the size limit.
+   */
   body(): Promise<Buffer>;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;

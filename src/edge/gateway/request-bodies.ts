@@ -24,8 +24,8 @@ export class RequestBodyReader {
   constructor(private readonly allBytesMax = BUFFERED_BYTES_MAX) {}
 
   /**
-   * Rejects with {@link BodyTooLargeError} if this body is too large before or after decompression, or with OVERLOADED if the
-   * total limit is exceeded.
+   * Rejects with {@link BodyTooLargeError} if this body is too large before or after decompression, or with OVERLOADED
+   * if the total limit is exceeded.
    */
   async read(request: AsyncIterable<Buffer>, headers: IncomingHttpHeaders = {}): Promise<Buffer> {
     const transfer = headers['transfer-encoding']?.toLowerCase() ?? 'chunked';

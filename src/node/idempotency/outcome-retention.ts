@@ -1,4 +1,6 @@
-/** Decides when a key starts to retain outcomes, and which of them a write drops (docs/protocol.md rules 20h and 20i). */
+/**
+ * Decides when a key starts to retain outcomes, and which of them a write drops (docs/protocol.md rules 20h and 20i).
+ */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { NOTHING_DROPPED } from '../../core/register/owner-path.js';
 import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';

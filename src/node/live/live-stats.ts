@@ -215,7 +215,9 @@ function isInternalRequest(request: GetRequest | MutateRequest, origin: Origin):
   return request.key === USERS_KEY || slotNumber(request.key) !== undefined;
 }
 
-/** Returns the name under which a transaction is counted. The look-up of an outcome counts as a write, as for one key. */
+/**
+ * Returns the name under which a transaction is counted. The look-up of an outcome counts as a write, as for one key.
+ */
 function transactionCallOf(request: Request): TransactionCall | undefined {
   if (request.kind !== 'mutate') return undefined;
   const { mutation } = request.operation;

@@ -1,6 +1,6 @@
 /**
- * Detects the loss of copied pages, which the write-ahead log (WAL) cannot replay. A page is stored together with its WAL
- * position, and the next WAL entry repeats that position (docs/protocol.md rule 18k).
+ * Detects the loss of copied pages, which the write-ahead log (WAL) cannot replay. A page is stored together with its
+ * WAL position, and the next WAL entry repeats that position (docs/protocol.md rule 18k).
  */
 import type { MetadataChange, Store } from '../../ports/store.js';
 import type { LoggedBatch } from './batch-codec.js';

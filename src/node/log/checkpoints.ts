@@ -53,7 +53,9 @@ export class Checkpoints {
   readonly #jobs: FlushJob[] = [];
   #isFlushing = false;
   #isRunning = false;
-  /** The first write error that was not retried. Later flushes fail with it, because the backing store lacks changes. */
+  /**
+   * The first write error that was not retried. Later flushes fail with it, because the backing store lacks changes.
+   */
   #failure: Error | null = null;
   #timer: Timer | undefined;
   /** The last checkpoint that was passed to the backing store. */

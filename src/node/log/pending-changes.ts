@@ -50,7 +50,9 @@ interface Generation {
 export class PendingChanges {
   /** Whether any record that was added is a damaged one, as replaying a write on a damaged record produces. */
   hasHadDamage = false;
-  /** The oldest set of unflushed records. It is the same object as `#newestGeneration` unless a checkpoint is running. */
+  /**
+   * The oldest set of unflushed records. It is the same object as `#newestGeneration` unless a checkpoint is running.
+   */
   #oldestGeneration: Generation;
   #newestGeneration: Generation;
   /** The removals that the latest checkpoint flushed. Recovery replays them until that checkpoint is complete. */

@@ -25,7 +25,9 @@ import { PendingChanges } from './pending-changes.js';
 import { StoreRetries } from './store-retries.js';
 import { WriteAheadLog, type Checkpoint, type WalEnd } from './write-ahead-log.js';
 
-/** `unreplayed` has the keys whose logged writes were applied to a damaged record, so that only their ballots are kept. */
+/**
+ * `unreplayed` has the keys whose logged writes were applied to a damaged record, so that only their ballots are kept.
+ */
 type ConfirmRecovery = (end: WalEnd, done: (refusal: Error | null) => void, unreplayed?: readonly string[]) => void;
 
 const confirmAlways: ConfirmRecovery = (_end, done) => done(null);
@@ -42,7 +44,9 @@ export interface WalStoreOptions extends Pick<WalStoreDeps, 'probePeriodMs' | 't
   readonly frames?: FrameReplay | undefined;
   /** Size of a WAL segment. Default: 32 MiB. */
   readonly segmentBytes?: number | undefined;
-  /** Called once the backing store is known to agree with the WAL, before anything is written. It can refuse the start. */
+  /**
+   * Called once the backing store is known to agree with the WAL, before anything is written. It can refuse the start.
+   */
   readonly confirm?: ConfirmRecovery | undefined;
   /** Stops the node for a violated invariant or a failed backing store. Without it, only the calls fail. */
   readonly onFatal?: OnFatal | undefined;

@@ -29,8 +29,8 @@ export interface Checkpoint {
 }
 
 /**
- * How the WAL ended at startup. A `torn` end is what a crash during an append leaves, but damage to acknowledged entries
- * can look the same. No crash leaves a `truncated` one.
+ * How the WAL ended at startup. A `torn` end is what a crash during an append leaves, but damage to acknowledged
+ * entries can look the same. No crash leaves a `truncated` one.
  */
 export type WalEnd = 'intact' | 'torn' | 'truncated';
 

@@ -9,7 +9,9 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import type { CommittedWrite } from './answer-read-from-write.js';
 import { WriteObservers } from './write-observers.js';
 
-/** Reads per reservation. The holder can still lose to writes that other clients prepared before it reserved the key. */
+/**
+ * Reads per reservation. The holder can still lose to writes that other clients prepared before it reserved the key.
+ */
 const READS_MAX = 3;
 /** Further keys are read without a reservation. Waiting reads count against the node's limit on in-flight requests. */
 const KEYS_MAX = 10_000;

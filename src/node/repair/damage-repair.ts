@@ -1,4 +1,6 @@
-/** Tracks this node's damaged records, and replaces each with a copy from another replica (docs/protocol.md rule 28c). */
+/**
+ * Tracks this node's damaged records, and replaces each with a copy from another replica (docs/protocol.md rule 28c).
+ */
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import type { DamageStats } from '../../core/live/damage-stats.js';
 import type { RepairSeed } from '../../core/register/adopt-state.js';

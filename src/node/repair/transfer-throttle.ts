@@ -19,11 +19,15 @@ const GRACE_MS = 1_000;
 const PAUSE_MS_MAX = 1_000;
 /** After this much idle time, the next request counts as the start of a new transfer. */
 const IDLE_RESET_MS = 3_000;
-/** The transfer's share of the time is multiplied by this after a saturated slice, and divided by it after any other. */
+/**
+ * The transfer's share of the time is multiplied by this after a saturated slice, and divided by it after any other.
+ */
 const DUTY_CYCLE_FACTOR = 0.8;
 
 export interface TransferLimits {
-  /** Returns the total time for which the event loop has been active. Without it, the node never counts as saturated. */
+  /**
+   * Returns the total time for which the event loop has been active. Without it, the node never counts as saturated.
+   */
   readonly activeMs?: (() => number) | undefined;
   /** The most that this node receives in a bulk copy. Unlimited by default. */
   readonly bytesPerSecond?: number | undefined;

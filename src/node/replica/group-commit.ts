@@ -38,7 +38,9 @@ interface GroupCommitOptions {
   /** Returns the effect of the next commit on the record summary. */
   readonly summarize?: () => SummaryChange | undefined;
   readonly clock: Clock;
-  /** Called on a disk failure or a violated invariant. The node must stop, because it may only reply with durable data. */
+  /**
+   * Called on a disk failure or a violated invariant. The node must stop, because it may only reply with durable data.
+   */
   readonly onFatal: (error: Error) => void;
 }
 
@@ -113,8 +115,8 @@ export class GroupCommit {
   }
 
   /**
-   * Queues a page of a bulk copy, which bypasses the cache and does not delay its commit. The index entries that `report`
-   * adds are written with the page. Only `done` tells when the page is durable.
+   * Queues a page of a bulk copy, which bypasses the cache and does not delay its commit. The index entries that
+   * `report` adds are written with the page. Only `done` tells when the page is durable.
    */
   addCopied(records: readonly StoreEntry[], report: () => void, done: () => void): void {
     const first = this.#metadata.length;

@@ -1,6 +1,6 @@
 /**
- * Remembers which keys exist in the ranges that were scanned recently. The record cache is a hash table, so it can serve
- * a range only with this list of keys. The list holds exactly the keys that have a durable state.
+ * Remembers which keys exist in the ranges that were scanned recently. The record cache is a hash table, so it can
+ * serve a range only with this list of keys. The list holds exactly the keys that have a durable state.
  */
 import { CoveredRanges } from '../../core/scan/covered-ranges.js';
 import { isInRange, intersectRanges, rangeThroughKey, type KeyRange } from '../../core/scan/key-range.js';

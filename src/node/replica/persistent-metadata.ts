@@ -32,8 +32,9 @@ export interface PersistentMetadata {
 }
 
 /**
- * A configuration with zones or transactions is wrapped, so that releases without them refuse to start on it. They would
- * otherwise delete the keys that their hash ring assigns to other nodes, or take a locked key for a damaged record.
+ * A configuration with zones or transactions is wrapped, so that releases without them refuse to start on it. They
+ * would otherwise delete the keys that their hash ring assigns to other nodes, or take a locked key for a damaged
+ * record.
  */
 type StoredConfig = MembershipConfig | WrappedConfig;
 type WrappedConfig = Partial<Record<'zoned' | 'transactional', MembershipConfig>>;

@@ -9,8 +9,8 @@ export interface RecordWatcher {
   /** Called when a record changes, before the change is durable. */
   changed(change: RecordChange): void;
   /**
-   * Called instead of `changed` for a change that needs no conflict check: a write from the node that owns the key, which
-   * builds on the previous state, or the deletion of a key that has moved.
+   * Called instead of `changed` for a change that needs no conflict check: a write from the node that owns the key,
+   * which builds on the previous state, or the deletion of a key that has moved.
    */
   ownerWriteApplied(step: RecordStep): void;
   /** Called when a last-writer-wins write arrives that is older than the local record. */

@@ -1,6 +1,6 @@
 /**
- * Tracks, per key, the owner writes that still await a majority. If a competing round preempts them, they must be retried
- * before newer writes push them out of the key's operation window (docs/protocol.md rule 6f).
+ * Tracks, per key, the owner writes that still await a majority. If a competing round preempts them, they must be
+ * retried before newer writes push them out of the key's operation window (docs/protocol.md rule 6f).
  */
 import type { Ballot } from '../../core/register/ballot.js';
 import { TransientMap } from '../../core/util/transient-map.js';

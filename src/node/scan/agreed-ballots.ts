@@ -1,4 +1,6 @@
-/** Lists keys for a backup, each with the ballot that all its replicas hold (docs/protocol.md rule 22e). Reads no value. */
+/**
+ * Lists keys for a backup, each with the ballot that all its replicas hold (docs/protocol.md rule 22e). Reads no value.
+ */
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isConsensus } from '../../core/policy.js';

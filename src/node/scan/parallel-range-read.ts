@@ -132,7 +132,9 @@ export class RangeRound implements ReplySink, TickListener {
   }
 }
 
-/** Returns the rows that a peer's page covers. A peer that only estimates the size of values may end its page earlier. */
+/**
+ * Returns the rows that a peer's page covers. A peer that only estimates the size of values may end its page earlier.
+ */
 function rowsThrough(rows: readonly RangeRow[], through: string | null, range: KeyRange): readonly RangeRow[] {
   if (through === null) return rows;
   const count = rows.findLastIndex(({ key }) => compareInScanOrder(range, key, through) <= 0) + 1;

@@ -63,7 +63,9 @@ export async function writeAndCrash(folder: string, batches: Iterable<StoreBatch
   renameSync(join(folder, 'before'), join(folder, 'store'));
 }
 
-/** Returns the final value of each key that has one. Tables, LevelDB's log and the WAL each end up with unique writes. */
+/**
+ * Returns the final value of each key that has one. Tables, LevelDB's log and the WAL each end up with unique writes.
+ */
 export async function writeHistory(folder: string, nodes: readonly string[]): Promise<Map<string, string>> {
   const history = new History();
   await writeBatches(folder, [{ records: [], metadata: nodeMetadata(nodes) }]);

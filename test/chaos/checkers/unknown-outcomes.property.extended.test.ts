@@ -49,8 +49,8 @@ const EXTRAS: Record<string, (random: Seeded, expect: string) => Fields> = {
 };
 
 /**
- * The exhaustive search knows one key, on which a commit is a put. It is not told the versions that prove nothing: those
- * of weak writes, and those of tombstones if expiry may have written them.
+ * The exhaustive search knows one key, on which a commit is a put. It is not told the versions that prove nothing:
+ * those of weak writes, and those of tombstones if expiry may have written them.
  */
 function hasOrder(history: readonly HistoryEvent[], versioned: boolean): boolean {
   const mayExpire = history.some(({ ttlMs }) => ttlMs !== undefined);

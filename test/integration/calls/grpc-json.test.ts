@@ -1,4 +1,6 @@
-/** The unary client here handles values with JSON.parse and JSON.stringify only, as a client in another language would. */
+/**
+ * The unary client here handles values with JSON.parse and JSON.stringify only, as a client in another language would.
+ */
 import test from 'ava';
 import type { Client } from '../../../src/index.js';
 import { sharedCluster } from '../shared-cluster.js';

@@ -1,4 +1,6 @@
-/** Real nodes report the staleness of a replica behind a slow link. The figures depend on timing, so only signs count. */
+/**
+ * Real nodes report the staleness of a replica behind a slow link. The figures depend on timing, so only signs count.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';

@@ -2,7 +2,10 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 
 const WORDS = '/usr/share/dict/words';
-/** The test data uses every Nth word of the word list, which still fills several write batches, scan pages and output chunks. */
+/**
+ * The test data uses every Nth word of the word list, which still fills several write batches, scan pages and output
+ * chunks.
+ */
 const EACH = 32;
 const GENERATED = 3_200;
 

@@ -1,6 +1,6 @@
 /**
- * A program that closes its client while every feature is in use, prints how each one ended, and must then exit by itself.
- * Arguments: the JSON of the `connect` options, and whether a watch can start.
+ * A program that closes its client while every feature is in use, prints how each one ended, and must then exit by
+ * itself. Arguments: the JSON of the `connect` options, and whether a watch can start.
  */
 import { connect, FulcrumError, type ConnectOptions } from '../../../src/index.js';
 

@@ -1,6 +1,6 @@
 /**
- * Runs the SDK conformance suite as an unprivileged user whose token grants access to some key prefixes only. The client
- * is given one address and must discover the other three nodes. No node holds every key.
+ * Runs the SDK conformance suite as an unprivileged user whose token grants access to some key prefixes only. The
+ * client is given one address and must discover the other three nodes. No node holds every key.
  */
 import { startCluster } from '../../../cluster/index.js';
 import { connect, type FulcrumError } from '../../../src/index.js';

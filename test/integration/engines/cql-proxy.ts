@@ -1,4 +1,6 @@
-/** A proxy in front of one Cassandra node. It can terminate TLS, and replace the response to a statement with an error. */
+/**
+ * A proxy in front of one Cassandra node. It can terminate TLS, and replace the response to a statement with an error.
+ */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';

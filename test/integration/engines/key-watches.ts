@@ -1,4 +1,6 @@
-/** Conformance cases for watches of one key and of a collection, which need Fulcrum nodes. Keys are under `watched/`. */
+/**
+ * Conformance cases for watches of one key and of a collection, which need Fulcrum nodes. Keys are under `watched/`.
+ */
 import { z } from 'zod';
 import type { Cases } from './cases.js';
 

@@ -1,4 +1,6 @@
-/** A store whose own writes get ENOSPC. Its write-ahead log is on another disk, so that LevelDB meets the error first. */
+/**
+ * A store whose own writes get ENOSPC. Its write-ahead log is on another disk, so that LevelDB meets the error first.
+ */
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,6 @@
-/** Runs the README's everyday commands on this build. readme-clone.release.test.ts runs all commands in a fresh clone. */
+/**
+ * Runs the README's everyday commands on this build. readme-clone.release.test.ts runs all commands in a fresh clone.
+ */
 import { copyFile, mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CHECKOUT } from '../cli/consumer-project.js';

@@ -1,6 +1,6 @@
 /**
- * Simulates backups beside writes, lost frames and partitions (docs/protocol.md rule 22e). What a backup stores for a key,
- * or its omission, must be a linearizable read that starts with the listing.
+ * Simulates backups beside writes, lost frames and partitions (docs/protocol.md rule 22e). What a backup stores for a
+ * key, or its omission, must be a linearizable read that starts with the listing.
  */
 import assert from 'node:assert/strict';
 import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';

@@ -20,8 +20,8 @@ export function reportFailure(plan: Plan, violation: Violation, flags: readonly 
 }
 
 /**
- * Runs a simulation and prints its event log. A failing one is minimized first, unless `fullHistory` is set. Returns true if
- * all invariants held.
+ * Runs a simulation and prints its event log. A failing one is minimized first, unless `fullHistory` is set. Returns
+ * true if all invariants held.
  */
 export function replay(plan: Plan, flags: readonly string[], fullHistory: boolean, print: Print): boolean {
   const { violation } = runPlan(plan);

@@ -250,7 +250,9 @@ export class SimDisk {
     this.#keep(records, this.#floor);
   }
 
-  /** A node logs a damaged record only to change its promise or `maxOpTime`, so the checkers can keep the true state. */
+  /**
+   * A node logs a damaged record only to change its promise or `maxOpTime`, so the checkers can keep the true state.
+   */
   #withContent(key: string, record: ReplicaRecord): ReplicaRecord {
     if (!isDamaged(record)) return record;
     const held = this.#synced.get(key);

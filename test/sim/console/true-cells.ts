@@ -1,4 +1,7 @@
-/** The cells of the level table, by the definitions in docs/experiments/console.md. Only number formats come from the console. */
+/**
+ * The cells of the level table, by the definitions in docs/experiments/console.md. Only number formats come from the
+ * console.
+ */
 import type { Percentiles } from '../../../src/console/api.js';
 import type { Figure } from '../../../src/console/level-table-types.js';
 import { milliseconds, percent, plural } from '../../../src/console/page/format.js';
@@ -110,7 +113,9 @@ function weightOf(reads: readonly WeightedRead[]): number {
   return reads.reduce((sum, { weight }) => sum + weight, 0);
 }
 
-/** Returns the shares p from which `share` is 1.96 standard errors away: the roots of (p - share)² = z² p (1 - p) / n. */
+/**
+ * Returns the shares p from which `share` is 1.96 standard errors away: the roots of (p - share)² = z² p (1 - p) / n.
+ */
 function wilsonInterval(share: number, n: number): [number, number] {
   const k = 1.96 ** 2 / n;
   const [a, b, c] = [1 + k, -(2 * share + k), share ** 2];

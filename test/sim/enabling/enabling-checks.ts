@@ -1,4 +1,6 @@
-/** Directed simulations of how a cluster comes to have transactions (docs/protocol.md rule T13). Each throws on failure. */
+/**
+ * Directed simulations of how a cluster comes to have transactions (docs/protocol.md rule T13). Each throws on failure.
+ */
 import assert from 'node:assert/strict';
 import type { ConfigChange } from '../../../src/core/members/rebalance-plan.js';
 import { makeOperation } from '../../../src/core/register/operation.js';

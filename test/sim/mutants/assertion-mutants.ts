@@ -4,7 +4,9 @@
  */
 import type { Mutant } from './mutant.js';
 
-/** It strikes inside a request handler, which turns exceptions into error replies. It also matches the node's bundle. */
+/**
+ * It strikes inside a request handler, which turns exceptions into error replies. It also matches the node's bundle.
+ */
 export const OWNER_WRITE_KEEPS_BALLOT: Mutant = {
   name: 'an owner write stored under its parent ballot',
   file: 'core/register/owner-path',

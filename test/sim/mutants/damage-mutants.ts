@@ -1,4 +1,6 @@
-/** Planted bugs in the handling of damaged records (docs/protocol.md rule 28), each with the scenario that catches it. */
+/**
+ * Planted bugs in the handling of damaged records (docs/protocol.md rule 28), each with the scenario that catches it.
+ */
 import type { Mutant } from './mutant.js';
 
 export const DAMAGE_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[] = [

@@ -1,4 +1,6 @@
-/** Scenarios for damaged records (docs/protocol.md rule 28). A restart empties the cache, so the node meets the damage. */
+/**
+ * Scenarios for damaged records (docs/protocol.md rule 28). A restart empties the cache, so the node meets the damage.
+ */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const DAMAGE_SCENARIOS: readonly DirectedScenario[] = [

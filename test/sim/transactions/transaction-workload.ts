@@ -1,4 +1,6 @@
-/** Runs random transactions, snapshots, scans and single-key calls on shared keys, and checks strict serializability. */
+/**
+ * Runs random transactions, snapshots, scans and single-key calls on shared keys, and checks strict serializability.
+ */
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { isAddition } from '../../../src/core/register/counter.js';
 import { decodeInteger } from '../../../src/core/register/stored-integer.js';

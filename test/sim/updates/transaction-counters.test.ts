@@ -58,7 +58,9 @@ scenario('both writes keep the expiry of a live value, and ignore an expired one
   t.deepEqual(await valuesOf(db, 'hold', 'n'), [2, undefined]);
 });
 
-/** Simulates nodes of which `olderNodes` have wire version 12. `misdirected` lists the frames that they cannot decode. */
+/**
+ * Simulates nodes of which `olderNodes` have wire version 12. `misdirected` lists the frames that they cannot decode.
+ */
 function duringUpgrade(nodes: string[], olderNodes: string[]): { simulation: SdkSimulation; misdirected: string[] } {
   const misdirected: string[] = [];
   const requested: Observer['requested'] = (_from, to, frame) => {

@@ -9,7 +9,10 @@ import type { DialSettings } from '../tls.js';
 
 /** Node fires a timer with a longer delay at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
-/** A connection that has been idle for longer is replaced: a firewall may have forgotten it while the process was frozen. */
+/**
+ * A connection that has been idle for longer is replaced: a firewall may have forgotten it while the process was
+ * frozen.
+ */
 const IDLE_MAX_MS = PIPE_LOST_AFTER_MS;
 
 interface PendingCall {

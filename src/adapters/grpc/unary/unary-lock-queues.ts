@@ -8,7 +8,9 @@ import {
 import type { Reply, Request } from '../../../core/requests/request.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 
-/** Executes any request. If a listing has no values, the keys that could be queues are read with the caller's rights. */
+/**
+ * Executes any request. If a listing has no values, the keys that could be queues are read with the caller's rights.
+ */
 export function executeHidingLockQueues(kv: Kv, request: Request, done: (reply: Reply) => void, caller: Caller): void {
   if (request.kind !== 'scan' && request.kind !== 'list') return kv.execute(request, done, caller);
   const level = request.kind === 'scan' ? request.level : 'ONE';

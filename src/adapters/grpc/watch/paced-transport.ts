@@ -1,4 +1,7 @@
-/** Limits how many change streams are being opened at once: a burst of thousands blocks the event loop until keepalives fail. */
+/**
+ * Limits how many change streams are being opened at once: a burst of thousands blocks the event loop until keepalives
+ * fail.
+ */
 import type { ChangeListener, ChangeTransport } from '../../../ports/changes.js';
 
 /**

@@ -1,4 +1,6 @@
-/** Encodes the signed amounts and the results of increments. An empty column takes no bytes, as before wire version 11. */
+/**
+ * Encodes the signed amounts and the results of increments. An empty column takes no bytes, as before wire version 11.
+ */
 import { COUNTER_FAILURES, type CounterResult } from '../../../core/register/counter.js';
 import { TRANSACTION_KEYS_MAX } from '../../../core/register/transaction.js';
 import type { FrameReader } from '../frame-reader.js';

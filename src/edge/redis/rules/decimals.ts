@@ -1,6 +1,6 @@
 /**
- * The arithmetic of INCRBYFLOAT. Sums are exact and then rounded to the 17 decimal places that Redis prints. The accepted
- * range is that of the `long double` that Redis uses.
+ * The arithmetic of INCRBYFLOAT. Sums are exact and then rounded to the 17 decimal places that Redis prints. The
+ * accepted range is that of the `long double` that Redis uses.
  */
 import { ErrorReply } from '../resp/reply.js';
 

@@ -15,7 +15,9 @@ export function luaValueOf(reply: RespReply): ReplyValue {
   return (reply as readonly RespReply[]).map(luaValueOf);
 }
 
-/** Converts a script's result, given its `redis.setresp` protocol. RESP3 types other than maps take their RESP2 form. */
+/**
+ * Converts a script's result, given its `redis.setresp` protocol. RESP3 types other than maps take their RESP2 form.
+ */
 export function plainReplyOf(value: ReplyValue, protocol: Protocol): PlainReply {
   const convert = (item: ReplyValue): PlainReply => plainReplyOf(item, protocol);
   if (value === false && protocol === 2) return null;
