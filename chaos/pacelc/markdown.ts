@@ -61,7 +61,8 @@ Nodes and clients share one machine, so compare rows with each other rather than
 After a 20 s warm-up, twelve callers (four per node) send 50 % reads and 50 % writes to twelve keys. Each pauses for
 100 ms on average between calls, so that the processors are not saturated.
 Partition rows include the first second, before the nodes detect the failure. Under PC, the minority answers at ONE
-only during that time.
+only during that time. Under PA, a partition lowers the median at QUORUM and ALL, because calls stop waiting for the
+unreachable replicas.
 
 - **network**: the partition separates n1 (minority) from n2 and n3 (majority). Each side's clients have their own row.
 - **answered**: the percentage of calls that succeeded. Rejected calls and unknown outcomes count as unanswered.
