@@ -73,7 +73,7 @@ export async function estimateGarbage(
       return { diskBytes, liveBytes: Math.max(liveBytes, diskBytes * Math.min(1, liveBytes / sampled)) };
     }
   } finally {
-    reportNativeGarbage(STEP_BYTES);
+    reportNativeGarbage(iterator, STEP_BYTES);
     await iterator.close();
   }
 }

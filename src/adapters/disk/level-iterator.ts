@@ -42,7 +42,7 @@ export async function readEntries(
       iterator.seek(bounds.lt);
       await native._nextv(1);
     }
-    reportNativeGarbage(retainedBytes(entries, isCut));
+    reportNativeGarbage(iterator, retainedBytes(entries, isCut));
     return { entries, isCut };
   } finally {
     await iterator.close();

@@ -5,11 +5,12 @@
  */
 const BUFFER_BYTES = 1024 * 1024;
 
-/** Only a full collection clears a registration, so each buffer lives as long as the memory that it stands for. */
-const buffers = new FinalizationRegistry<undefined>(() => undefined);
+/** Holds each buffer until its owner is collected. On Node 26, a minor collection frees a buffer that is held weakly. */
+const buffers = new FinalizationRegistry<Buffer>(() => undefined);
 let unreportedBytes = 0;
 
-export function reportNativeGarbage(bytes: number): void {
+/** Reports native memory that stays allocated until `owner` is collected. */
+export function reportNativeGarbage(owner: object, bytes: number): void {
   for (unreportedBytes += bytes; unreportedBytes >= BUFFER_BYTES; unreportedBytes -= BUFFER_BYTES)
-    buffers.register(Buffer.allocUnsafeSlow(BUFFER_BYTES).buffer, undefined);
+    buffers.register(owner, Buffer.allocUnsafeSlow(BUFFER_BYTES));
 }
