@@ -138,6 +138,7 @@ const RELEASE_COMMITS: Readonly<Record<string, string>> = {
   '0.1.0': 'fd80d53',
   '0.2.0': 'c7384bfd',
   '0.3.0': '815b046d',
+  '0.4.0': 'ed35415b',
 };
 
 const { from, operations, json } = new Command('npm run test:upgrade --')
