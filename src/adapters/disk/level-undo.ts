@@ -7,13 +7,13 @@
 import { constants } from 'node:fs';
 import { copyFile, link, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDiskError } from './disk-errors.js';
 import { checkLogs, logNumberOf } from './level-log-check.js';
 import { CURRENT, readManifest, type LevelManifest } from './level-manifest.js';
 import { PRIVATE_FOLDER, readIfExists, sizeIfExists, syncFile, syncFolder } from './private-files.js';
 
 export const UNDO_FOLDER = 'undo';
 const DATA_FILE = /^(\d+\.(log|ldb|sst)|MANIFEST-\d+)$/;
-const LINK_UNSUPPORTED_CODES = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV'];
 
 /** Preserves the files of a closed database. */
 export async function saveUndo(folder: string, { logNumber }: LevelManifest): Promise<void> {
@@ -101,7 +101,8 @@ async function linkOrCopy(from: string, to: string): Promise<void> {
   try {
     await link(from, to);
   } catch (error) {
-    if (!LINK_UNSUPPORTED_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    // Linux reports a file system without hard links as EPERM.
+    if (!isDiskError(error, 'unsupported', 'denied')) throw error;
     await copyDurably(from, to);
   }
 }

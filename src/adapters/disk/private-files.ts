@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { statSync, type BigIntStats } from 'node:fs';
 import { chmod, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDiskError } from './disk-errors.js';
 
 export const PRIVATE_FOLDER = 0o700;
 export const PRIVATE_FILE = 0o600;
@@ -16,13 +17,14 @@ export async function makePrivate(folder: string): Promise<void> {
   await restrictToOwner(folder);
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
-    if (entry.isFile()) await restrictToOwner(path);
-    else if (entry.isDirectory()) await makePrivate(path).catch(ignoreUnreadable);
+    if (entry.isFile()) await restrictToOwner(path).catch(ignoreInaccessible);
+    else if (entry.isDirectory()) await makePrivate(path).catch(ignoreInaccessible);
   }
 }
 
-function ignoreUnreadable(error: unknown): void {
-  if (!['EACCES', 'EPERM', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+/** Opening the store finds the damaged files that matter. Those in a `damaged-…` folder must not prevent a start. */
+function ignoreInaccessible(error: unknown): void {
+  if (!isDiskError(error, 'denied', 'missing', 'io', 'corrupt')) throw error;
 }
 
 /** Removes group and other permissions from a file or folder. */
@@ -32,15 +34,14 @@ export async function restrictToOwner(path: string): Promise<void> {
     if ((mode & GROUP_AND_OTHER_BITS) !== 0) await chmod(path, mode & 0o7777 & ~GROUP_AND_OTHER_BITS);
   } catch (error) {
     // Ignore files that belong to another user, are on a read-only file system or were deleted.
-    const { code = '' } = error as NodeJS.ErrnoException;
-    if (!['EPERM', 'EROFS', 'ENOENT'].includes(code)) throw error;
+    if (!isDiskError(error, 'denied', 'missing')) throw error;
   }
 }
 
 /** Returns undefined if the file does not exist. */
 export function readIfExists(file: string): Promise<Buffer | undefined> {
   return readFile(file).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (isDiskError(error, 'missing')) return undefined;
     throw error;
   });
 }
@@ -50,7 +51,7 @@ export async function sizeIfExists(file: string): Promise<number | undefined> {
   try {
     return (await stat(file)).size;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (isDiskError(error, 'missing')) return undefined;
     throw error;
   }
 }

@@ -1,5 +1,6 @@
 /** Reads many large files in sequence, so that the disk reads one file while the caller processes the previous one. */
 import { open } from 'node:fs/promises';
+import { isDiskError } from './disk-errors.js';
 
 /**
  * Yields each file's content, or undefined for a missing file. The content is valid until the next one is requested.
@@ -25,7 +26,7 @@ function createSingleBufferReader(): (path: string) => Promise<Buffer | undefine
   let buffer = Buffer.alloc(0);
   return async (path) => {
     const file = await open(path).catch((error: unknown) => {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      if (isDiskError(error, 'missing')) return undefined;
       throw error;
     });
     if (file === undefined) return undefined;

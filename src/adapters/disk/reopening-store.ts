@@ -4,9 +4,11 @@
  * checks and the same effect on the files as a restart of the node.
  */
 import { open, type FileHandle } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import { storeClosedError } from '../../core/errors.js';
 import { NO_ENTRIES, type Done, type Store } from '../../ports/store.js';
-import { DamagedStore } from './store-failures.js';
+import { isUnreadable, withRereads } from './disk-errors.js';
+import { DamagedStore, damagedStore, isMissingTable, openWithRereads } from './store-failures.js';
 import { isTransientReadError, isTransientWriteError, transientFailure } from './transient-errors.js';
 
 /**
@@ -88,8 +90,20 @@ export class ReopeningStore implements Store {
       if (error === null) done(null, result);
       // Closing the store hides the cause of a failure.
       else if (store !== this.#store) this.#read(ask, done, nothing);
-      else done(isTransientReadError(error) ? transientFailure(this.#options.folder, 'read', error) : error, nothing);
+      else if (!isUnreadable(error)) done(this.#toReadError(error), nothing);
+      else
+        withRereads(promisify<T>((got) => ask(store, got))).then(
+          (found) => done(null, found),
+          (last: Error) =>
+            store === this.#store ? done(this.#toReadError(last), nothing) : this.#read(ask, done, nothing),
+        );
     });
+  }
+
+  #toReadError(error: Error): Error {
+    const { folder } = this.#options;
+    if (isUnreadable(error) || isMissingTable(error)) return damagedStore(folder, error);
+    return isTransientReadError(error) ? transientFailure(folder, 'read', error) : error;
   }
 
   #write(change: (store: Store, done: WriteCallback) => void, done: WriteCallback): void {
@@ -123,7 +137,7 @@ export class ReopeningStore implements Store {
     const failed = this.#store;
     this.#store = undefined;
     await failed?.close();
-    this.#store = await this.#options.reopen();
+    this.#store = await openWithRereads(this.#options.folder, this.#options.reopen);
     this.#hasFailed = false;
   }
 }

@@ -6,6 +6,7 @@
  */
 import { open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDiskError } from './disk-errors.js';
 import { PRIVATE_FILE, syncFolder } from './private-files.js';
 
 const STAMP_FILE_PATTERN = /^identity\.\d+\.stamp$/;
@@ -20,7 +21,7 @@ export async function stampFileTime(folder: string, inode: bigint): Promise<bigi
   try {
     return (await stat(join(folder, stampFileName(inode)), { bigint: true })).ctimeNs;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (isDiskError(error, 'missing')) return undefined;
     throw error;
   }
 }

@@ -1,6 +1,9 @@
 /** Converts LevelDB and file system failures to errors that state the effect on the data and the remedy. */
 import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js';
 import { CodecError } from '../wire/codec-error.js';
+import { causeChain, innermostMessage, isDiskError, isFailedRead, isFromLevelDb, withRereads } from './disk-errors.js';
+
+export { innermostMessage };
 
 /**
  * Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes
@@ -41,11 +44,23 @@ export function recordedDamageError(message: string): DamagedStore {
 export function openFailure(folder: string, cause: unknown): FulcrumError {
   if (cause instanceof DamagedStore || cause instanceof TruncatedLog || cause instanceof UnreplayableWrites)
     return cause;
-  if (isDamage(cause)) {
-    const message = `The store in ${folder} is damaged: ${innermostMessage(cause)}. It was not opened, and nothing in it was changed.`;
-    return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
-  }
+  if (isStoreDamage(cause)) return damagedStore(folder, cause);
   return permanentRefusal('UNAVAILABLE', openFailureMessage(folder, cause), cause);
+}
+
+/** The message omits that of a CodecError, which names a key, because `/readyz` shows it to everyone. */
+export function damagedStore(folder: string, cause: unknown): DamagedStore {
+  if (cause instanceof DamagedStore) return cause;
+  const reason = cause instanceof CodecError ? 'a stored record or index is invalid' : innermostMessage(cause);
+  const message = `The store in ${folder} is damaged: ${reason}. The node does not use it, and nothing in it was changed.`;
+  return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
+}
+
+/** Opens a store, and throws {@link DamagedStore} if one of its files stays unreadable. */
+export function openWithRereads<T>(folder: string, open: () => Promise<T>): Promise<T> {
+  return withRereads(open, isFailedRead).catch((error: unknown) => {
+    throw isFailedRead(error) ? damagedStore(folder, error) : error;
+  });
 }
 
 /** Creates the error for a failed write. The write may still appear after a restart; acknowledged writes are kept. */
@@ -85,21 +100,17 @@ export function unconvertibleRecord(key: string): Error {
   );
 }
 
-/** Linux reports a bad sector as EIO, and file systems with checksums report a mismatch as EIO or EBADMSG. */
-export function isUnreadableSector(error: unknown): boolean {
-  return codesOf(error).some((code) => code === 'EIO' || code === 'EBADMSG');
+export function inUseMessage(folder: string): string {
+  return (
+    `The store in ${folder} is in use by another process, probably a node that is still running. Nothing was changed. ` +
+    'Stop that process or give this node another folder.'
+  );
 }
 
 function openFailureMessage(folder: string, cause: unknown): string {
-  const codes = codesOf(cause);
   const reason = innermostMessage(cause);
-  if (isLocked(cause)) {
-    return (
-      `The store in ${folder} is in use by another process, probably a node that is still running. Nothing was changed. ` +
-      'Stop that process or give this node another folder.'
-    );
-  }
-  if (isReadOnly(codes, reason)) {
+  if (isLocked(cause) && !isDiskError(cause, 'unsupported')) return inUseMessage(folder);
+  if (isDiskError(cause, 'denied')) {
     return `The folder ${folder} cannot be written: ${reason}. Nothing was changed. Give this user write permission.`;
   }
   if (isDiskFull(cause)) {
@@ -108,39 +119,23 @@ function openFailureMessage(folder: string, cause: unknown): string {
   return `The store in ${folder} cannot be opened: ${reason}. Its data is unchanged. Check the folder and the disk.`;
 }
 
+/** Whether LevelDB could not take its lock. */
 export function isLocked(cause: unknown): boolean {
-  return codesOf(cause).includes('LEVEL_LOCKED');
+  return causeChain(cause).some(({ code }) => code === 'LEVEL_LOCKED');
 }
 
-/** The tables are verified before LevelDB opens, so LevelDB finds one missing only if it failed to list the folder. */
-function isDamage(cause: unknown): boolean {
-  return /^corruption: (?!\d+ missing files)/i.test(innermostMessage(cause));
+/** Whether the error shows damage that may hide the ballots of records, which only a full recovery repairs. */
+export function isStoreDamage(error: unknown): boolean {
+  if (error instanceof DamagedStore || error instanceof CodecError) return true;
+  // The tables are verified before LevelDB opens, so LevelDB finds one missing only if it failed to list the folder.
+  return /^corruption: (?!\d+ missing files)/i.test(innermostMessage(error));
 }
 
-function isReadOnly(codes: readonly string[], reason: string): boolean {
-  const denied = codes.some((code) => code === 'EACCES' || code === 'EPERM' || code === 'EROFS');
-  return denied || /permission denied|read-only file system|operation not permitted/i.test(reason);
+/** Whether a read found that a table which LevelDB uses has been deleted. */
+export function isMissingTable(error: unknown): boolean {
+  return isFromLevelDb(error) && isDiskError(error, 'missing');
 }
 
-/** LevelDB has no error code for a full disk, so this also matches the system's message. */
 export function isDiskFull(error: unknown): boolean {
-  return (
-    codesOf(error).includes('ENOSPC') || /no space left on device|disk quota exceeded/i.test(innermostMessage(error))
-  );
-}
-
-/** Returns the error codes along the cause chain. */
-function codesOf(error: unknown): string[] {
-  return causeChain(error).flatMap((one) => ('code' in one && typeof one.code === 'string' ? [one.code] : []));
-}
-
-/** Returns the root cause's message, which abstract-level hides behind "Database failed to open". */
-export function innermostMessage(error: unknown): string {
-  return causeChain(error).at(-1)?.message ?? String(error);
-}
-
-function causeChain(error: unknown): Error[] {
-  const errors: Error[] = [];
-  for (let one = error; one instanceof Error && errors.length < 8; one = one.cause) errors.push(one);
-  return errors;
+  return isDiskError(error, 'full');
 }

@@ -2,12 +2,12 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Done, FileCheck, StoreFiles } from '../../ports/store.js';
-import { CodecError } from '../wire/codec-error.js';
+import { isDiskError, isUnreadable, withRereads } from './disk-errors.js';
 import type { LevelDatabase } from './level-database.js';
 import { tablesInUse } from './level-orphan-tables.js';
 import { fileName } from './level-manifest.js';
 import { isIntactInSteps } from './level-table-check.js';
-import { isUnreadableSector, readFailure } from './store-failures.js';
+import { isStoreDamage, readFailure } from './store-failures.js';
 import type { ValueFiles } from './value-files.js';
 
 const NOTHING_READ: FileCheck = { bytes: 0 };
@@ -38,7 +38,7 @@ export class LevelStoreFiles implements StoreFiles {
   }
 
   isDamage(error: Error): boolean {
-    return error instanceof CodecError;
+    return isStoreDamage(error);
   }
 
   #tables(): string[] {
@@ -60,12 +60,12 @@ export class LevelStoreFiles implements StoreFiles {
 
   async #readTable(name: string): Promise<FileCheck & { readonly isMissing?: boolean }> {
     try {
-      const table = await readFile(join(this.deps.folder, name));
+      const table = await withRereads(() => readFile(join(this.deps.folder, name)));
       const bytes = table.length;
       return (await isIntactInSteps(table)) ? { bytes } : { bytes, damage: `${name} does not match its checksums` };
     } catch (error) {
-      if (isMissing(error)) return { bytes: 0, damage: `${name} is missing`, isMissing: true };
-      if (isUnreadableSector(error)) return { bytes: 0, damage: `${name} has an unreadable sector` };
+      if (isDiskError(error, 'missing')) return { bytes: 0, damage: `${name} is missing`, isMissing: true };
+      if (isUnreadable(error)) return { bytes: 0, damage: `${name} has an unreadable sector` };
       throw error;
     }
   }
@@ -77,7 +77,7 @@ export class LevelStoreFiles implements StoreFiles {
   async #checkValueFile(id: number): Promise<FileCheck> {
     const { values, rewrite } = this.deps;
     const named = await stat(values.pathOf(id), { bigint: true }).catch((error: unknown) => {
-      if (!isMissing(error)) throw error;
+      if (!isDiskError(error, 'missing', 'corrupt')) throw error;
     });
     // The collector forgets a handle before it closes it and deletes the file.
     const held = await values.handleOf(id)?.stat({ bigint: true });
@@ -87,8 +87,4 @@ export class LevelStoreFiles implements StoreFiles {
     await rewrite(id);
     return { bytes: file.bytes, wasRewritten: true };
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).code === 'ENOENT';
 }

@@ -1,13 +1,7 @@
 /** Tells the errors after which a storage operation may be repeated from those after which the node must exit. */
 import { TransientFailure } from '../../core/storage/transient-failure.js';
-import { CodecError } from '../wire/codec-error.js';
-import { innermostMessage, isDiskFull } from './store-failures.js';
-
-/** EMFILE and ENFILE, as libuv, glibc and musl word them. LevelDB's errors have no error code. */
-const NO_DESCRIPTORS = /too many open files|file table overflow|no file descriptors available/i;
-/** Errors that LevelDB gets from opening or mapping a file, never from a sync. See also {@link NO_DESCRIPTORS}. */
-const OPEN_FAILURE_PATTERN = /: (cannot allocate memory|out of memory|permission denied)$/i;
-const MISSING_FILE_PATTERN = /no such file or directory/i;
+import { errnoOf, innermostMessage, isDiskError, isFromLevelDb, systemCallOf } from './disk-errors.js';
+import { isStoreDamage } from './store-failures.js';
 
 /**
  * Returns whether a failed write can be retried: either a file or folder could not be opened, or the disk is full. Even
@@ -15,17 +9,17 @@ const MISSING_FILE_PATTERN = /no such file or directory/i;
  * a new value file, so nothing relies on the unsynced data.
  */
 export function isTransientWriteError(error: unknown): boolean {
-  const [call, reason] = [systemCallOf(error), innermostMessage(error)];
-  if (isDiskFull(error)) return true;
-  if (call !== undefined) return call === 'open' && !MISSING_FILE_PATTERN.test(reason);
-  return isFromLevelDb(reason) && (NO_DESCRIPTORS.test(reason) || OPEN_FAILURE_PATTERN.test(reason));
+  const call = systemCallOf(error);
+  if (isDiskError(error, 'full')) return true;
+  if (call !== undefined) return call === 'open' && !isDiskError(error, 'missing');
+  // LevelDB does not name the call. It gets these errors from opening or mapping a file, never from a sync.
+  return isFromLevelDb(error) && (isDiskError(error, 'descriptors', 'memory') || errnoOf(error) === 'EACCES');
 }
 
 /** Whether the system failed a read. Damage and a missing file are not transient. */
 export function isTransientReadError(error: unknown): boolean {
-  const reason = innermostMessage(error);
-  const isSystemError = systemCallOf(error) !== undefined || isFromLevelDb(reason);
-  return isSystemError && !(error instanceof CodecError) && !MISSING_FILE_PATTERN.test(reason);
+  const isSystemError = systemCallOf(error) !== undefined || isFromLevelDb(error);
+  return isSystemError && !isStoreDamage(error) && !isDiskError(error, 'missing');
 }
 
 export function transientFailure(
@@ -34,19 +28,11 @@ export function transientFailure(
   cause: unknown,
 ): TransientFailure {
   const reason = innermostMessage(cause);
-  const remedy = NO_DESCRIPTORS.test(reason)
+  const remedy = isDiskError(cause, 'descriptors')
     ? 'Close connections or raise the limit on open files (ulimit -n)'
-    : isDiskFull(cause)
+    : isDiskError(cause, 'full')
       ? 'Free some disk space'
       : 'Check the disk, its permissions and the free memory';
   const message = `The store in ${folder} cannot ${action}: ${reason}. No data was lost. ${remedy}; the node then resumes.`;
   return new TransientFailure(message, cause);
-}
-
-function isFromLevelDb(reason: string): boolean {
-  return reason.startsWith('IO error: ');
-}
-
-function systemCallOf(error: unknown): string | undefined {
-  return error instanceof Error ? ((error as NodeJS.ErrnoException).syscall ?? systemCallOf(error.cause)) : undefined;
 }

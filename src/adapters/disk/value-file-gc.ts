@@ -4,6 +4,7 @@
  * leaves every pointer valid. A file stays for as long as it has a live entry that is damaged, which may be the last
  * copy.
  */
+import { isUnreadable } from './disk-errors.js';
 import { formatEntry, RECORD_PREFIX } from './level-database.js';
 import type { LevelChange } from './level-writer.js';
 import {
@@ -14,7 +15,7 @@ import {
   type PointerScanDeps,
 } from './pointer-scan.js';
 import { readAhead } from './read-ahead.js';
-import { isUnreadableSector, unconvertibleRecord } from './store-failures.js';
+import { unconvertibleRecord } from './store-failures.js';
 import { ENTRY_HEAD_BYTES, entryAt, keyEndOf, keyOfEntry, recordOfEntry } from './value-entry.js';
 import { valueFileListKey, verifiedContent, type ValueFile, type ValueFiles } from './value-files.js';
 import { movedPointer, decodePointer, type ValuePointer } from './value-pointer.js';
@@ -206,7 +207,7 @@ async function contentOf(path: string): Promise<Buffer | undefined> {
   try {
     for await (const content of readAhead([path])) return content;
   } catch (error) {
-    if (!isUnreadableSector(error)) throw error;
+    if (!isUnreadable(error)) throw error;
   }
   return undefined;
 }

@@ -7,6 +7,7 @@ import { open, readdir, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { endOfPrefix } from '../../core/scan/key-range.js';
 import { crc32c } from './crc32c.js';
+import { isDiskError, isUnreadable, withRereads } from './disk-errors.js';
 import { formatEntry, VALUE_FILE_PREFIX, type LevelDatabase } from './level-database.js';
 import type { LevelChange } from './level-writer.js';
 import { PRIVATE_FILE, syncFolder } from './private-files.js';
@@ -56,7 +57,7 @@ export class ValueFiles {
     return id === this.#activeFile.id;
   }
 
-  /** Returns undefined if the file was missing when the store opened. */
+  /** Returns undefined if the file was missing or unreadable when the store opened. */
   handleOf(id: number): FileHandle | undefined {
     return this.#handles.get(id);
   }
@@ -69,14 +70,14 @@ export class ValueFiles {
     return join(this.folder, nameOf(id));
   }
 
-  /** Opens the files that the database lists. Returns those that are missing or too short. */
+  /** Opens the files that the database lists. Returns those that are missing, unreadable or too short. */
   async open(database: LevelDatabase): Promise<Set<number>> {
     const stored = await database.values({ gt: VALUE_FILE_PREFIX, lt: endOfPrefix(VALUE_FILE_PREFIX) }).all();
     const incomplete = new Set<number>();
     for (const bytes of stored) {
       const file = JSON.parse(Buffer.from(bytes).toString()) as ValueFile;
-      const handle = await open(this.pathOf(file.id)).catch((error: unknown) => {
-        if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      const handle = await withRereads(() => open(this.pathOf(file.id))).catch((error: unknown) => {
+        if (!isDiskError(error, 'missing') && !isUnreadable(error)) throw error;
       });
       if (handle !== undefined) this.#handles.set(file.id, handle);
       this.#files.set(file.id, file);
@@ -102,7 +103,8 @@ export class ValueFiles {
   /** Deletes the remainders of interrupted writes and collections. The list must be known to be complete. */
   async deleteUnlisted(): Promise<void> {
     for (const name of await readdir(this.folder))
-      if (/^\d+\.val$/.test(name) && !this.#files.has(Number.parseInt(name, 10))) await rm(join(this.folder, name));
+      if (/^\d+\.val$/.test(name) && !this.#files.has(Number.parseInt(name, 10)))
+        await this.#remove(Number.parseInt(name, 10));
   }
 
   /** Starts a write, and discards the entries of one that failed. */
@@ -165,11 +167,18 @@ export class ValueFiles {
     this.#files.delete(id);
     this.#handles.delete(id);
     await handle?.close();
-    await rm(this.pathOf(id), { force: true });
+    await this.#remove(id);
   }
 
   async close(): Promise<void> {
     for (const handle of this.#handles.values()) await handle.close();
+  }
+
+  /** Only a repair of the file system can remove a file with a damaged inode. It does no harm while its name is unused. */
+  async #remove(id: number): Promise<void> {
+    await rm(this.pathOf(id), { force: true }).catch((error: unknown) => {
+      if (id >= this.#activeFile.id || !isDiskError(error, 'corrupt')) throw error;
+    });
   }
 
   #locationFrom(at: number, recordBytes: number): EntryLocation {

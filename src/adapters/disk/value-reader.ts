@@ -5,7 +5,7 @@
 import { read, readSync } from 'node:fs';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { isUnreadableSector } from './store-failures.js';
+import { isUnreadable, withRereads } from './disk-errors.js';
 import type { EntryLocation } from './value-entry.js';
 import type { ValueFiles } from './value-files.js';
 
@@ -50,8 +50,8 @@ type Entries = (Buffer | undefined)[];
 
 export class ValueReader {
   /**
-   * If true, an unreadable sector fails the read instead of counting as damage. Set during startup, so that a transient
-   * error cannot affect the replay of the write-ahead log.
+   * If true, an unreadable sector counts as damage only if further reads fail too. Set during startup, so that a
+   * transient error cannot affect the replay of the write-ahead log.
    */
   isStrict = false;
   #slowReadShare = 0;
@@ -79,7 +79,7 @@ export class ValueReader {
       const bytesRead = this.#readNow(span, bytes);
       const tookMs = this.monotonicMs() - startedMs;
       if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
-      else deferred.push(...splitPerEntry(span));
+      else deferred.push(...(this.#needsRereads(span) ? [span] : splitPerEntry(span)));
       const isSlow = tookMs > SLOW_READ_MS + span.length / COPIED_BYTES_PER_MS;
       this.#slowReadShare += SMOOTHING * (Number(isSlow) - this.#slowReadShare);
       if ((blockedMs += tookMs) > YIELD_AFTER_MS) blockedMs = await nextIteration(0);
@@ -115,28 +115,31 @@ export class ValueReader {
     try {
       return readSync(span.fd, bytes, 0, span.length, span.offset);
     } catch (error) {
-      return this.#rethrowUnlessBadSector(span, error);
+      return rethrowUnlessUnreadable(error);
     }
   }
 
   async #readInPool(span: CoalescedRead, entries: Entries): Promise<void> {
     const bytes = Buffer.allocUnsafe(span.length);
-    const bytesRead = await readInPool(span.fd, bytes, 0, span.length, span.offset).then(
-      (done) => done.bytesRead,
-      (error: unknown) => this.#rethrowUnlessBadSector(span, error),
+    const attempt = async (): Promise<number> =>
+      (await readInPool(span.fd, bytes, 0, span.length, span.offset)).bytesRead;
+    const bytesRead = await (this.#needsRereads(span) ? withRereads(attempt) : attempt()).catch(
+      rethrowUnlessUnreadable,
     );
     if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
     else for (const part of splitPerEntry(span)) await this.#readInPool(part, entries);
   }
 
-  /** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
-  #rethrowUnlessBadSector({ members }: CoalescedRead, error: unknown): 0 {
-    // If the pointer has no header, reporting its entry as damaged would invalidate the whole store. Fail only this
-    // read instead.
-    const lacksHeader = members.length === 1 && members[0]!.location.hasHeader === false;
-    if (this.isStrict || lacksHeader || !isUnreadableSector(error)) throw error;
-    return 0;
+  /** If a pointer has no header, reporting its entry as damaged invalidates the whole store. */
+  #needsRereads({ members }: CoalescedRead): boolean {
+    return members.length === 1 && (this.isStrict || members[0]!.location.hasHeader === false);
   }
+}
+
+/** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
+function rethrowUnlessUnreadable(error: unknown): 0 {
+  if (!isUnreadable(error)) throw error;
+  return 0;
 }
 
 function sliceIntoEntries({ offset, members }: CoalescedRead, bytes: Buffer, entries: Entries): void {

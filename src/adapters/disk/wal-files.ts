@@ -35,7 +35,14 @@ const writeBytes = promisify(write);
 export async function openLogFiles(folder: string): Promise<WalDisk> {
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
   const names = (await readdir(folder)).filter((name) => /^\d+\.log$/.test(name));
-  const segments = names.map((name) => new SegmentFile(folder, name));
+  const segments: SegmentFile[] = [];
+  const close = (): void => segments.forEach((segment) => segment.close());
+  try {
+    for (const name of names) segments.push(new SegmentFile(folder, name));
+  } catch (error) {
+    close();
+    throw error;
+  }
   let last = Math.max(0, ...names.map((name) => Number.parseInt(name, 10)));
   return {
     segments: [...segments],
@@ -49,9 +56,7 @@ export async function openLogFiles(folder: string): Promise<WalDisk> {
       return segments.at(-1)!;
     },
     checksum: (bytes) => crc32(bytes),
-    close: () => {
-      for (const segment of segments) segment.close();
-    },
+    close,
   };
 }
 

@@ -2,6 +2,7 @@
  * Reads files from a disk that may have unreadable sectors. Any other read error is thrown, because it is not damage.
  */
 import { open, readdir, readFile } from 'node:fs/promises';
+import { isDiskError, isUnreadable, withRereads } from '../disk/disk-errors.js';
 
 const PAGE_BYTES = 4_096;
 
@@ -15,20 +16,14 @@ export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
   return codes.includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
-/**
- * Returns whether the error indicates an unreadable sector: EIO, or EBADMSG from a file system that detected a checksum
- * mismatch.
- */
-export function isBadSector(error: unknown): boolean {
-  return hasCode(error, 'EIO', 'EBADMSG');
-}
+export const isBadSector = isUnreadable;
 
 export async function readDamagedFile(path: string): Promise<DamagedFile> {
   try {
-    return { bytes: await readFile(path), hasBadPages: false };
+    return { bytes: await withRereads(() => readFile(path)), hasBadPages: false };
   } catch (error) {
-    if (hasCode(error, 'ENOENT')) return { bytes: Buffer.alloc(0), hasBadPages: false };
-    if (!isBadSector(error)) throw error;
+    if (isDiskError(error, 'missing')) return { bytes: Buffer.alloc(0), hasBadPages: false };
+    if (!isUnreadable(error)) throw error;
     return { bytes: await readByPage(path).catch(fallbackOnBadSector(Buffer.alloc(0))), hasBadPages: true };
   }
 }
@@ -47,15 +42,15 @@ async function readByPage(path: string): Promise<Buffer> {
 
 function fallbackOnBadSector<T>(result: T): (error: unknown) => T {
   return (error) => {
-    if (isBadSector(error)) return result;
+    if (isUnreadable(error)) return result;
     throw error;
   };
 }
 
-/** Returns the matching names in the order of their numbers, or none if the folder is missing. */
+/** Returns the matching names in the order of their numbers, or none if the folder is missing or unreadable. */
 export async function numberedFiles(folder: string, pattern: RegExp): Promise<string[]> {
-  const names = await readdir(folder).catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return [];
+  const names = await withRereads(() => readdir(folder)).catch((error: unknown) => {
+    if (isDiskError(error, 'missing') || isUnreadable(error)) return [];
     throw error;
   });
   return names.filter((name) => pattern.test(name)).sort((a, b) => fileNumberOf(a) - fileNumberOf(b));

@@ -1,8 +1,8 @@
 /** Takes the lock of a LevelDB database without opening the database or changing its folder. */
+import { existsSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { Level } from 'level';
-import { exists } from '../disk/private-files.js';
 import { isLocked } from '../disk/store-failures.js';
 
 /**
@@ -11,7 +11,8 @@ import { isLocked } from '../disk/store-failures.js';
  */
 export async function lockStore(store: string, scratch: string): Promise<(() => Promise<void>) | 'in use'> {
   const lock = resolve(store, 'LOCK');
-  if (!exists(lock)) return () => Promise.resolve();
+  // No process can hold a lock file that is missing or unreadable.
+  if (!existsSync(lock)) return () => Promise.resolve();
   await mkdir(scratch);
   const database = await symlink(lock, join(scratch, 'LOCK')).then(
     () => new Level(scratch),

@@ -4,7 +4,7 @@
  */
 import { relative, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DamagedStore } from '../../adapters/disk/store-failures.js';
+import { DamagedStore, openWithRereads } from '../../adapters/disk/store-failures.js';
 import { isServing } from '../../adapters/grpc/admin/health-check.js';
 import type { Topology } from '../../core/cluster-file/topology.js';
 import { permanentRefusal } from '../../core/errors.js';
@@ -46,7 +46,7 @@ export async function openStoreOrAwaitPeers<Store>(
   options: DamagedStoreOptions,
 ): Promise<Store | DamagedStore> {
   const attempt = (): Promise<Store | DamagedStore> =>
-    open().catch((error: unknown) => {
+    openWithRereads(options.folder, open).catch((error: unknown) => {
       if (error instanceof DamagedStore) return error;
       throw error;
     });

@@ -3,7 +3,7 @@ import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { runningNode } from '../../../cluster/processes/run-file.js';
 import { DAMAGED_FOLDER_PREFIX, ownerOf } from '../../adapters/disk/data-folder.js';
-import { hasCode, isBadSector } from '../../adapters/salvage/damaged-file.js';
+import { isDiskError, isUnreadable } from '../../adapters/disk/disk-errors.js';
 import { invalidArgument, messageOf, permanentRefusal, type FulcrumError } from '../../core/errors.js';
 import type { SourceFolder } from './salvage-folders.js';
 
@@ -24,7 +24,7 @@ export async function checkSources(folders: readonly string[], to: string): Prom
     if (runningNode(folder) !== undefined) throw folderInUseError(folder);
     const home = basename(real).startsWith(DAMAGED_FOLDER_PREFIX) ? dirname(real) : real;
     const owner = await ownerOf(home).catch((error: unknown) => {
-      if (!isBadSector(error)) throw error;
+      if (!isUnreadable(error)) throw error;
     });
     if (owner !== undefined) clusters.set(owner.cluster, folder);
     // A data folder has its node's name by default.
@@ -57,7 +57,7 @@ async function namesInSource(folder: string): Promise<string[]> {
 
 async function checkTarget(to: string, sources: readonly string[]): Promise<void> {
   const names = await readdir(to).catch((cause: unknown) => {
-    if (hasCode(cause, 'ENOENT')) return [];
+    if (isDiskError(cause, 'missing')) return [];
     throw invalidArgument(`${to} cannot hold the backup: ${messageOf(cause)}. Nothing was changed.`, cause);
   });
   const real = (await realPathOf(resolve(to))) + sep;

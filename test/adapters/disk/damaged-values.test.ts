@@ -208,30 +208,27 @@ test.serial('a changed pointer, or the pointer of another key, is an error', asy
   for (const bytes of changed) t.throws(() => decodePointer('expiring', bytes), { instanceOf: CodecError });
 });
 
-test.serial(
-  'an unreadable sector is damage only in a running store with headers; other errors fail the call',
-  async (t) => {
-    const { readSync } = fs;
-    t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
-    const provisional = await openProvisionalStore({ folder: await filled() });
-    const [running, old] = [await open(await filled()), await open(await filled(OLD_FORMAT), OLD_FORMAT)];
-    const failWith = (code: string) => {
-      fs.readSync = () => {
-        throw Object.assign(new Error(code), { code });
-      };
-      syncBuiltinESMExports();
+test.serial('one failed read is damage only in a running store with headers; other errors fail the call', async (t) => {
+  const { readSync } = fs;
+  t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
+  const provisional = await openProvisionalStore({ folder: await filled() });
+  const [running, old] = [await open(await filled()), await open(await filled(OLD_FORMAT), OLD_FORMAT)];
+  const failWith = (code: string) => {
+    fs.readSync = () => {
+      throw Object.assign(new Error(code), { code });
     };
-    failWith('EIO');
-    t.true(isDamaged((await read(running, ['expiring']))[0]));
-    for (const store of [provisional, old])
-      await t.throwsAsync(read(store, ['expiring']), { message: /could not be read/ });
-    failWith('ENOMEM');
-    await t.throwsAsync(read(running, ['expiring']), { message: /could not be read/ });
-    Object.assign(fs, { readSync });
     syncBuiltinESMExports();
-    for (const store of [provisional, running, old]) await store.close();
-  },
-);
+  };
+  failWith('EIO');
+  t.true(isDamaged((await read(running, ['expiring']))[0]));
+  // These stores read again, in the thread pool.
+  for (const store of [provisional, old]) t.false(isDamaged((await read(store, ['expiring']))[0]));
+  failWith('ENOMEM');
+  await t.throwsAsync(read(running, ['expiring']), { message: /could not be read/ });
+  Object.assign(fs, { readSync });
+  syncBuiltinESMExports();
+  for (const store of [provisional, running, old]) await store.close();
+});
 
 test.serial(
   'without a peer, a logged write on a missing record stops the start until the loss is accepted',
