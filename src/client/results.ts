@@ -105,14 +105,16 @@ export function toMutateResult(key: string, reply: MutateReply): MutateResult {
   return { key, existed: reply.existed ?? undefined, version, receipt };
 }
 
-/** Converts a final error reply. For CONDITION_FAILED, adds the key's current version and the receipt. */
+/** Converts a final error reply. A failed condition or refused increment gets its receipt. */
 export function errorFromReply(reply: ErrorReply, key?: string, expectsAbsent = false): FulcrumError {
   const { version, existed, receipt, serverMicros = 0 } = reply;
   const error = callerError(reply, expectsAbsent ? key : undefined);
-  if (error.code !== 'CONDITION_FAILED')
-    return new FulcrumError(error.incrementFailure === undefined ? error : { ...error, key });
-  if (version === undefined)
-    return new FulcrumError({ ...error, receipt: receipt && toReceipt(receipt, undefined, serverMicros) });
+  const isCondition = error.code === 'CONDITION_FAILED';
+  if (!isCondition && error.incrementFailure === undefined) return new FulcrumError(error);
+  if (!isCondition || version === undefined) {
+    const refused = { ...error, receipt: receipt && toReceipt(receipt, undefined, serverMicros) };
+    return new FulcrumError(isCondition ? refused : { ...refused, key });
+  }
   const text = version.time === 0 ? undefined : formatVersion(version);
   const currentVersion = existed === false || text === undefined ? 'absent' : text;
   return new FulcrumError({

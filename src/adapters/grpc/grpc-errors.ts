@@ -70,6 +70,7 @@ export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   set('version', version === undefined || version.time === 0 ? undefined : formatVersion(version));
   set('existed', existed);
   set('increment', error.incrementFailure);
+  set('replayed', reply.receipt?.replayed === true || undefined);
   set('operation-id', operationId);
   set('key', encodeURIComponent(error.key?.toWellFormed() ?? ''));
   set('missing', error.missing?.map((name) => encodeURIComponent(name.toWellFormed())).join(','));

@@ -93,6 +93,7 @@ test.serial('Commit increments and keeps an expiry, and a refused increment name
         call('Commit', { items: [items[0], item], operationName: reason }, node),
       );
       t.like(error.metadata.getMap(), { 'fulcrum-code': code, 'fulcrum-key': item.key, 'fulcrum-increment': reason });
+      t.is(error.metadata.getMap()['fulcrum-replayed'], node === 0 ? undefined : 'true');
     }
   const [hold, sold] = await db.snapshot(['hold', 'sold']);
   t.like([hold, sold], [{ value: 'new', expiresAtMs }, { value: 1 }]);
