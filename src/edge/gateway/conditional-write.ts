@@ -22,7 +22,9 @@ import { failedHeader, preconditionFailed, type Preconditions } from './precondi
 const CONFLICTS_MAX = 25;
 
 export interface WriteDeps {
-  readonly client: Pick<Client, 'put' | 'create' | 'compareAndSet' | 'delete'>;
+  readonly client: Pick<Client, 'put' | 'create' | 'compareAndSet' | 'delete' | 'resolve'>;
+  /** Undefined for an anonymous request. */
+  readonly user: string | undefined;
   readonly clock: Clock;
 }
 
@@ -72,7 +74,7 @@ function impossibleVersion(request: ConditionalWrite['content']): string {
   return formatVersion({ time: 1, sub: 0xffff_ffff, index: 0, incarnation: digestOf(request).slice(0, 16) });
 }
 
-function digestOf(parts: ConditionalWrite['content']): string {
+export function digestOf(parts: ConditionalWrite['content']): string {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(`${Buffer.byteLength(part)}:`).update(part);
   return hash.digest('hex');

@@ -215,7 +215,7 @@ class GatewayHandler {
     }
     if (token === undefined) return this.#handleKeyRequest(exchange, client, this.#cache);
     const answer = await users!.use(token, async (own, keepOpen) => {
-      const response = await this.#handleKeyRequest(exchange, own, own.nearCache!);
+      const response = await this.#handleKeyRequest(exchange, own, own.nearCache!, token.split(':', 1)[0]);
       if (response.pieces !== undefined) keepOpen(exchange.signal);
       return response;
     });
@@ -223,17 +223,23 @@ class GatewayHandler {
     return { ...answer, headers: { ...answer.headers, vary: 'authorization' } };
   }
 
-  async #handleKeyRequest(exchange: GatewayRequest, client: Client, cache: NearCache): Promise<GatewayResponse> {
+  async #handleKeyRequest(
+    exchange: GatewayRequest,
+    client: Client,
+    cache: NearCache,
+    user?: string,
+  ): Promise<GatewayResponse> {
     const { clock } = this.#options;
+    const writer = { client, clock, user };
     const { method, path } = exchange;
     const key = keyOf(path.slice(KV_PATH_PREFIX.length));
     if (path.endsWith('/')) {
       if (method === 'GET')
         return exchange.query.has('watch') ? watchPrefix(client, key, exchange) : listPrefix(client, key, exchange);
-      return method === 'POST' ? createUnderPrefix({ client, clock }, key, exchange) : wrongMethod('GET, HEAD, POST');
+      return method === 'POST' ? createUnderPrefix(writer, key, exchange) : wrongMethod('GET, HEAD, POST');
     }
-    if (method === 'PUT') return putKey({ client, clock }, key, exchange);
-    if (method === 'DELETE') return deleteKey({ client, clock }, key, exchange);
+    if (method === 'PUT') return putKey(writer, key, exchange);
+    if (method === 'DELETE') return deleteKey(writer, key, exchange);
     if (method !== 'GET') return wrongMethod('GET, HEAD, PUT, DELETE');
     const deps = { client, cache, clock, freshness: this.#freshness, analytics: this.#analytics };
     return readKey(deps, key, exchange);

@@ -10,8 +10,9 @@ import { forwardedPrefix } from './forwarded-prefix.js';
 import { JSON_TYPE } from '../http-server.js';
 import { rejectUnknownParams, levelOf, parseIntegerParam } from './kv-query.js';
 import { failedHeader, preconditionFailed, preconditionsOf } from './preconditions.js';
-import { problem } from './problem-details.js';
+import { problem, replayHeaders } from './problem-details.js';
 import { receiptHeaders, decodeBody } from './body-codec.js';
+import { writeAsUser } from './user-idempotency.js';
 import { entityTag } from './validators.js';
 
 export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
@@ -24,14 +25,16 @@ export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequ
   const options = putOptionsOf(exchange);
   const body = await exchange.body();
   const value = decodeBody(body, type);
-  const result = await (conditions === undefined
-    ? client.put(key, value, options)
-    : writeIf(deps, conditions, {
-        key,
-        options,
-        content: ['PUT', String(options.ttlMs), body],
-        send: (expect, opId) => client.compareAndSet(key, value, { ...options, expect, opId }),
-      }));
+  const result = await writeAsUser(deps, key, options.opId, (firstId) =>
+    conditions === undefined
+      ? client.put(key, value, { ...options, opId: firstId })
+      : writeIf(deps, conditions, {
+          key,
+          options: { ...options, opId: firstId },
+          content: ['PUT', String(options.ttlMs), body],
+          send: (expect, opId) => client.compareAndSet(key, value, { ...options, expect, opId }),
+        }),
+  );
   return 'status' in result ? result : buildWriteResponse(result.existed === false ? 201 : 200, result);
 }
 
@@ -40,14 +43,16 @@ export async function deleteKey(deps: WriteDeps, key: string, exchange: GatewayR
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
   rejectUnknownParams(exchange.query, ['level']);
   const options = mutateOptionsOf(exchange.query, exchange.headers);
-  const result = await (conditions === undefined
-    ? client.delete(key, options)
-    : writeIf(deps, conditions, {
-        key,
-        options,
-        content: ['DELETE'],
-        send: (expect, opId) => client.delete(key, { ...options, expect, opId }),
-      }));
+  const result = await writeAsUser(deps, key, options.opId, (firstId) =>
+    conditions === undefined
+      ? client.delete(key, { ...options, opId: firstId })
+      : writeIf(deps, conditions, {
+          key,
+          options: { ...options, opId: firstId },
+          content: ['DELETE'],
+          send: (expect, opId) => client.delete(key, { ...options, expect, opId }),
+        }),
+  );
   return 'status' in result ? result : buildWriteResponse(200, result);
 }
 
@@ -57,31 +62,33 @@ export async function deleteKey(deps: WriteDeps, key: string, exchange: GatewayR
  * body returns 422 (draft-ietf-httpapi-idempotency-key-header).
  */
 export async function createUnderPrefix(
-  { client, clock }: WriteDeps,
+  deps: WriteDeps,
   prefix: string,
   exchange: GatewayRequest,
 ): Promise<GatewayResponse> {
+  const { client, clock } = deps;
   const options = putOptionsOf(exchange);
   const nowMs = clock.physicalMicros() / 1_000;
   const conditions = preconditionsOf(exchange, nowMs);
   // Preconditions refer to the listing at this path, which always exists and has no validators.
   const failed = conditions && failedHeader(conditions, { exists: true }, nowMs);
   if (failed !== undefined) return preconditionFailed(failed);
-  const key = prefix + (options.opId === undefined ? randomUUID() : deriveKeyName(prefix, options.opId));
   const value = decodeBody(await exchange.body(), exchange.headers['content-type']);
-  try {
-    const answer = buildWriteResponse(201, await client.create(key, value, options));
-    return { ...answer, headers: { ...answer.headers, location: locationOf(key, exchange) } };
-  } catch (error) {
-    if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
-    const detail = `${JSON.stringify(key)} already exists: a request with the same Idempotency-Key created it more than 24 hours ago. Nothing was changed. Use a new Idempotency-Key.`;
-    return problem(
-      409,
-      detail,
-      { code: error.code, definite: error.definite },
-      { location: locationOf(key, exchange) },
-    );
-  }
+  const keyOf = (opId: string | undefined): string =>
+    prefix + (opId === undefined ? randomUUID() : deriveKeyName(prefix, opId));
+  return writeAsUser(deps, keyOf(options.opId), options.opId, async (opId) => {
+    const key = keyOf(opId);
+    const location = locationOf(key, exchange);
+    try {
+      const answer = buildWriteResponse(201, await client.create(key, value, { ...options, opId }));
+      return { ...answer, headers: { ...answer.headers, location } };
+    } catch (error) {
+      if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
+      const detail = `${JSON.stringify(key)} already exists: a request with the same Idempotency-Key created it more than 24 hours ago. Nothing was changed. Use a new Idempotency-Key.`;
+      const { code, definite, receipt } = error;
+      return problem(409, detail, { code, definite, receipt }, { location });
+    }
+  });
 }
 
 function locationOf(key: string, { headers }: GatewayRequest): string {
@@ -96,11 +103,11 @@ function buildWriteResponse(status: 200 | 201, { key, version, existed, receipt 
     'content-type': JSON_TYPE,
     'cache-control': 'no-store',
     ...receiptHeaders(receipt),
+    ...replayHeaders(receipt),
   };
   // Omit the ETag if a newer write has already replaced this one.
   const tag = receipt.superseded ? undefined : entityTag(version);
   if (tag !== undefined) headers['etag'] = tag;
-  if (receipt.replayed) headers['idempotency-replayed'] = 'true';
   return { status, headers, body: `${JSON.stringify({ key, version, existed, receipt })}\n` };
 }
 

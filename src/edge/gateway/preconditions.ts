@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { invalidArgument } from '../../core/errors.js';
 import type { GatewayRequest, GatewayResponse } from './http-messages.js';
 import { parseHttpDate } from './http-date.js';
-import { problem } from './problem-details.js';
+import { problem, type ProblemMembers } from './problem-details.js';
 import { entityTag, lastModifiedMs, writeTimestampMs } from './validators.js';
 
 /** `*`, or entity tags as they were sent, with their quotes and any `W/`. */
@@ -93,7 +93,7 @@ export function conditionalRead(
   return preconditionFailed(failed, { currentVersion: version });
 }
 
-export function preconditionFailed(header: FailedHeader, more: object = {}): GatewayResponse {
+export function preconditionFailed(header: FailedHeader, more: ProblemMembers = {}): GatewayResponse {
   const remedy =
     header === 'If-Unmodified-Since'
       ? 'The value is newer, or its write time is not known. Read it again, and send its ETag in If-Match.'

@@ -1,6 +1,6 @@
 /** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
 import { isDiskFullError } from '../../core/storage/disk-space.js';
-import { FulcrumError, type ErrorCode } from '../../core/errors.js';
+import { FulcrumError, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
 import { BodyTooLargeError, UnsupportedEncodingError, type GatewayResponse } from './http-messages.js';
 
 /**
@@ -40,7 +40,7 @@ export function errorToResponse(error: unknown): GatewayResponse {
   if (error instanceof BodyTooLargeError)
     return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
   if (error instanceof UnsupportedEncodingError) {
-    const more = { code: 'INVALID_ARGUMENT', definite: true };
+    const more = { code: 'INVALID_ARGUMENT', definite: true } as const;
     if (error.header === 'Transfer-Encoding') return problem(501, error.message, more);
     return problem(415, error.message, more, { 'accept-encoding': 'gzip, deflate' });
   }
@@ -56,15 +56,30 @@ export function errorToResponse(error: unknown): GatewayResponse {
   return problem(status, message, details, shouldRetryLater ? { 'retry-after': String(seconds) } : {});
 }
 
+/** The members of a problem besides `type`, `status` and `detail`. */
+export interface ProblemMembers extends Partial<Omit<ErrorDetails, 'code' | 'message'>> {
+  readonly code?: ErrorCode | 'FAILED';
+}
+
 export function problem(
   status: number,
   detail: string,
-  more: object = {},
+  more: ProblemMembers = {},
   headers: Readonly<Record<string, string>> = {},
 ): GatewayResponse {
   return {
     status,
-    headers: { 'content-type': 'application/problem+json', 'cache-control': 'no-store', ...headers },
+    headers: {
+      'content-type': 'application/problem+json',
+      'cache-control': 'no-store',
+      ...replayHeaders(more.receipt),
+      ...headers,
+    },
     body: `${JSON.stringify({ type: 'about:blank', status, detail, ...more })}\n`,
   };
+}
+
+/** Marks a response that repeats a recorded outcome, whether that is a success or a refusal. */
+export function replayHeaders(receipt: ErrorDetails['receipt']): Record<string, string> {
+  return receipt?.replayed === true ? { 'idempotency-replayed': 'true' } : {};
 }

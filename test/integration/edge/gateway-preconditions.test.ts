@@ -84,10 +84,16 @@ test.serial('concurrent writes with If-Match: * all apply, but only one such del
 });
 
 test.serial('a conditional write with an Idempotency-Key applies once and repeats its result', async (t) => {
-  const refused = { 'if-match': '*', 'idempotency-key': 'refused' };
-  t.is(await status('PUT', 'once', refused), 412);
-  await send('PUT', 'once');
-  t.is(await status('PUT', 'once', refused), 412);
+  const refusal = async (method: string, id: string, conditions: Record<string, string>): Promise<unknown[]> => {
+    const response = await send(method, 'once', { ...conditions, 'idempotency-key': id });
+    return [response.status, response.headers.get('idempotency-replayed')];
+  };
+  for (const replayed of [null, 'true']) {
+    t.deepEqual(await refusal('PUT', 'refused', { 'if-match': '*' }), [412, replayed]);
+    t.deepEqual(await refusal('DELETE', 'not deleted', { 'if-match': '*' }), [412, replayed]);
+    await send('PUT', 'once');
+    t.deepEqual(await refusal('PUT', 'not created', { 'if-none-match': '*' }), [412, replayed]);
+  }
 
   const write = async (id: number): Promise<string | null> =>
     (await send('PUT', 'once', { 'if-match': '*', 'idempotency-key': `id-${id}` })).headers.get('etag');

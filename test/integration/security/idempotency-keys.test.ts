@@ -1,6 +1,8 @@
-/** No interface reports the outcome of another user's write that has the same idempotency key. */
+/** Only `root` can learn the outcome of another user's write that has the same idempotency key. */
+import { createHash } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { readSecret, rootToken } from '../../../src/adapters/cluster-file/cluster-secret.js';
 import { connect, type Client } from '../../../src/index.js';
 import { until } from '../../until.js';
 import { codeOf, UnaryClient } from '../calls/unary-client.js';
@@ -57,26 +59,32 @@ const WRITES: Readonly<Record<string, (db: Client, key: string, opId: string) =>
 };
 
 for (const [call, write] of Object.entries(WRITES)) {
-  test.serial(`${call} and its resolution refuse another user's opId, and replay the user's own`, async (t) => {
-    const key = `shop/${call}`;
-    const resolve = (db: Client) =>
-      call === 'commit' || call === 'transaction' ? db.resolveTransaction(call) : db.resolve(key, call);
-    const first = await clientOf(t, tokens.ada);
-    await write(first, key, call);
-    const { version } = await first.get(key);
-    for (const node of cluster.addresses.keys()) {
-      const [ada, bob] = [await clientOf(t, tokens.ada, node), await clientOf(t, tokens.bob, node)];
-      await t.throwsAsync(write(bob, key, call), { ...MISMATCH, message: /another user/ });
-      await t.throwsAsync(resolve(bob), MISMATCH);
-      await write(ada, key, call);
-      t.like(await resolve(ada), { outcome: 'applied' });
-    }
-    t.like(await first.get(key), { version });
-  });
+  test.serial(
+    `${call} and its resolution refuse another user's opId, replay the user's own, and answer root`,
+    async (t) => {
+      const key = `shop/${call}`;
+      const resolve = (db: Client) =>
+        call === 'commit' || call === 'transaction' ? db.resolveTransaction(call) : db.resolve(key, call);
+      const first = await clientOf(t, tokens.ada);
+      const root = await cluster.connect({ timeoutMs });
+      await write(first, key, call);
+      const { version } = await first.get(key);
+      for (const node of cluster.addresses.keys()) {
+        const [ada, bob] = [await clientOf(t, tokens.ada, node), await clientOf(t, tokens.bob, node)];
+        await t.throwsAsync(write(bob, key, call), { ...MISMATCH, message: /another user/ });
+        await t.throwsAsync(resolve(bob), MISMATCH);
+        await write(ada, key, call);
+        t.like(await resolve(ada), { outcome: 'applied' });
+      }
+      t.like(await resolve(root), { outcome: 'applied' });
+      await t.throwsAsync(resolve(await clientOf(t, tokens.bob)), MISMATCH);
+      t.like(await first.get(key), { version });
+    },
+  );
 }
 
 test.serial("unary calls refuse another user's operation_name", async (t) => {
-  const [ada, bob] = [tokens.ada, tokens.bob].map((token, node) => {
+  const [ada, bob, root] = [tokens.ada, tokens.bob, rootToken((await readSecret(cluster.file))!)].map((token, node) => {
     const client = new UnaryClient(cluster.addresses[node]!);
     client.authenticate(token);
     t.teardown(() => client.close());
@@ -96,11 +104,19 @@ test.serial("unary calls refuse another user's operation_name", async (t) => {
     await ada!.call(method, message);
     t.is(await bob!.call(method, message).catch(codeOf), 'OP_MISMATCH', method);
     await ada!.call(method, message);
+    if (method.startsWith('Resolve')) await t.notThrowsAsync(root!.call(method, message), method);
   }
 });
 
-test.serial("the gateway refuses another user's Idempotency-Key", async (t) => {
+test.serial('the gateway gives each user their own Idempotency-Keys', async (t) => {
   const { url } = await startGatewayProcess(t, cluster);
+  const send = async (token: string, method: string, key: string, id: string, conditions = {}, body = 'v') => {
+    const headers = { ...conditions, authorization: `Bearer ${token}`, 'idempotency-key': id };
+    const response = await fetch(`${url}/kv/${key}`, { method, headers, body: method === 'DELETE' ? null : body });
+    const { version } = (await response.json()) as { version?: string };
+    const outcome = response.ok ? (response.headers.get('idempotency-replayed') ?? 'written') : response.status;
+    return { outcome, version };
+  };
   const requests = [
     ['POST', 'shop/orders/', {}],
     ['PUT', 'shop/http', {}],
@@ -108,15 +124,30 @@ test.serial("the gateway refuses another user's Idempotency-Key", async (t) => {
     ['DELETE', 'shop/http', {}],
   ] as const;
   for (const [index, [method, key, conditions]] of requests.entries()) {
-    const outcomes = [];
-    for (const token of [tokens.ada, tokens.bob, tokens.ada]) {
-      const headers = { ...conditions, authorization: `Bearer ${token}`, 'idempotency-key': `http-${index}` };
-      const response = await fetch(`${url}/kv/${key}`, { method, headers, body: method === 'DELETE' ? null : 'v' });
-      await response.text();
-      outcomes.push(response.ok ? (response.headers.get('idempotency-replayed') ?? 'written') : response.status);
+    const [id, versions] = [`http-${index}`, new Set<string | undefined>()];
+    for (const token of [tokens.ada, tokens.bob]) {
+      const duplicates = await Promise.all([1, 2, 3].map(() => send(token, method, key, id, conditions)));
+      t.deepEqual(duplicates.map(({ outcome }) => outcome).sort(), ['true', 'true', 'written'], `${method} ${key}`);
+      for (const { version } of duplicates) versions.add(version);
+      t.like(await send(token, method, `shop/other/${key}`, id, conditions), { outcome: 422 });
+      if (method !== 'DELETE') t.like(await send(token, method, key, id, conditions, 'other'), { outcome: 422 });
     }
-    t.deepEqual(outcomes, ['written', 422, 'true'], `${method} ${key}`);
+    t.is(versions.size, 2);
+    t.like(await send(tokens.ada, method, key, id, conditions), { outcome: 'true', version: [...versions][0] });
   }
+  const [ada, bob] = [await clientOf(t, tokens.ada), await clientOf(t, tokens.bob)];
+  t.is(await ada.count({ prefix: 'shop/orders/' }), 2);
+
+  // The header is the first user's opId, as it is for an older gateway.
+  t.like(await ada.resolve('shop/http', 'http-1'), { outcome: 'applied' });
+  t.like(await ada.delete('shop/http', { opId: 'http-3' }), { receipt: { replayed: true } });
+  await ada.delete('shop/http', { opId: 'earlier' });
+  t.like(await send(tokens.ada, 'DELETE', 'shop/http', 'earlier'), { outcome: 'true' });
+
+  // This is the state after the first user's record has expired: only the second user's record is left.
+  await bob.delete('shop/http', { opId: `gateway-user/${createHash('sha256').update('3:bob4:late').digest('hex')}` });
+  t.like(await send(tokens.bob, 'DELETE', 'shop/http', 'late'), { outcome: 'true' });
+  t.like(await send(tokens.bob, 'DELETE', 'forbidden', 'denied'), { outcome: 403 });
 });
 
 test.serial("the command refuses another user's --op-id", async (t) => {

@@ -1,4 +1,4 @@
-/** Planted bugs in transactions (docs/protocol.md rules T1 to T17), each with the scenario that must catch it. */
+/** Planted bugs in transactions (docs/protocol.md rules T1 to T18), each with the scenario that must catch it. */
 import { COMPUTED_WRITE_MUTANTS } from './computed-write-mutants.js';
 import type { Mutant } from './mutant.js';
 import { VALIDATION_MUTANTS } from './validation-mutants.js';
@@ -278,6 +278,13 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     file: 'node/transaction/commit-call',
     find: 'areOfDifferentUsers(record.operation, operation.id)',
     by: 'false',
+  },
+  {
+    name: 'a write by root that names no user',
+    scenario: 'look-up by root',
+    file: 'core/access/operation-user',
+    find: '&& isLookup(operation.mutation)',
+    by: '',
   },
   {
     name: "a write replayed from another user's record",

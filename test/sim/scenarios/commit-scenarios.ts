@@ -225,6 +225,17 @@ export const COMMIT_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'look-up by root',
+    title: "root resolves every user's idempotency key, but does not repeat their writes",
+    text: `${BOTH_ZERO}
+      a: try x=1 op-id one user ada via n1  => ok linearizable
+      b: resolve op-id one user root via n2 => ok quorum replayed
+      c: try x=1 op-id one user root via n2 => OP_MISMATCH
+      d: resolve op-id two user root via n2 => CONDITION_FAILED
+      e: resolve op-id two user ada via n1  => CONDITION_FAILED
+    `,
+  },
+  {
     name: 'transaction without a user',
     title: 'a retry replays if only one of the attempts has a user, as during an upgrade',
     text: `${BOTH_ZERO}
