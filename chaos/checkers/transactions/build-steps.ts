@@ -85,8 +85,10 @@ function transactionStep(operation: Operation, keys: ConditionsByKey): Step {
   }
   if (outcome === 'fail') {
     const failed = items.filter(({ key }) => key === failedKey);
-    if (operation.outOfBounds === true)
-      return { ...step, conditions: failed.flatMap((item) => keys.get(item.key)!.ofItem(item, true)) };
+    // Rule T18: all checks held when the increment was refused. Other increments may have been refused too.
+    const atRefusal = (item: HistoryItem): Condition[] =>
+      keys.get(item.key)!.ofItem(item.key === failedKey ? item : { ...item, by: undefined }, true);
+    if (operation.outOfBounds === true) return { ...step, conditions: items.flatMap(atRefusal) };
     return { ...step, conditions: failed.map(({ key, expect }) => keys.get(key)!.failed(expect, operation.version)) };
   }
   return {

@@ -42,7 +42,7 @@ function addGroup({ transactions, alternatives, contradictions }: Outcomes, grou
     mergeAttempts,
   );
   const confirmation = firstToEnd(group.filter(reportsApplied));
-  const refusal = group.find(reportsNeverApplied);
+  const refusal = group.find((one) => reportsNeverApplied(one) || isRefusedAfter(one, confirmation));
   const acknowledged = distinct.filter(({ outcome }) => outcome === 'ok');
   const unknown = refusal === undefined ? distinct.filter(({ outcome }) => outcome === 'unknown') : [];
   const possible = (acknowledged.length > 0 ? acknowledged : unknown).filter(
@@ -106,6 +106,11 @@ function reportsApplied({ kind, outcome, applied }: Operation): boolean {
 
 function reportsNeverApplied({ kind, code, applied, retried }: Operation): boolean {
   return kind === 'resolve' ? applied === false : code === 'CONDITION_FAILED' && retried !== true;
+}
+
+/** Whether an increment was refused although a commit with its operation id had already been confirmed. */
+function isRefusedAfter({ outOfBounds, start }: Operation, confirmation: Operation | undefined): boolean {
+  return outOfBounds === true && start > (confirmation?.end ?? Infinity);
 }
 
 function firstToEnd(operations: readonly Operation[]): Operation | undefined {

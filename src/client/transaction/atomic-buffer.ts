@@ -1,4 +1,5 @@
 /** Holds the checks and writes that an `atomic()` operation and its collection views share. Keys have their prefix. */
+import { FulcrumError } from '../../core/errors.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import { isAddition } from '../../core/register/counter.js';
 import type { Expectation } from '../../core/register/operation.js';
@@ -13,7 +14,7 @@ import { COMMIT_OPTION_NAMES, type CommitOptions, type CommitResult } from './ty
 import { throwTooManyKeys, type WriteDeps } from './write-arguments.js';
 
 interface AtomicDeps extends WriteDeps {
-  commit(items: readonly TransactionItem[], options: CommitOptions): Promise<CommitResult>;
+  commit(items: readonly TransactionItem[], options: CommitOptions, action?: 'validate'): Promise<CommitResult>;
 }
 
 interface BufferedKey {
@@ -54,10 +55,25 @@ export class AtomicBuffer {
     const [keys, captured] = [[...this.#keys.values()], captureOptions(options, COMMIT_OPTION_NAMES)];
     const validated = allOf(keys.map(({ writes }) => writes));
     return andThen(validated, async (writes) => {
-      const items = keys.map(({ key, expect }, at) => ({ key, expect, write: requireSingleWrite(key, writes[at]) }));
+      let items: TransactionItem[];
+      try {
+        items = keys.map(({ key, expect }, at) => ({ key, expect, write: requireSingleWrite(key, writes[at]) }));
+      } catch (error) {
+        if (error instanceof FulcrumError && error.incrementFailure !== undefined) await this.#validate(keys, captured);
+        throw error;
+      }
       const counters = items.filter((_, at) => keys[at]!.endsWithIncrement);
       return addLocalCounterValues(await this.deps.commit(items, captured), counters);
     });
+  }
+
+  /**
+   * Rejects if a check fails, or if the `opId` belongs to a commit. Call before reporting a refused increment of a value
+   * that this operation puts, because that value may come from a stale read.
+   */
+  async #validate(keys: readonly BufferedKey[], options: CommitOptions): Promise<void> {
+    const checks = keys.flatMap(({ key, expect }) => (expect === null ? [] : [{ key, expect, write: null }]));
+    if (checks.length > 0 || options.opId !== undefined) await this.deps.commit(checks, options, 'validate');
   }
 
   #entryForKey(key: string): BufferedKey {

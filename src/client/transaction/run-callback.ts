@@ -1,5 +1,7 @@
 /** Runs a transaction's function once, and collects the checks and writes to commit. */
-import type { TransactionItem } from '../../core/register/transaction.js';
+import { invalidArgument } from '../../core/errors.js';
+import { transactionOf, type TransactionItem } from '../../core/register/transaction.js';
+import { transactionProblem } from '../../core/requests/transaction-limits.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import { Transaction } from './transaction.js';
 
@@ -26,5 +28,9 @@ export async function runTransactionCallback(
     outcome = { error };
   }
   buffer.end();
-  return { outcome, items: await buffer.items('value' in outcome) };
+  const items = await buffer.items('value' in outcome);
+  // Writes that exceed a limit may have been computed from inconsistent reads, so they count as an exception.
+  const problem = transactionProblem(transactionOf('try', items));
+  if (problem === undefined) return { outcome, items };
+  return { outcome: { error: invalidArgument(problem) }, items: await buffer.items(false) };
 }

@@ -9,7 +9,7 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import { farthestMs } from '../requests/replica-distance.js';
 import { commitReserveMs, slotRefusal } from './commit-conditions.js';
 import type { InternalCalls } from './internal-calls.js';
-import { hasPassedCheck, lockKeys, type LockItem, type LockReplies } from './lock-round.js';
+import { isLocked, lockKeys, type LockItem, type LockReplies } from './lock-round.js';
 import type { IntentReleaser } from './releases.js';
 import type { SlotOperation, SlotStore, SlotView } from './slots.js';
 import { concatStepReplies, type StepReplies } from './transaction-receipt.js';
@@ -53,23 +53,28 @@ export abstract class TransactionCallBase {
   /**
    * @param items - in key order
    * @param isReadOnly - whether the request has no outcome to record, so that it needs the slot only to confirm locks
+   * @param readBetween - see {@link Validation}
    */
   constructor(
     protected readonly deps: TransactionDeps,
     protected readonly pending: PendingRequest<MutateRequest>,
     protected readonly slot: number,
-    private readonly items: readonly LockItem[],
+    protected readonly items: readonly LockItem[],
     protected readonly isReadOnly: boolean,
+    readBetween?: LockItem,
   ) {
     const { request, deadlineMs } = pending;
-    this.#validation = new Validation((...args) => this.read(...args), request.hasFirstReads === true);
+    this.#validation = new Validation((...args) => this.read(...args), request.hasFirstReads === true, readBetween);
     this.#lockDeadlineMs = deadlineMs - (isReadOnly ? 0 : commitReserveMs(deps, pending));
   }
 
   /** Returns the operation under which the next attempt commits. */
   protected abstract decision(): SlotOperation;
 
-  /** Called when the check of an item has failed. The attempt's locks are already being released. */
+  /**
+   * Called when the check of an item has failed, or its lock has refused an increment. The attempt's locks are already
+   * being released.
+   */
   protected abstract onMismatch(item: number, found: refusals.ObservedKeyState): void;
 
   /** Called with the slot's outcome: a commit, or a failure that an earlier attempt recorded. */
@@ -106,6 +111,11 @@ export abstract class TransactionCallBase {
       this.#wasDelayed = true;
       this.deps.context.clock.setTimer(PAUSE_POLL_MS, () => this.attempt());
     });
+  }
+
+  protected attemptAfterConflict(): void {
+    this.#wasDelayed = true;
+    this.attempt();
   }
 
   /** Runs `next` after a pause, or fails the request if another try is unlikely to help. */
@@ -177,12 +187,12 @@ export abstract class TransactionCallBase {
     let first: Verdict | undefined;
     const proceed = (): void => {
       if (locks === undefined || first === undefined) return;
-      if (locks.every(hasPassedCheck)) this.#validate(attempt, division, locks, first);
+      if (locks.every(isLocked)) this.#validate(attempt, division, locks, first);
       else this.#onNotLocked(items, locks);
     };
     const plan = { attempt, retries, roundTripMs, items, contended: this.#contended, deadlineMs: this.#lockDeadlineMs };
     lockKeys(calls, plan, (replies) => {
-      if (!replies.every(hasPassedCheck)) releases.abort(attempt, heldKeys(items, replies));
+      if (!replies.every(isLocked)) releases.abort(attempt, heldKeys(items, replies));
       locks = replies;
       proceed();
     });
@@ -193,27 +203,30 @@ export abstract class TransactionCallBase {
   }
 
   #onNotLocked(items: readonly LockItem[], replies: LockReplies): void {
-    const refused = replies.filter((reply) => reply !== undefined && !hasPassedCheck(reply)) as ErrorReply[];
-    const mismatch = refused.find(isMismatch);
+    const refused = replies.filter((reply) => reply !== undefined && !isLocked(reply)) as ErrorReply[];
+    const mismatches = refused.filter(isMismatch);
+    // A failed check is final by itself, whereas a refused increment has yet to be confirmed.
+    const mismatch = mismatches.find(({ counter }) => counter === undefined) ?? mismatches[0];
     if (mismatch !== undefined) return this.onMismatch(this.items.indexOf(items[replies.indexOf(mismatch)]!), mismatch);
     const failure = refused.find((reply) => !isBlocked(reply));
     if (failure !== undefined) return this.retry(failure);
     const blocked = items.filter((_, at) => replies[at]?.kind === 'error').map(({ key }) => key);
     this.#contended = [...new Set([...this.#contended, ...blocked])];
-    this.#wasDelayed = true;
-    this.attempt();
+    this.attemptAfterConflict();
   }
 
-  /** A refused increment is reported only if all checks hold, because its amount may come from stale reads. */
-  #validate(attempt: TransactionAttempt, division: ItemsToLockOrCheck, locks: LockReplies, first: Verdict): void {
+  #validate(
+    attempt: TransactionAttempt,
+    division: ItemsToLockOrCheck,
+    locks: readonly MutateReply[],
+    first: Verdict,
+  ): void {
     const { locked } = division;
     const conclude = (verdict: Verdict): void => {
-      if (verdict.kind === 'valid' && locks.every((lock) => lock?.kind === 'mutated'))
+      if (verdict.kind === 'valid')
         return this.#onLocked(attempt, locked, locks, concatStepReplies(locks, verdict.reads));
       this.deps.releases.abort(attempt, heldKeys(locked, locks));
-      if (verdict.kind !== 'valid') return this.#onInvalid(verdict);
-      const at = locks.findIndex((lock) => lock?.kind === 'error');
-      this.onMismatch(this.items.indexOf(locked[at]!), locks[at] as refusals.ObservedKeyState);
+      this.#onInvalid(verdict);
     };
     if (first.kind === 'valid') this.#validation.validate(division, conclude);
     else conclude(first);

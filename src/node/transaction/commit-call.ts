@@ -1,15 +1,16 @@
-/** Commits or resolves a transaction, at most once (docs/protocol.md rules T5 and T10). */
+/** Commits or resolves a transaction, at most once (docs/protocol.md rules T5, T10 and T18). */
 import { IDEMPOTENCY_LIFETIME_MS } from '../../core/defaults.js';
 import {
   decodeIdempotencyRecord,
   encodeIdempotencyRecord,
   idempotencyRecordKey,
   idempotencyRecordPut,
+  isIdempotencyRecordKey,
   TRANSACTION_TARGET,
   type IdempotencyRecord,
   type RecordedOutcome,
 } from '../../core/idempotency/idempotency-record.js';
-import { areOfDifferentUsers, isSameOperation } from '../../core/access/operation-user.js';
+import { areOfDifferentUsers, isSameOperation, OTHER_USER_REPLY } from '../../core/access/operation-user.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { maxBallot, NO_BALLOT } from '../../core/register/ballot.js';
@@ -24,6 +25,7 @@ import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
+import { RefusalCheck, type FailedItemState } from './refusal-check.js';
 import type { SlotOperation } from './slots.js';
 import { transactionReceipt, readOnlyFinalReceipt, type StepReplies } from './transaction-receipt.js';
 
@@ -57,12 +59,25 @@ export class CommitCall extends TransactionCallBase {
     return this.#isDecidedByRecord ? this.deps.slots.newDecision(this.slot) : this.pending.request.operation;
   }
 
-  protected onMismatch(index: number, found: refusals.ObservedKeyState & StepReplies[number]): void {
-    const item = this.pending.request.idempotencyKey === null ? index : index - 1;
-    if (item < 0) return this.#replayRecord();
-    const { existed, version, counter } = found;
-    const incrementFailure = typeof counter === 'string' ? counter : undefined;
-    this.#recordFailure({ ...NOT_APPLIED, existed, version, failedItem: item, incrementFailure }, [found]);
+  protected onMismatch(index: number, found: FailedItemState): void {
+    const { key, expect, write } = this.items[index]!;
+    if (isIdempotencyRecordKey(key)) return this.#replayRecord();
+    if (typeof found.counter !== 'string' || !isAddition(write)) return this.#onFailure(key, found);
+    const counter = { key, expect, write: null };
+    const items = this.#transaction.items.flatMap((item) =>
+      item.key === key ? [counter] : item.expect === null ? [] : [{ ...item, write: null }],
+    );
+    // The lock has evaluated its own key's check together with the increment.
+    if (items.length === 1) return this.#onFailure(key, found);
+    new RefusalCheck(this.deps, this.pending, this.slot, {
+      items,
+      counter,
+      increment: write,
+      reason: found.counter,
+      mayHaveCommitted: this.mayHaveCommitted,
+      onFailure: (...failure) => this.#onFailure(...failure),
+      onOutdated: () => this.attemptAfterConflict(),
+    }).start();
   }
 
   protected onDecided(reply: MutateReply | (ErrorReply & refusals.ObservedKeyState), locks: StepReplies): void {
@@ -93,6 +108,18 @@ export class CommitCall extends TransactionCallBase {
     return replayed && !this.#isRetriedByCaller && !this.#isDecidedByRecord;
   }
 
+  /** Reports a failed check or a refused increment, unless the idempotency key has committed, which may be its cause. */
+  #onFailure(key: string, found: FailedItemState): void {
+    const { existed, version, counter } = found;
+    const incrementFailure = typeof counter === 'string' ? counter : undefined;
+    const failedItem = this.#transaction.items.findIndex((item) => item.key === key);
+    const record = (): void =>
+      this.#recordFailure({ ...NOT_APPLIED, existed, version, failedItem, incrementFailure }, [found]);
+    // A failure that creates the record finds an existing one by itself.
+    if (this.pending.request.idempotencyKey === null || this.#isDecidedByRecord) record();
+    else this.#replayRecord(record);
+  }
+
   /** Keeps every other attempt from committing, or finds that one already has. */
   #recordFailure(outcome: RecordedOutcome, earlier: StepReplies): void {
     if (this.isReadOnly) return this.#answer(outcome, readOnlyFinalReceipt(earlier), earlier, false);
@@ -118,22 +145,23 @@ export class CommitCall extends TransactionCallBase {
     else slots.fail(this.slot, operation, deadlineMs, onReply);
   }
 
-  #replayRecord(): void {
+  /** @param ifAbsent - given if the record is not known to exist */
+  #replayRecord(ifAbsent?: () => void): void {
     const { request, deadlineMs } = this.pending;
     const { operation, idempotencyKey } = request;
     this.deps.calls.get(idempotencyRecordKey(idempotencyKey!), deadlineMs, (reply) => {
       if (reply.kind === 'error') {
-        // The record exists, so a definite error would be wrong if it holds a commit.
-        this.mayHaveCommitted = true;
-        return this.retry(reply, () => this.#replayRecord());
+        // If the record exists, a definite error would be wrong, because it may hold a commit.
+        this.mayHaveCommitted ||= ifAbsent === undefined;
+        return this.retry(reply, () => this.#replayRecord(ifAbsent));
       }
-      // The record has just expired.
-      if (reply.value === null) return this.start();
+      // A record that was known to exist has just expired.
+      if (reply.value === null) return ifAbsent === undefined ? this.start() : ifAbsent();
       const record = decodeIdempotencyRecord(reply.value);
       const isSame = this.#transaction.action === 'resolve' || record?.fingerprint === operation.fingerprint;
       if (record?.key !== TRANSACTION_TARGET || record.outcome === null || !isSame)
         return this.fail(refusals.opMismatch());
-      if (areOfDifferentUsers(record.operation, operation.id)) return this.fail(refusals.opMismatch());
+      if (areOfDifferentUsers(record.operation, operation.id)) return this.fail(OTHER_USER_REPLY);
       const isOwn = this.#isRetriedByCaller && isSameOperation(record.operation, operation.id);
       this.#answer(record.outcome, { ...reply.receipt, guarantee: record.outcome.guarantee }, [], !isOwn);
     });

@@ -1,7 +1,6 @@
 /** Locks the keys of one attempt, and plans the next one after a conflict (docs/protocol.md rules T5 and T16). */
-import type { Reply } from '../../core/requests/request.js';
+import type { MutateReply, Reply } from '../../core/requests/request.js';
 import { PRIORITY_HOLD_MS, type TransactionAttempt, type Lock } from '../../core/register/intent.js';
-import { isMismatch } from '../../core/transaction/transaction-replies.js';
 import type { InternalCalls } from './internal-calls.js';
 
 const HOLD_MIN_MS = 250;
@@ -38,9 +37,8 @@ interface LockPlan {
 /** The reply for each item, or undefined if its lock was not sent. */
 export type LockReplies = readonly (Reply | undefined)[];
 
-/** Whether the lock's check held. Its increment may still have been refused, which leaves the key unlocked. */
-export function hasPassedCheck(reply: Reply | undefined): boolean {
-  return reply !== undefined && (reply.kind === 'mutated' || (isMismatch(reply) && reply.counter !== undefined));
+export function isLocked(reply: Reply | undefined): reply is MutateReply {
+  return reply?.kind === 'mutated';
 }
 
 /**
@@ -65,7 +63,7 @@ export function lockKeys(calls: InternalCalls, plan: LockPlan, done: (replies: L
     calls.step(key, { kind: 'lock', attempt, holdMs, waits, write, expect }, deadlineMs, (reply) => {
       replies[index] = reply;
       left -= 1;
-      if (left === 0 || (next !== undefined && !hasPassedCheck(reply))) done(replies);
+      if (left === 0 || (next !== undefined && !isLocked(reply))) done(replies);
       else next?.();
     });
   };

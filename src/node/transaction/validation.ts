@@ -45,10 +45,15 @@ export class Validation {
   readonly #changed = new Set<string>();
   #failures = 0;
 
-  /** @param hasFirstReads - whether the caller got the checked versions from linearizable reads */
+  /**
+   * @param hasFirstReads - whether the caller got the checked versions from linearizable reads
+   * @param readBetween - an item that may keep changing. It is read once, between the two reads of the others, so that
+   * they are validated for the instant of its read (rule T18).
+   */
   constructor(
     private readonly read: ReadKey,
     private readonly hasFirstReads: boolean,
+    private readonly readBetween?: LockItem,
   ) {}
 
   divide(items: readonly LockItem[]): ItemsToLockOrCheck {
@@ -64,7 +69,7 @@ export class Validation {
   /** Makes the first reads. A single key needs none, because its validation is itself one instant. */
   readFirst({ locked, checked }: ItemsToLockOrCheck, done: (verdict: Verdict) => void): void {
     this.#readAndCheckItems(
-      checked.length > 1 ? checked.filter((item) => this.#needsFirstRead(item)) : [],
+      checked.length > 1 ? checked.filter((item) => item !== this.readBetween && this.#needsFirstRead(item)) : [],
       locked,
       false,
       done,
@@ -76,7 +81,12 @@ export class Validation {
    * locks and first reads have finished.
    */
   validate({ locked, checked }: ItemsToLockOrCheck, done: (verdict: Verdict) => void): void {
-    this.#readAndCheckItems(checked, locked, checked.length > 1, done);
+    const between = checked.filter((item) => item === this.readBetween);
+    const others = between.length === 0 ? checked : checked.filter((item) => item !== this.readBetween);
+    this.#readAndCheckItems(between, locked, false, (verdict) => {
+      if (verdict.kind === 'valid') this.#readAndCheckItems(others, locked, checked.length > 1, done);
+      else done(verdict);
+    });
   }
 
   /** Waits for the pending writes that blocked an attempt. Call after releasing its locks. */

@@ -54,6 +54,11 @@ function add(at: number, result: number | Fields, asked: Fields = {}, expect?: s
   return commit(at, 'k', end, { items: [item], ...asked });
 }
 
+/** Adds 2 to k if j is absent, and is refused. */
+function refusedWithoutJ(at: number): HistoryEvent[] {
+  return commit(at, 'k', REFUSED, { items: [...itemsOf('j?absent'), { key: 'k', by: 2, max: 5 }] });
+}
+
 function finalRead(at: number, value: string, version: string): HistoryEvent[] {
   return call('final', at, at + 1, 'get', { final: true }, { ...OK, value, version });
 }
@@ -70,6 +75,7 @@ const checked = (calls: HistoryEvent[][], budget?: number): ReturnType<typeof ch
 
 const VALID = {
   'concurrent increments up to their bound': [add(20, REFUSED), add(21, 5), add(22, 3), finalRead(40, '5', 'v3')],
+  'an increment refused while the other checks hold': [commit(20, 'j=- k=5'), refusedWithoutJ(21)],
   'an increment and its replay': [add(20, 3, NAMED), add(30, REPLAY, NAMED), snapshot(40, 'k=3@v2')],
   'increments that report no sums': [add(20, OK), add(30, OK), finalRead(40, '5', 'v3')],
   'a sum that an unknown increment explains': [add(20, UNKNOWN), add(30, 5)],
@@ -130,6 +136,8 @@ const INVALID = {
   'increments beyond their bound': [add(20, OK), add(30, OK), add(40, OK)],
   'an increment refused within its bounds': [add(20, REFUSED)],
   'an increment refused although its check fails': [add(20, 3), add(30, 5), add(40, REFUSED, {}, 'v1')],
+  'an increment refused before another check held': [commit(20, 'j=2 k=5'), commit(30, 'j=- k=0'), refusedWithoutJ(31)],
+  'a repeat refused after its own commit': [add(20, 3), add(30, 5, RETRIED), add(40, REFUSED, RETRIED)],
   'a kept expiry that no write has set': [commit(20, 'k', OK, KEEPING), snapshot(30, 'k=-')],
   'a fractured read': [commit(20, WRITE), snapshot(21, 'j=2@v2 k=1@v1')],
   'a fractured read by two calls': [commit(20, WRITE, UNKNOWN), snapshot(30, 'j=2@v2'), get('p', 40, 41, '1', 'v1')],

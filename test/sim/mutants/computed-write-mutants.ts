@@ -1,4 +1,4 @@
-/** Planted bugs in the increments of transactions (rules T1, T7 and 26c), each with the scenario that must catch it. */
+/** Planted bugs in the increments of transactions (rules T1, T7, T18 and 26c), each with its scenario. */
 import type { Mutant } from './mutant.js';
 
 export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
@@ -17,6 +17,48 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
     file: 'node/transaction/commit-call',
     find: 'const incrementFailure =',
     by: "if (typeof counter === 'string') return this.pending.answer(found); const incrementFailure =",
+  },
+  {
+    name: 'a refusal that is not confirmed',
+    scenario: 'S23 cancelled lock',
+    file: 'node/transaction/commit-call',
+    find: 'items.length === 1',
+    by: 'true',
+  },
+  {
+    name: 'a refusal confirmed without the checks of written keys',
+    scenario: 'S23 written key',
+    file: 'node/transaction/commit-call',
+    find: 'item.expect === null',
+    by: 'item.write !== null',
+  },
+  {
+    name: 'a refusal confirmed without evaluating the increment again',
+    scenario: 'S23',
+    file: 'node/transaction/refusal-check',
+    find: 'counter.expect === null',
+    by: 'false',
+  },
+  {
+    name: 'a refusal confirmed without first reads',
+    scenario: 'S23 between reads',
+    file: 'node/transaction/validation',
+    find: 'item !== this.readBetween &&',
+    by: 'this.readBetween === undefined &&',
+  },
+  {
+    name: 'a refusal confirmed by a read of the counter in parallel with the checks',
+    scenario: 'S23 late read',
+    file: 'node/transaction/validation',
+    find: 'checked.filter((item) => item === this.readBetween)',
+    by: '[]',
+  },
+  {
+    name: 'a refusal reported without reading the idempotency record',
+    scenario: 'S23 idempotency key',
+    file: 'node/transaction/commit-call',
+    find: 'this.#replayRecord(record)',
+    by: 'record()',
   },
   {
     name: 'a replayed commit that reports its own sums',

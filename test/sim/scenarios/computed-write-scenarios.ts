@@ -1,6 +1,12 @@
-/** Scenario S19, and others for transactions that increment a key or keep its expiry (rules T1 and 26c). */
+/** Scenarios S19 and S23, and others for transactions that increment or keep an expiry (rules T1, T18 and 26c). */
 import type { DirectedScenario } from './directed-scenario.js';
 import { BOTH_ZERO } from './transaction-setups.js';
+
+/** y is 0 only while x has a value. n4 replicates neither key, so its reads and locks can be held. */
+const SHOP_CLOSED = `
+      nodes 4${BOTH_ZERO}`;
+const OPEN = 'atomic x=absent y=5 via n3     => ok linearizable';
+const CLOSE = 'atomic x=0 y=0 via n3          => ok linearizable';
 
 export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -20,13 +26,13 @@ export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     name: 'S19 refusal',
     title: 'a refused increment stays refused when it would fit the bounds',
     text: `${BOTH_ZERO}
-      a: atomic x-1 y=1 min 0 via n3        => CONDITION_FAILED
-      b: atomic x-1 y=1 min 0 op-id one via n3 => CONDITION_FAILED
+      a: atomic x-1 y=1 min 0 via n3        => CONDITION_FAILED below-min
+      b: atomic x-1 y=1 min 0 op-id one via n3 => CONDITION_FAILED below-min
       c: increment x 5 via n1               => 5 linearizable
       crash n3
       run 100ms
       a again via n1                        => CONDITION_FAILED
-      d: atomic x-1 y=1 min 0 op-id one via n2 => CONDITION_FAILED
+      d: atomic x-1 y=1 min 0 op-id one via n2 => CONDITION_FAILED below-min
       s: snapshot x y via n1                => 5 0 linearizable
     `,
   },
@@ -44,6 +50,118 @@ export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
       d again via n1                        => ok quorum replayed
       e: atomic x+2 op-id one via n2        => OP_MISMATCH
       s: snapshot x y via n1                => 7 0 linearizable
+    `,
+  },
+  {
+    name: 'S23',
+    title: 'an increment is not refused for a value that it had only before a check held',
+    text: `${SHOP_CLOSED}
+      hold forward:n4>n1
+      a: atomic x?absent y-1 min 0 via n4   => waiting
+      b: ${OPEN}
+      heal
+      run 200ms
+      a                                     => 4 linearizable
+    `,
+  },
+  {
+    name: 'S23 written key',
+    title: 'the same holds for the check of a key that is locked after the refusal',
+    text: `${SHOP_CLOSED}
+      hold lock:n4>n1
+      a: try x?absent=1 y-1 min 0 via n4    => waiting
+      b: ${OPEN}
+      heal
+      run 200ms
+      a                                     => 4 linearizable
+    `,
+  },
+  {
+    name: 'S23 cancelled lock',
+    title: 'a lock that was cancelled does not show that its check held at the refusal',
+    text: `${SHOP_CLOSED}
+      b: ${OPEN}
+      hold lock:n4>n2
+      a: atomic x?absent=1 y-1 min 0 via n4 => waiting
+      c: atomic x=0 y=0 via n3              => waiting
+      run 400ms
+      c                                     => ok linearizable
+      heal
+      run 200ms
+      a                                     => CONDITION_FAILED
+    `,
+  },
+  {
+    name: 'S23 between reads',
+    title: 'a refusal is not confirmed by a key that was absent only before and after it',
+    text: `${SHOP_CLOSED}
+      hold forward:n4>n1
+      a: atomic x?absent y-1 min 0 via n4   => waiting        # the lock of y is refused
+      b: ${OPEN}
+      hold forward:n4>n2
+      heal forward:n4>n1
+      run 20ms                                                # x is absent
+      hold forward:n4>n1
+      c: ${CLOSE}
+      heal forward:n4>n2
+      run 20ms                                                # y is 0
+      d: ${OPEN}
+      heal
+      run 200ms
+      a                                     => 4 linearizable
+    `,
+  },
+  {
+    name: 'S23 late read',
+    title: 'a refusal is not confirmed by a value that the counter got after the checks were read',
+    text: `${SHOP_CLOSED}
+      hold forward:n4>n1
+      a: atomic x?absent y-1 min 0 via n4   => waiting
+      b: ${OPEN}
+      hold forward:n4>n2
+      heal forward:n4>n1
+      run 20ms
+      c: ${CLOSE}
+      heal
+      run 200ms
+      a                                     => CONDITION_FAILED
+    `,
+  },
+  {
+    name: 'S23 locked checks',
+    title: 'a refusal that is confirmed with locks reads the counter under them',
+    text: `
+      checks locked${SHOP_CLOSED}
+      hold lock:n4>n1
+      a: atomic x?absent y-1 min 0 via n4   => waiting
+      b: ${OPEN}
+      heal
+      run 200ms
+      a                                     => 4 linearizable
+      c: atomic x?absent y-5 min 0 via n4   => CONDITION_FAILED below-min
+    `,
+  },
+  {
+    name: 'S23 idempotency key',
+    title: 'a repeat is not refused because of the commit of its own idempotency key',
+    text: `${SHOP_CLOSED}
+      b: ${OPEN}
+      hold lock:n4>n2
+      a: try y-5 min 0 op-id two via n4     => waiting        # holds the lock of the record
+      c: try y-5 min 0 op-id two via n3     => waiting
+      run 400ms
+      c                                     => 0 linearizable
+      heal
+      run 200ms
+      a                                     => ok quorum replayed
+    `,
+  },
+  {
+    name: 'S23 failed check',
+    title: 'a repeat does not fail a check because of the commit of its own idempotency key',
+    text: `${BOTH_ZERO}
+      a: try x?z=1 op-id one via n3         => ok linearizable
+      b: validate x?z y?w op-id one via n3  => ok quorum replayed
     `,
   },
   {

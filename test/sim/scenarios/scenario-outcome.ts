@@ -14,8 +14,10 @@ export function describeOutcome(reply: Reply, request?: Request): string {
       const { guarantee, replayed, superseded } = reply.receipt;
       return `${reply.counter ?? reply.sums?.join(' ') ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
     }
-    case 'error':
-      return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;
+    case 'error': {
+      const refusal = reply.failedItem === undefined || reply.counter === undefined ? '' : ` ${reply.counter}`;
+      return `${reply.error.code}${refusal}${reply.error.definite ? '' : ' (unknown)'}`;
+    }
     case 'keys':
       return reply.keys.join(' ');
     case 'snapshot':

@@ -17,12 +17,38 @@ export function varied(
   put: ValueWrite,
   { isCounter, mayKeepExpiry }: { readonly isCounter: boolean; readonly mayKeepExpiry: boolean },
 ): ItemWrite {
-  const amount = (): number => 1 + Math.floor(random.unit() * AMOUNT_MAX);
   const ttlMs = random.pick([0, TTL_MS]);
   if (random.chance(isCounter ? 0.75 : 0.03))
-    return makeIncrement(amount(), { max: random.chance(0.3) ? 3 * amount() : Infinity }, ttlMs);
-  const value = isCounter ? Buffer.from(String(amount())) : put.value;
+    return makeIncrement(amount(random), { max: random.chance(0.3) ? 3 * amount(random) : Infinity }, ttlMs);
+  const value = isCounter ? Buffer.from(String(amount(random))) : put.value;
   return { ...put, value, ttlMs: mayKeepExpiry && random.chance(0.4) ? KEEP_EXPIRY : ttlMs };
+}
+
+/**
+ * Draws one of three transactions: delete `gate` and reset the counter, create `gate` and put the counter beyond its
+ * bound, or increment the counter if `gate` is absent. A refusal that mixes the two states has no serial order.
+ */
+export function gatedItems(random: Prng, name: string, gate: string, counter: string): TransactionItem[] {
+  const max = 100 * AMOUNT_MAX;
+  const put = (text: string | number | null): ValueWrite => ({
+    value: text === null ? null : Buffer.from(String(text)),
+    encoding: 'bytes',
+    ttlMs: 0,
+  });
+  if (random.chance(0.5))
+    return [
+      { key: gate, expect: 'absent', write: random.chance(0.3) ? put(null) : null },
+      { key: counter, expect: null, write: makeIncrement(amount(random), { max }) },
+    ];
+  const isOpen = random.chance(0.5);
+  return [
+    { key: gate, expect: null, write: put(isOpen ? null : name) },
+    { key: counter, expect: null, write: put((isOpen ? 0 : max) + amount(random)) },
+  ];
+}
+
+function amount(random: Prng): number {
+  return 1 + Math.floor(random.unit() * AMOUNT_MAX);
 }
 
 export function effectsOf(items: readonly TransactionItem[]): Pick<Step, 'writes' | 'updates'> {

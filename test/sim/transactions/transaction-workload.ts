@@ -21,7 +21,7 @@ import type { SimClientOptions } from '../cluster/sim-client.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { Prng } from '../plan/prng.js';
 import { modelledValue } from './modelled-values.js';
-import { effectsOf, varied } from './random-writes.js';
+import { effectsOf, gatedItems, varied } from './random-writes.js';
 import { hasSerialOrder, type Step, type Values } from './serial-order.js';
 
 type Options = Pick<SimClientOptions, 'plan' | 'cluster' | 'unanswered' | 'trace' | 'onInvoke'>;
@@ -29,12 +29,15 @@ type Options = Pick<SimClientOptions, 'plan' | 'cluster' | 'unanswered' | 'trace
 interface Write {
   readonly step: Step;
   readonly request: MutateRequest;
+  /** Whether each attempt is a new call of `client.transaction` with one idempotency key. Its failure is not final. */
+  readonly isRerun: boolean;
   /** The attempts that were sent and not definitely refused. */
   unresolved: number;
 }
 
 const UNLOCKED_WITHIN_MS = 10_000;
 const FINAL_TIMEOUT_MS = 4_000;
+const GATED_SHARE = 0.4;
 const KINDS = [
   'commit',
   'commit',
@@ -87,7 +90,10 @@ export class TransactionWorkload {
       onInvoke();
       const kind = this.#random.pick(KINDS);
       const name = `${client}.${operations}`;
-      if (kind === 'commit' || kind === 'write') this.#write(name, kind, timeoutMs, next);
+      const counter = plan.transactions!.counters?.find((key) => key !== this.#keys[0]);
+      if (counter !== undefined && this.#random.chance(GATED_SHARE))
+        this.#write(name, 'commit', timeoutMs, next, gatedItems(this.#random, name, this.#keys[0]!, counter));
+      else if (kind === 'commit' || kind === 'write') this.#write(name, kind, timeoutMs, next);
       else if (kind === 'check') this.#readAndCheck(name, timeoutMs, next);
       else this.#read(name, this.#readRequest(kind, this.#someKeys(), timeoutMs), next);
       cluster.scheduler.atTime(timeoutMs + 50, undefined, next);
@@ -113,7 +119,8 @@ export class TransactionWorkload {
     if (![1, 2, 3].some(snapshot)) throw new Violation('a healed cluster answers', 'the final snapshot failed');
     for (const write of this.#writes.values()) if (write.unresolved === 0) this.#decide(write, 'notApplied');
     for (const name of this.#revealed) this.#decide(this.#writes.get(name)!, 'applied');
-    const verdict = hasSerialOrder(this.#steps, this.#keys);
+    const records = [...this.#writes.values()].filter(({ isRerun }) => isRerun).map(({ step }) => recordOf(step));
+    const verdict = hasSerialOrder(this.#steps, [...this.#keys, ...records]);
     if (verdict === true) return;
     const history = this.#steps.map((step) => JSON.stringify(step)).join('\n');
     throw new Violation(verdict === false ? 'strict serializability' : 'the search reaches a verdict', history);
@@ -146,29 +153,33 @@ export class TransactionWorkload {
       (kind === 'commit' ? this.#someKeys() : [random.pick(this.#keys)]).map((key) => this.#item(name, key, kind));
     const reads = items
       .filter(({ expect }) => expect !== null)
-      .map(({ key }) => [key, this.#seen.get(key)?.value ?? null]);
+      .map(({ key, expect }) => [key, expect === 'absent' ? null : this.#seen.get(key)!.value]);
+    const action = random.chance(0.2) ? 'try' : 'commit';
+    const opId = random.chance(0.4) ? name : null;
+    const isRerun = kind === 'commit' && action === 'try' && opId !== null && random.chance(0.5);
+    const { writes, updates } = effectsOf(items);
     const step = this.#addStep(name, this.#events++, {
       reads: Object.fromEntries(reads) as Values,
-      ...effectsOf(items),
+      writes: isRerun ? { ...writes, [recordOf({ name })]: name } : writes,
+      updates,
       outcome: 'unknown',
       end: Infinity,
     });
-    const action = random.chance(0.2) ? 'try' : 'commit';
-    const opId = random.chance(0.4) ? name : null;
     const create = (): MutateRequest =>
       kind === 'commit'
         ? { ...this.#request(this.#slot(), transactionOf(action, items), timeoutMs), idempotencyKey: opId }
         : this.#request(items[0]!.key, singleWrite(items[0]!), timeoutMs);
-    const write = { step, request: create(), unresolved: 0 };
+    const write = { step, request: create(), isRerun, unresolved: 0 };
     this.#writes.set(name, write);
     this.options.trace(`${kind} ${JSON.stringify(step)}`);
     const attempt = (left: number): void => {
       // Another process repeats an idempotency key under its own operation id, and in another slot.
-      const request =
-        write.request.idempotencyKey !== null && action === 'commit' && random.chance(0.5) ? create() : write.request;
+      const isNew = isRerun || (write.request.idempotencyKey !== null && action === 'commit' && random.chance(0.5));
+      const request = isNew ? create() : write.request;
+      const start = isRerun ? this.#events++ : step.start;
       write.unresolved += 1;
       this.#send(name, request, (reply) => {
-        this.#onWriteReply(write, reply);
+        this.#onWriteReply(write, start, reply);
         if (step.outcome !== 'unknown' || this.#isStopped) done();
         else if (left > 0 && random.chance(retries)) attempt(left - 1);
         else if (random.chance(0.5)) this.#resolve(write, done);
@@ -193,8 +204,8 @@ export class TransactionWorkload {
     return { key, expect: kind === 'write' && isAddition(write) ? null : expect, write };
   }
 
-  #onWriteReply(write: Write, reply: Reply): void {
-    const { step, request } = write;
+  #onWriteReply(write: Write, start: number, reply: Reply): void {
+    const { step, request, isRerun } = write;
     const { mutation } = request.operation;
     if (reply.kind === 'mutated') {
       this.#decide(write, 'applied');
@@ -203,9 +214,10 @@ export class TransactionWorkload {
         if (update.kind === 'increment' && sums !== undefined && (update.result ??= sums[key]) !== sums[key])
           throw new Violation('one outcome per operation', `${step.name} gave ${update.result}, and then ${sums[key]}`);
     } else if (isMismatch(reply)) {
-      this.#decide(write, 'notApplied');
+      if (isRerun) write.unresolved -= 1;
+      else this.#decide(write, 'notApplied');
       const key = mutation.kind === 'transaction' ? failedKeyOf(mutation, reply) : request.key;
-      if (key !== undefined) this.#addStep(step.name, step.start, failureOf(step, key, reply.counter));
+      if (key !== undefined) this.#addStep(step.name, start, failureOf(write, key, reply.counter));
     } else if (reply.kind === 'error' && reply.error.definite) write.unresolved -= 1;
   }
 
@@ -351,11 +363,21 @@ export class TransactionWorkload {
   }
 }
 
-/** Returns what a failure says about its key. An increment is refused only if the key's check holds. */
-function failureOf({ reads, updates }: Step, key: string, result: number | string | undefined): Partial<Step> {
-  const [update, checked] = [updates![key], key in reads ? { [key]: reads[key]! } : {}];
-  if (update?.kind !== 'increment' || result === undefined) return { rejects: checked };
-  return { reads: checked, updates: { [key]: { ...update, result } } };
+/** The key that stands for a transaction's idempotency record in the model. */
+function recordOf({ name }: Pick<Step, 'name'>): string {
+  return `record of ${name}`;
+}
+
+/**
+ * Returns what a failure says about the keys. An increment is refused only at an instant when all checks hold, and no
+ * transaction fails after a commit with its idempotency key.
+ */
+function failureOf({ step, isRerun }: Write, key: string, result: number | string | undefined): Partial<Step> {
+  const { reads, updates } = step;
+  const [update, uncommitted] = [updates![key], isRerun ? { [recordOf(step)]: null } : {}];
+  if (update?.kind === 'increment' && result !== undefined)
+    return { reads: { ...reads, ...uncommitted }, updates: { [key]: { ...update, result } } };
+  return { reads: uncommitted, rejects: key in reads ? { [key]: reads[key]! } : {} };
 }
 
 function singleWrite({ expect, write }: TransactionItem): Mutation {

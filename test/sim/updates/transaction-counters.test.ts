@@ -5,7 +5,7 @@ import { parseHistory, serializeHistory, type HistoryEvent } from '../../../chao
 import { recordHistory } from '../../../chaos/record-history.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { hasComputedWrite, makeOperation } from '../../../src/core/register/operation.js';
-import type { Client } from '../../../src/index.js';
+import type { Client, Transaction } from '../../../src/index.js';
 import { valuesOf } from '../../integration/calls/transaction-cases.js';
 import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
@@ -35,12 +35,57 @@ scenario(
       t.like(unchecked, { code: 'CONDITION_FAILED', key: 'n', incrementFailure: undefined });
       t.like(await t.throwsAsync(atomic().commit({ opId: incrementFailure }), { message: /"n"/ }), expected);
       await db.put('n', 0);
-      t.like(await t.throwsAsync(atomic().commit({ opId: incrementFailure })), expected);
+      const repeat = await t.throwsAsync(atomic().commit({ opId: incrementFailure }));
+      t.like(repeat, { ...expected, receipt: { replayed: true } });
       t.like(await db.resolveTransaction(incrementFailure), { outcome: 'notApplied' });
       t.deepEqual(await valuesOf(db, 'a', 'n'), [undefined, 0]);
     }
   },
 );
+
+scenario(
+  'a refusal that depends on a stale check or on its own commit does not reach the caller',
+  async (t, simulation) => {
+    const db = await simulation.connect();
+    await db.put('source', 0);
+    const stale = await db.get('source');
+    const copy = () => db.atomic().put('n', stale.value).increment('n', -1, { min: 0 });
+    t.like(await t.throwsAsync(copy().check('source', stale).commit()), { incrementFailure: 'below-min' });
+    await db.atomic().put('source', 5).commit({ opId: 'used' });
+    t.like(await t.throwsAsync(copy().check('source', stale).commit()), { key: 'source', incrementFailure: undefined });
+    await t.throwsAsync(copy().commit({ opId: 'used' }), { code: 'OP_MISMATCH' });
+
+    const grow = async (tx: Transaction): Promise<void> => {
+      const keys = (await tx.get('a')).found ? ['a', 'b'] : ['a'];
+      for (const key of keys) tx.put(key, Buffer.alloc(600_000));
+    };
+    await db.transaction(grow, { opId: 'grow' });
+    await t.notThrowsAsync(db.transaction(grow, { opId: 'grow' }));
+    await t.throwsAsync(db.transaction(grow), { code: 'INVALID_ARGUMENT', message: /bytes together/ });
+  },
+);
+
+scenario('a refusal with checks arrives although other clients keep changing the counter', async (t, simulation) => {
+  const [db, other] = [await simulation.connect(), await simulation.connect()];
+  const state = { isOver: false };
+  const adding = upTo(4).map(async () => {
+    while (!state.isOver) await other.increment('n');
+  });
+  const buy = (counter: string, order: number) =>
+    db
+      .atomic()
+      .check('closed', 'absent')
+      .check('order', 'absent')
+      .put('order', order)
+      .increment(counter, -1e9, { min: 0 })
+      .commit();
+  const orders = ['n', 'never written'].flatMap((counter) =>
+    upTo(10).map((order) => t.throwsAsync(buy(counter, order))),
+  );
+  for (const error of await Promise.all(orders)) t.like(error, { incrementFailure: 'below-min' }, error.message);
+  state.isOver = true;
+  await Promise.all(adding);
+});
 
 scenario('both writes keep the expiry of a live value, and ignore an expired one', async (t, simulation) => {
   const db = await simulation.connect();
