@@ -6,15 +6,12 @@
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
 import type { Candidate } from '../../core/scan/scan-merge.js';
-import type { ValueEncoding } from '../../core/register/state.js';
-import type { ValueCodec } from '../../ports/value-codec.js';
+import type { ValueReply } from '../../core/requests/request.js';
 import { runBatch } from '../calls/batch.js';
 import { GetCall } from '../calls/get-call.js';
 import { KeyListing } from './key-listing.js';
-import { toScanItem, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
-import type { GetResult } from '../results.js';
-import type { ScanItem } from './scan-options.js';
-import { isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/requests/lock-queue.js';
+import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
+import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import { withoutDecoding } from './raw-value-reader.js';
 
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
@@ -24,18 +21,10 @@ export function readFallbackPage(deps: PageDeps, plan: PagePlan): Promise<PageRe
   return new PageReader(deps, plan).read();
 }
 
-/** A read result and the size of its key and value. */
-interface SizedResult {
-  readonly result: GetResult;
-  readonly bytes: number;
-  /** False if the key has no value or holds a lock queue. */
-  readonly isItem: boolean;
-}
-
 class PageReader {
   readonly #listing: KeyListing;
   readonly #keys: string[] = [];
-  readonly #items: ScanItem[] = [];
+  readonly #replies: ValueReply[] = [];
   #bytes = 0;
   #examinedCount = 0;
   /** The number of records to request from each node next. */
@@ -59,8 +48,7 @@ class PageReader {
         if (this.plan.returns === 'keys') {
           this.#keys.push(...(await this.#filterExistingKeys(candidates)));
           this.#position = candidates.at(-1)!.key;
-        } else if (!this.#add(candidates, await this.#readValues(candidates, this.deps.codec)))
-          return this.#buildPage();
+        } else if (!this.#add(candidates, await this.#readValues(candidates))) return this.#buildPage();
         if (this.#isFull) return this.#buildPage();
       } else {
         this.#position = this.#listing.through ?? this.#position;
@@ -73,8 +61,8 @@ class PageReader {
   /** Returns the keys that have a value. Reads a key only if the nodes' key lists leave that unclear. */
   async #filterExistingKeys(candidates: readonly Candidate[]): Promise<string[]> {
     const doubtful = candidates.filter(({ key, isConfirmed }) => !isConfirmed || mayBeLockQueue(key));
-    const reads = await this.#readValues(doubtful, withoutDecoding(this.deps.codec));
-    const omitted = new Set(doubtful.filter((_, at) => !reads[at]!.isItem));
+    const reads = await this.#readValues(doubtful);
+    const omitted = new Set(doubtful.filter(({ key }, at) => !isItem(key, reads[at]!)));
     return candidates.filter((candidate) => !omitted.has(candidate)).map(({ key }) => key);
   }
 
@@ -99,16 +87,17 @@ class PageReader {
   }
 
   /** Appends the found values to the page. Returns false if one would exceed the page's byte limit. */
-  #add(candidates: readonly Candidate[], values: readonly SizedResult[]): boolean {
-    for (let i = 0; i < candidates.length; i += 1) {
-      const { result, bytes, isItem } = values[i]!;
-      if (isItem) {
+  #add(candidates: readonly Candidate[], replies: readonly ValueReply[]): boolean {
+    for (const [at, { key }] of candidates.entries()) {
+      const reply = replies[at]!;
+      if (isItem(key, reply)) {
+        const bytes = reply.value!.length + utf8Length(key);
         if (this.#keys.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
         this.#bytes += bytes;
-        this.#keys.push(result.key);
-        this.#items.push(toScanItem(result));
+        this.#keys.push(key);
+        this.#replies.push(reply);
       }
-      this.#position = candidates[i]!.key;
+      this.#position = key;
     }
     return true;
   }
@@ -127,43 +116,32 @@ class PageReader {
     return {
       count: this.#keys.length,
       keys: this.#keys,
-      decode: () => this.#items,
+      replies: this.#replies,
       position: isAtEnd ? undefined : this.#position,
     };
   }
 
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
-  async #readValues(candidates: readonly Candidate[], codec: ValueCodec): Promise<SizedResult[]> {
-    const { engine } = this.deps;
+  async #readValues(candidates: readonly Candidate[]): Promise<ValueReply[]> {
+    const { engine, codec } = this.deps;
     const { level, deadlineMs, isExtendable, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
-    const codecs = keys.map(() => new RecordingCodec(codec));
     const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
-    const entries = await runBatch<GetResult>(keys, (index, waiter) => {
-      const call = new GetCall(keys[index]!, deadlineMs, read, codecs[index]!, waiter);
+    const entries = await runBatch<ValueReply>(keys, (index, waiter) => {
+      const call = new GetCall(keys[index]!, deadlineMs, read, withoutDecoding(codec), {
+        resolve: (_, reply) => waiter.resolve(reply as ValueReply, reply),
+        reject: (error) => waiter.reject(error),
+      });
       call.traffic = 'batch';
       engine.start(call, signal, isExtendable);
     });
-    return entries.map((entry, index) => {
+    return entries.map((entry) => {
       if (!entry.ok) throw entry.error;
-      const { key, result } = entry;
-      const { stored } = codecs[index]!;
-      const isItem = result.found && !isLockQueue(key, stored);
-      return { result, isItem, bytes: (stored.value?.length ?? 0) + utf8Length(key) };
+      return entry.result;
     });
   }
 }
 
-/** A codec wrapper that records the stored form of the value it decodes. */
-class RecordingCodec implements ValueCodec {
-  stored: StoredValue = { value: null, encoding: 'bytes' };
-
-  constructor(private readonly codec: ValueCodec) {}
-
-  encode: ValueCodec['encode'] = (value) => this.codec.encode(value);
-
-  decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
-    this.stored = { value: bytes, encoding };
-    return this.codec.decode(bytes, encoding);
-  }
+function isItem(key: string, reply: ValueReply): boolean {
+  return reply.value !== null && !isLockQueue(key, reply);
 }

@@ -3,19 +3,16 @@ import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
 import type { PageReply, ValueReply } from '../../core/requests/request.js';
 import { rangeAfterKey } from '../../core/scan/key-range.js';
-import type { ValueCodec } from '../../ports/value-codec.js';
-import { toGetResult } from '../results.js';
 import { readFallbackPage } from './fallback-page-reader.js';
-import { toScanItem, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
+import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { requestPage } from './request-page.js';
-import type { ScanItem } from './scan-options.js';
 import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import { createRawValueReader } from './raw-value-reader.js';
 
 export async function readPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
-  const { engine, codec } = deps;
+  const { engine } = deps;
   const { level } = plan;
-  const page = new PageBuilder(codec);
+  const page = new PageBuilder();
   let { range, skip } = plan;
   for (;;) {
     const isSkipping = skip > 0;
@@ -49,10 +46,8 @@ async function visibleKeys(deps: PageDeps, plan: PagePlan, keys: readonly string
 class PageBuilder implements PageResult {
   position: string | undefined;
   readonly keys: string[] = [];
-  readonly #replies: ValueReply[] = [];
+  readonly replies: ValueReply[] = [];
   #bytes = 0;
-
-  constructor(private readonly codec: ValueCodec) {}
 
   get count(): number {
     return this.keys.length;
@@ -71,18 +66,9 @@ class PageBuilder implements PageResult {
       this.#bytes += utf8Length(key) + items[at]!.value!.length;
       if (this.count > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
       this.keys.push(key);
-      this.#replies.push(items[at]!);
+      this.replies.push(items[at]!);
       this.position = key;
     }
     return true;
-  }
-
-  decode(): ScanItem[] {
-    const codec = this.codec.withSharedBudget?.() ?? this.codec;
-    return this.#replies.map((reply, at) => {
-      const result = toGetResult(this.keys[at]!, reply, codec);
-      if (result instanceof Error) throw result;
-      return toScanItem(result);
-    });
   }
 }

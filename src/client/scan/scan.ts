@@ -4,6 +4,7 @@ import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
 import type { CallOptions } from '../calls/options.js';
 import { Cursors } from './cursors.js';
@@ -22,7 +23,7 @@ import {
   type ScanItem,
   type ScanArguments,
 } from './scan-options.js';
-import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
+import { decodeItems, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
 import { Prefetch } from './prefetch.js';
 import { readPage } from './scan-page.js';
 
@@ -46,11 +47,12 @@ interface TimeoutOptions {
 /** What a scan requests from the nodes, and what it takes from each page. */
 interface Projection<Item> {
   readonly returns: PagePlan['returns'];
-  readonly itemsOf: (page: PageResult) => readonly Item[];
+  /** Returns the page's items in one list or more. */
+  readonly itemsOf: (page: PageResult, codec: ValueCodec) => Iterable<readonly Item[]>;
 }
 
-const ITEM_PROJECTION: Projection<ScanItem> = { returns: 'values', itemsOf: (page) => page.decode() };
-const KEY_PROJECTION: Projection<string> = { returns: 'keys', itemsOf: (page) => page.keys };
+const ITEM_PROJECTION: Projection<ScanItem> = { returns: 'values', itemsOf: decodeItems };
+const KEY_PROJECTION: Projection<string> = { returns: 'keys', itemsOf: (page) => [page.keys] };
 
 export class Scanner {
   constructor(
@@ -95,14 +97,16 @@ export class Scanner {
     const { rest, level } = this.#applyCursor(range, options);
     const plan = { range: rest, anchor: range.from, level, returns, items, enough: items, skip: offset ?? 0 };
     const page = await this.#read(plan, this.#parseTimeoutOptions(options));
-    const hasMore = page.position !== undefined;
+    const [decoded = []] = itemsOf(page, this.deps.codec);
+    const position = decoded.length < page.count ? page.keys[decoded.length - 1] : page.position;
+    const hasMore = position !== undefined;
     return {
-      items: itemsOf(page),
+      items: decoded,
       pagination: {
-        nextCursor: page.position === undefined ? undefined : this.#cursors().make(range, level, page.position),
+        nextCursor: hasMore ? this.#cursors().make(range, level, position) : undefined,
         hasMore,
         level,
-        nextOffset: offset === undefined || !hasMore ? undefined : offset + page.count,
+        nextOffset: offset === undefined || !hasMore ? undefined : offset + decoded.length,
       },
     };
   }
@@ -160,7 +164,7 @@ export class Scanner {
       next = hasMore && prefetches && !isFirst ? new Prefetch(engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
       if (next !== undefined) await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
-      yield itemsOf(page);
+      yield* itemsOf(page, this.deps.codec);
       if (!hasMore) return;
     }
   }

@@ -31,14 +31,29 @@ export async function listPrefix(
     level: levelOf(query),
     signal,
   };
-  const { items, pagination } = await client.page(options);
+  const { items, pagination } = await readJsonPage(client, options);
   const headers: Record<string, string> = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
   const next = nextPageQuery(query, pagination);
   if (next !== undefined)
     headers['link'] = `<${forwardedPrefix(exchange.headers)}${path}?${next.toString()}>; rel="next"`;
-  const room = new JsonSizeBudget();
-  const shown = items.map(({ key, value, version }) => ({ key, value: toJson(value, room), version }));
-  return { status: 200, headers, body: `${JSON.stringify({ items: shown, pagination })}\n` };
+  return { status: 200, headers, body: `${JSON.stringify({ items, pagination })}\n` };
+}
+
+/** Reads a page and converts its values. If they are too long as JSON, reads a shorter page, which has its own cursor. */
+async function readJsonPage(
+  client: Pick<Client, 'page'>,
+  options: PageOptions,
+): Promise<{ readonly items: readonly object[]; readonly pagination: Page['pagination'] }> {
+  const page = await client.page(options);
+  const budget = new JsonSizeBudget();
+  const items: object[] = [];
+  try {
+    for (const { key, value, version } of page.items) items.push({ key, value: toJson(value, budget), version });
+  } catch (error) {
+    if (items.length === 0) throw error;
+    return readJsonPage(client, { ...options, limit: items.length });
+  }
+  return { items, pagination: page.pagination };
 }
 
 /** Builds the next page's query, using an offset if the request did and a cursor otherwise. */

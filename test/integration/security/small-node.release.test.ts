@@ -71,7 +71,7 @@ test.serial('the values of a gateway listing share one budget', async (t) => {
   const { url } = await startGatewayProcess(t, cluster);
   for (const key of ['maps/a', 'maps/b'])
     await grpc.call('Put', { key, value: storedList('80', 150_000), encoding: 'MSGPACK' });
-  t.regex(await (await fetch(`${url}/kv/maps/`)).text(), /too many objects/);
-  const { items } = (await (await fetch(`${url}/kv/maps/?limit=1`)).json()) as { items: unknown[] };
-  t.is(items.length, 1);
+  const page = (await (await fetch(`${url}/kv/maps/`)).json()) as { items: unknown[]; pagination: object };
+  t.is(page.items.length, 1);
+  t.like(page.pagination, { hasMore: true });
 });

@@ -34,6 +34,10 @@ export class WatchedCluster {
   readonly warnings: string[] = [];
   /** Wraps the change transport of the clients that connect from now on. */
   wrapChanges = (transport: ChangeTransport): ChangeTransport => transport;
+  /** The codec of the clients that connect from now on. */
+  codec = new MsgpackValueCodec();
+  /** The wire version that the nodes announce to clients. Without one, the SDK merges the pages of a scan itself. */
+  wireVersion: number | undefined;
   readonly #links = new Set<Link>();
 
   constructor(seed: number) {
@@ -47,7 +51,7 @@ export class WatchedCluster {
   connect(blocked: ReadonlySet<string> = new Set(), options: ClientOptions = {}): Promise<Client> {
     const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
     const transports = { transport: this.#pipes(blocked), changes: this.wrapChanges(this.#changes(blocked)) };
-    const deps = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSigner };
+    const deps = { ...transports, clock, random: this.random, codec: this.codec, seal: hmacCursorSigner };
     const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
     return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...deps, warn }));
   }
@@ -103,7 +107,7 @@ export class WatchedCluster {
     return {
       open: (address, _client, events) => {
         const { node, send, close } = this.#link(address, blocked, (reason) => events.closed(reason));
-        send(() => events.opened(helloOf(node)));
+        send(() => events.opened({ ...helloOf(node), wireVersion: this.wireVersion }));
         return {
           queuedBytes: 0,
           send: (batch) => {
