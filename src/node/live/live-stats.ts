@@ -22,7 +22,7 @@ import { CounterfactualSampler } from './counterfactual-sampler.js';
 import { operationKind, type PendingRequest } from '../requests/pending-request.js';
 import type { Origin } from '../requests/request-check.js';
 import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { serverMicros, type CoordinatorContext } from '../requests/coordinator-context.js';
 import { isLockOrRelease } from '../../core/register/operation.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 
@@ -104,7 +104,7 @@ export class LiveStatsCollector implements LiveSource {
     const { clock, self } = this.#deps.context;
     // A forwarded request is counted by the node that received it first.
     if (origin !== 'peer') {
-      const seconds = (clock.monotonicMs() - startedMs) / 1_000;
+      const seconds = serverMicros(clock, startedMs) / 1_000_000;
       this.#requests.add(operation, level, reply, seconds, origin === 'client', transactionCallOf(pending.request));
     }
     // A forwarded request is sampled by the node that coordinated it.

@@ -19,7 +19,6 @@ export function readLocally(context: CoordinatorContext, pending: PendingRequest
       rounds: 0,
       degraded: level !== 'ONE',
     });
-    clock.refresh?.();
     pending.answer(valueReply(request, { accepted, state, expired }, receipt, serverMicros(clock, startedMs)));
   });
 }

@@ -203,6 +203,8 @@ export function buildRepairAccept(clock: Clock, key: string, ballot: Ballot, sta
   return { kind: 'accept', key, ballot, state, skewEvidence: skewEvidenceOf(ballot, clock.physicalMicros()) };
 }
 
+/** Returns the time since a request began. One that waited for nothing would still see its first, cached reading. */
 export function serverMicros(clock: Clock, startedMs: number): Micros {
+  if (clock.monotonicMs() === startedMs) clock.refresh?.();
   return Math.max(0, Math.round((clock.monotonicMs() - startedMs) * 1_000));
 }
