@@ -18,8 +18,8 @@ const REQUEST_TIMEOUT_MS = 1_000;
  * differ.
  */
 const CHANGE_TIMEOUT_MS = 60_000;
-/** Number of conflicts requested from each node. */
-const CONFLICTS_PAGE_SIZE = 1_000;
+/** Bounds the part of the ledger, in key order, that each poll reads. */
+const CONFLICTS_PER_NODE_MAX = 1_000;
 const VALUE_SHOWN_MAX = 60;
 
 export function createAdminOperations(
@@ -47,14 +47,9 @@ export function createAdminOperations(
     },
     changePolicy: async (policy) => (await admin.changePolicy(policy, { timeoutMs: CHANGE_TIMEOUT_MS })).waitingFor,
     conflicts: async (limit) => {
-      const pages = await collectSuccesses(
-        clients.map((client) => client.conflicts('', CONFLICTS_PAGE_SIZE, REQUEST_TIMEOUT_MS)),
-      );
-      const all = new Map<string, ReportedConflict>();
-      for (const one of pages.flatMap(({ conflicts }) => conflicts))
-        all.set(`${one.key}\n${one.discarded.version}`, one);
-      const newest = [...all.values()].sort((a, b) => b.seenAtMs - a.seenAtMs).slice(0, limit);
-      return { conflicts: newest.map(toConflictView), count: all.size };
+      const { conflicts } = await admin.conflicts({ limit: CONFLICTS_PER_NODE_MAX * nodes.length });
+      const newest = conflicts.toSorted((a, b) => b.seenAtMs - a.seenAtMs).slice(0, limit);
+      return { conflicts: newest.map(toConflictView), count: conflicts.length };
     },
     close: async () => [admin, ...clients].forEach((client) => client.close()),
   };

@@ -5,6 +5,7 @@ import { FulcrumError, isAccessDenied, retryableRefusal } from '../../core/error
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { AcceptedLoss, MemberChange } from '../../core/members/rebalance-plan.js';
 import type { Policy } from '../../core/policy.js';
+import { mergeReports } from '../../core/repair/conflict-ledger.js';
 import type { Grants } from '../../core/access/permissions.js';
 import type { UserChange } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';
@@ -365,9 +366,10 @@ export async function* mergedConflicts(
   const heads = await Promise.all(ledgers.map(async (ledger) => ({ ledger, next: await ledger.next() })));
   for (;;) {
     const waiting = heads.flatMap(({ next }) => (next.done === true ? [] : [next.value]));
-    const [first, ...rest] = waiting.sort(compareConflictIds);
+    const [first] = waiting.sort(compareConflictIds);
     if (first === undefined) return;
-    yield rest.filter((other) => compareConflictIds(first, other) === 0).reduce(mergeReports, first);
+    const reports = waiting.filter((other) => compareConflictIds(first, other) === 0);
+    yield reports.sort((a, b) => a.seenAtMs - b.seenAtMs).reduce(mergeReports);
     for (const head of heads) {
       if (head.next.done !== true && compareConflictIds(first, head.next.value) === 0)
         head.next = await head.ledger.next();
@@ -382,15 +384,4 @@ function compareConflictIds(a: ReportedConflict, b: ReportedConflict): number {
 /** Returns the identifier under which nodes store and sort a conflict. */
 function conflictId({ key, discarded }: ReportedConflict): string {
   return `${key}\n${discarded.version}`;
-}
-
-/**
- * Merges two nodes' reports of one write conflict. Keeps the earlier time and both lists of nodes, and prefers the
- * report that is certain about which write won.
- */
-function mergeReports(a: ReportedConflict, b: ReportedConflict): ReportedConflict {
-  const [first, second] = a.seenAtMs <= b.seenAtMs ? [a, b] : [b, a];
-  const moreCertain = second.certain && !first.certain ? second : first;
-  const heldBy = [...new Set([...first.heldBy, ...second.heldBy])].sort();
-  return { ...first, winner: moreCertain.winner, certain: moreCertain.certain, heldBy };
 }

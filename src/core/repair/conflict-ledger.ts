@@ -53,9 +53,15 @@ export function conflictName(key: string, discarded: Version): string {
   return `${key}\n${formatVersion(discarded)}`;
 }
 
-/** Merges two reports of one conflict, keeping the earlier time, all holders and the more certain verdict. */
 export function mergeConflicts(a: Conflict, b: Conflict): Conflict {
-  const [first, second] = a.seenAt <= b.seenAt ? [a, b] : [b, a];
+  return a.seenAt <= b.seenAt ? mergeReports(a, b) : mergeReports(b, a);
+}
+
+/** Merges a later report of a conflict into the first, keeping all holders and the more certain verdict. */
+export function mergeReports<Report extends Pick<Conflict, 'certain' | 'heldBy'> & { readonly winner: object }>(
+  first: Report,
+  second: Report,
+): Report {
   const moreCertain = second.certain && !first.certain ? second : first;
   return {
     ...first,
