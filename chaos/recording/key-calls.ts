@@ -88,9 +88,11 @@ export function recordedBatches(
     putMany(entries: readonly PutRow[], options?: PutManyOptions) {
       const batch = new PutEntries(isList(entries) ? entries : [], options ?? {});
       const begin = (entry: PutRow | null): PendingOperation => {
-        const used = entry ? batch.optionsOf(entry) : {};
-        const kind = used.expect === undefined ? 'put' : 'cas';
-        return writer.begin(entry?.key ?? '', kind, invokeFieldsOf(used, entry?.value));
+        if (!entry) return writer.begin('', 'put', invokeFieldsOf({}, undefined));
+        const { key = '' } = entry as Partial<PutRow>;
+        const plan = batch.planOf(entry);
+        if (plan.kind === 'delete') return writer.begin(key, 'delete', invokeFieldsOf(plan));
+        return writer.begin(key, plan.expect === undefined ? 'put' : 'cas', invokeFieldsOf(plan, plan.value));
       };
       return recordEntries(isList(entries) ? entries.map(begin) : [], client.putMany(entries, options));
     },

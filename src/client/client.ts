@@ -379,7 +379,7 @@ export class Client {
    * const failed = entries.filter(({ ok }) => !ok);
    */
   async putMany(entries: readonly PutRow[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
-    return putMany(this.dispatch, entries, options);
+    return putMany(this.dispatch, entries, options, this.#deps.seal);
   }
 
   /**

@@ -73,7 +73,8 @@ export class IdempotentWrite {
     const held = await this.#readIdempotencyRecord();
     if ('kind' in held) return this.#claimFailedReply(held);
     const isSame = isLookupOnly || held.claim.fingerprint === fingerprint;
-    if (held.claim.key !== key || !isSame) return refusals.opMismatch();
+    if (held.claim.key !== key) return refusals.opOfOtherKey();
+    if (!isSame) return refusals.opMismatch();
     if (held.claim.outcome !== null) return this.#buildRecordedReply(held.claim.outcome);
     return this.#joinPendingWrite(held);
   }

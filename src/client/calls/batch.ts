@@ -17,6 +17,8 @@ import type { GetResult, MutateResult } from '../results.js';
 import type { SlowTransfers } from './slow-transfers.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
+import { IdempotentEntries } from './idempotent-entries.js';
 import { PutEntries, type EntryWrite, type PutRow } from './put-entry.js';
 
 /** The result or error for one key of a `getMany`, `putMany` or `deleteMany` call. */
@@ -119,6 +121,7 @@ export function putMany(
   dispatch: Dispatch,
   entries: readonly PutRow[],
   options: PutManyOptions,
+  seal: CursorSigner,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
   checkOptions('putMany', options, PUT_MANY_OPTION_NAMES, dispatch.warn);
@@ -130,14 +133,18 @@ export function putMany(
   const writes: (EntryWrite | FulcrumError | undefined)[] = Array.from(entries, (entry) =>
     tryBuildWrite(dispatch, entry, batch),
   );
+  const idempotent = new IdempotentEntries(seal);
   const start: StartEntry<MutateResult> = (index, waiter) => {
     const write = writes[index]!;
     // Drop the reference, so that the encoded value can be garbage collected as soon as its write has ended.
     writes[index] = undefined;
     if (write instanceof FulcrumError) throw write;
     const { mutation, opId } = write;
-    const own = opId === undefined ? captured : { ...captured, opId };
-    dispatch.mutate(keys[index]!, mutation, own, deadline.deadlineMs, waiter);
+    const key = keys[index]!;
+    if (opId === undefined) return dispatch.mutate(key, mutation, captured, deadline.deadlineMs, waiter);
+    idempotent.write(key, opId, waiter, (idempotencyKey, own) =>
+      dispatch.mutate(key, mutation, { ...captured, opId: idempotencyKey }, deadline.deadlineMs, own),
+    );
   };
   return runBatch(keys, start, deadline);
 }

@@ -1,18 +1,22 @@
 /** Validates and encodes the entries of `putMany`. */
 import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
+import { TTL_MS_MAX } from '../../core/limits/key-value-limits.js';
 import type { OptionNames } from '../../core/options/option-names.js';
 import type { Mutation } from '../../core/register/operation.js';
 import type { Dispatch } from './dispatch.js';
 import type { PutManyOptions } from './options.js';
 import { refuse } from './settings.js';
-import { isTtlOption, optionalExpectation, ttlOf } from './writes.js';
+import { optionalExpectation, ttlOf } from './writes.js';
 
 export interface PutEntry<Value = unknown> {
   readonly key: string;
   readonly value: Value;
-  /** The value's time to live in milliseconds, or `Infinity` for no expiry. Default: the batch's `ttlMs`. */
+  /**
+   * The value's time to live in milliseconds, or `Infinity` for no expiry. A fraction is rounded up, and a negative
+   * time deletes the key. Default, also for 0: the batch's `ttlMs`.
+   */
   readonly ttlMs?: number | undefined;
-  /** The idempotency key of this entry's write, as in `put`. Ignored if entries with different keys share it. */
+  /** The idempotency key of this entry's write, as in `put`. Entries may share one: each key is written once. */
   readonly opId?: string | undefined;
   /** The version that the key must have, or `absent`, as in `compareAndSet`. Default: no condition. */
   readonly expect?: string | undefined;
@@ -35,6 +39,13 @@ export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutEntry> = {
   keepExpiry: true,
 };
 
+/** The value and options that apply to an entry. An entry that has already expired is a delete. */
+type EntryPlan =
+  | ({ readonly kind: 'put' } & Omit<PutEntry, 'key'>)
+  | ({ readonly kind: 'delete' } & Pick<PutEntry, 'expect' | 'opId'>);
+
+type ReportIgnored = (name: keyof PutEntry, advice: string) => void;
+
 export interface EntryWrite {
   readonly mutation: Mutation;
   readonly opId: string | undefined;
@@ -45,38 +56,41 @@ export interface EntryWrite {
  * apply is ignored with a warning. Only `expect` fails its entry, because ignoring it could overwrite newer data.
  */
 export class PutEntries {
-  readonly #sharedIdempotencyKeys = new Set<string>();
+  /** The last unconditional entry for each pair of `opId` and key. */
+  readonly #lastEntries = new Map<string, PutRow>();
 
   constructor(
     entries: readonly (PutRow | null | undefined)[],
     private readonly batch: PutManyOptions,
   ) {
-    const keyByIdempotencyKey = new Map<string, string>();
     for (const entry of entries) {
-      if (typeof entry?.opId !== 'string') continue;
-      if ((keyByIdempotencyKey.get(entry.opId) ?? entry.key) !== entry.key) this.#sharedIdempotencyKeys.add(entry.opId);
-      keyByIdempotencyKey.set(entry.opId, entry.key);
+      const id = entry ? this.#unconditionalWriteId(entry) : undefined;
+      if (id !== undefined) this.#lastEntries.set(id, entry!);
     }
   }
 
-  /** Returns the options that apply to an entry, and reports each ignored one with the reason and the remedy. */
-  optionsOf(
-    entry: PutRow,
-    ignored: (name: keyof EntryOptions, advice: string) => void = () => undefined,
-  ): EntryOptions {
+  /** Returns what to write for an entry, and reports each ignored field with the reason and the remedy. */
+  planOf(given: PutRow, ignored: ReportIgnored = () => undefined): EntryPlan {
+    // An opId writes a key only once, so duplicates all send the write of the last one, which would overwrite them.
+    const entry = this.#lastEntries.get(this.#unconditionalWriteId(given) ?? '') ?? given;
     const expect = entry.expect ?? undefined;
-    const ttlMs = isTtlOption(entry.ttlMs) ? entry.ttlMs : undefined;
+    const ttlMs = parseEntryTtl(entry.ttlMs);
     if (ttlMs === undefined && entry.ttlMs !== undefined) ignored('ttlMs', TTL_ADVICE);
     const keepExpiry = Boolean(entry.keepExpiry) && expect !== undefined && ttlMs === undefined;
     if (entry.keepExpiry === true && !keepExpiry) ignored('keepExpiry', KEEP_EXPIRY_ADVICE);
-    const opId = entry.opId ?? undefined;
-    const problem = opId === undefined ? undefined : this.#idempotencyKeyProblem(opId);
-    if (problem !== undefined) ignored('opId', `${problem}. The entry is stored, and a repeated call stores it again`);
+    const opId = this.#usableOpId(entry, ignored);
+    if (ttlMs === 'expired') {
+      ignored('value', EXPIRED_ADVICE);
+      return { kind: 'delete', expect, opId };
+    }
+    const { value } = entry;
     return {
+      kind: 'put',
+      value,
       expect,
+      opId,
       keepExpiry,
       ttlMs: ttlMs ?? (keepExpiry ? undefined : this.batch.ttlMs),
-      opId: problem === undefined ? opId : undefined,
     };
   }
 
@@ -84,28 +98,52 @@ export class PutEntries {
   writeOf(given: unknown, dispatch: Dispatch): EntryWrite {
     if (typeof given !== 'object' || given === null) refuse('each putMany entry must be an object { key, value }');
     const entry = given as PutRow;
-    const options = this.optionsOf(entry, (name, advice) =>
+    const plan = this.planOf(entry, (name, advice) =>
       dispatch.warn('FULCRUM_IGNORED_ENTRY_FIELD', `putMany ignores "${name}" in an entry: ${advice}.`),
     );
     warnOfUnknownFields(dispatch, entry);
-    const expect = 'expect' in entry ? optionalExpectation('putMany', options, dispatch.warn) : null;
-    const ttlMs = ttlOf(options, { expect, keepExpiry: options.keepExpiry });
-    const { bytes, encoding } = dispatch.encode(entry.value);
-    return { mutation: { kind: 'put', value: bytes, encoding, ttlMs, expect }, opId: options.opId };
+    const expect = 'expect' in entry ? optionalExpectation('putMany', plan, dispatch.warn) : null;
+    if (plan.kind === 'delete') return { mutation: { kind: 'delete', expect }, opId: plan.opId };
+    const ttlMs = ttlOf(plan, { expect, keepExpiry: plan.keepExpiry });
+    const { bytes, encoding } = dispatch.encode(plan.value);
+    return { mutation: { kind: 'put', value: bytes, encoding, ttlMs, expect }, opId: plan.opId };
+  }
+
+  #unconditionalWriteId(entry: PutRow): string | undefined {
+    const opId = this.#usableOpId(entry);
+    if (opId === undefined || typeof entry.key !== 'string') return undefined;
+    return (entry.expect ?? undefined) === undefined ? JSON.stringify([opId, entry.key]) : undefined;
+  }
+
+  #usableOpId({ opId }: PutRow, ignored?: ReportIgnored): string | undefined {
+    if (opId === undefined || opId === null) return undefined;
+    const problem = this.#idempotencyKeyProblem(opId);
+    if (problem === undefined) return opId;
+    ignored?.('opId', `${problem}. The entry is stored, and a repeated call stores it again`);
+    return undefined;
   }
 
   #idempotencyKeyProblem(opId: unknown): string | undefined {
     if (typeof opId !== 'string' || idempotencyKeyProblem(opId) !== undefined)
       return 'an opId must be a string of 1 to 255 characters';
-    if (this.#sharedIdempotencyKeys.has(opId))
-      return 'each write needs its own opId, but several entries have this one';
     return this.batch.level === 'ONE' ? 'an opId needs level QUORUM or ALL, not ONE' : undefined;
   }
 }
 
+/**
+ * Returns the valid TTL that is closest to an entry's `ttlMs`, or undefined if it is 0 or no number. Database drivers
+ * return 64-bit and decimal columns as strings or bigints.
+ */
+function parseEntryTtl(given: unknown): number | 'expired' | undefined {
+  const ttlMs = ['number', 'string', 'bigint'].includes(typeof given) ? Number(given) : NaN;
+  if (ttlMs < 0) return 'expired';
+  if (ttlMs === Infinity) return ttlMs;
+  return ttlMs > 0 ? Math.min(Math.ceil(ttlMs), TTL_MS_MAX) : undefined;
+}
+
 const TTL_ADVICE =
-  "it is not a whole number of milliseconds from 1 to 100 years. The batch's ttlMs applies, if there is one. " +
-  'Omit ttlMs, or set Infinity for no expiry';
+  "it is 0 or not a number. The batch's ttlMs applies, if there is one. Omit ttlMs, or set Infinity for no expiry";
+const EXPIRED_ADVICE = 'its ttlMs is negative, so it has expired and the key is deleted. Set Infinity for no expiry';
 const KEEP_EXPIRY_ADVICE = 'the expiry is replaced. To keep it, set expect and omit ttlMs';
 
 function warnOfUnknownFields({ warn }: Dispatch, entry: PutRow): void {

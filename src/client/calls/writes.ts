@@ -114,13 +114,9 @@ export function ttlOf({ ttlMs }: PutOptions, { expect, keepExpiry = false }: Wri
   return expect === null || expect === 'absent' ? 0 : KEEP_EXPIRY;
 }
 
-export function isTtlOption(ttlMs: unknown): ttlMs is number {
-  return ttlMs === Infinity || (typeof ttlMs === 'number' && ttlMs > 0 && isTtl(ttlMs));
-}
-
 export function checkTtl(ttlMs: unknown): number {
   if (ttlMs === undefined || ttlMs === Infinity) return 0;
-  if (isTtlOption(ttlMs)) return ttlMs;
+  if (typeof ttlMs === 'number' && ttlMs > 0 && isTtl(ttlMs)) return ttlMs;
   return refuse('ttlMs must be a whole number of milliseconds above 0, at most 100 years, or Infinity');
 }
 

@@ -159,6 +159,15 @@ export function opMismatch(): ErrorReply {
   );
 }
 
+/** The wire codec recognizes the refusal by this text, so it must not change. */
+const OP_OF_OTHER_KEY =
+  'this operation id was used with another key or kind of call. Nothing was changed; use one id for one write';
+
+/** Refuses an idempotency key that the same user has tied to another key. `putMany` then derives one for its entry. */
+export function opOfOtherKey(): ErrorReply {
+  return nonRetryableReply('OP_MISMATCH', OP_OF_OTHER_KEY, { reason: 'op-of-other-key' });
+}
+
 /** The key's state as read by a conditional write whose condition failed. */
 export interface ObservedKeyState {
   readonly version: Version;

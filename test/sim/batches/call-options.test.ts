@@ -142,7 +142,7 @@ for (const [kind, rows, targetOf] of [
         if (name === 'ttlMs' && call !== 'lock') t.truthy((await db.get(name)).expiresAtMs);
         if (name === 'opId') t.like(await attempt(name, value), { result: { receipt: { replayed: true } } });
         if (call === 'putMany entry' && (name === 'ttlMs' || name === 'opId')) {
-          t.is((await attempt(name, -1)).code, undefined, `invalid ${name}`);
+          t.is((await attempt(name, NaN)).code, undefined, `invalid ${name}`);
           t.regex(warnings.splice(0).join(), new RegExp(`ignores "${name}"`));
         } else if (!FLAGS.includes(name)) t.is((await attempt(name, -1)).code, 'INVALID_ARGUMENT', `invalid ${name}`);
       };
@@ -183,10 +183,9 @@ test("an entry's options override the batch's and fail only that entry", simulat
 for (const [title, fields, level] of [
   ['a ttlMs of 0', { ttlMs: 0 }],
   ['a null ttlMs', { ttlMs: null }],
-  ['a negative ttlMs', { ttlMs: -5 }],
-  ['a fractional ttlMs', { ttlMs: 0.5 }],
+  ['a ttlMs that is NaN', { ttlMs: NaN }],
+  ['an empty ttlMs', { ttlMs: '' }],
   ['a ttlMs that is text', { ttlMs: '1h' }],
-  ['one opId on all entries', { opId: 'import-7' }],
   ['an opId that is a number', { opId: 7 }],
   ['an empty opId', { opId: '' }],
   ['opIds at level ONE', { opId: 'import-7' }, 'ONE'],
@@ -205,19 +204,6 @@ for (const [title, fields, level] of [
     }
   });
 }
-
-test('putMany ignores only the opIds that different keys share', simulated, async (t, db) => {
-  const rows = [
-    { key: 'own', value: 1, opId: 'own' },
-    { key: 'twice', value: [1], opId: 'twice' },
-    { key: 'twice', value: [1], opId: 'twice' },
-    { key: 'shared', value: 1, opId: 'shared' },
-    { key: 'other', value: 2, opId: 'shared' },
-  ];
-  await db.putMany(rows);
-  const replayed = (await db.putMany(rows)).map(({ result }) => result?.receipt.replayed);
-  t.deepEqual(replayed, [true, true, true, false, false]);
-});
 
 test("an entry's ttlMs overrides its keepExpiry, with a warning", simulated, async (t, db, warnings) => {
   const { version } = await db.put('k', 0);

@@ -1,5 +1,5 @@
 /** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
-import { incrementUnsupported, scanUnsupported, stopping } from '../../../core/requests/refusals.js';
+import { incrementUnsupported, opOfOtherKey, scanUnsupported, stopping } from '../../../core/requests/refusals.js';
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -95,7 +95,9 @@ const ERROR_FIELD_COUNT = 9;
 const MESSAGE_CHARACTERS_MAX = 4_096;
 const MESSAGE_BYTES_MAX = MESSAGE_CHARACTERS_MAX * 3;
 /** The wire format has no `reason` field, so the decoder recognizes these refusals by their fixed messages. */
-const REFUSALS_WITH_REASON = [stopping().error, scanUnsupported().error, incrementUnsupported().error];
+const REFUSALS_WITH_REASON = [stopping(), scanUnsupported(), incrementUnsupported(), opOfOtherKey()].map(
+  ({ error }) => error,
+);
 
 export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]): void {
   writer.array(errors.length);
