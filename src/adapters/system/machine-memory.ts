@@ -1,12 +1,13 @@
 /** Sizes a node's caches and buffers from the memory of its machine or container. */
 import { totalmem } from 'node:os';
 import { CACHE_BYTES_MAX, CACHE_SHARE, UNSCALED_MEMORY_BYTES_MIN, MEMORY_BYTES_MIN } from '../../core/defaults.js';
+import { cgroupMemoryLimit } from './cgroup-memory.js';
 
 const MEBIBYTE = 1024 * 1024;
 
 /** Returns the container's memory limit, or the machine's memory if that is less. */
 export function machineMemoryBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupMemoryLimit());
 }
 
 /** Returns the record cache size: a bounded share of the memory. */
