@@ -31,6 +31,8 @@ export interface ClusterSettings {
   readonly counterfactuals?: number | undefined;
   /** Request rate limit per client and node. Default: no limit. */
   readonly clientLimit?: ClientLimit | undefined;
+  /** The free disk space below which a node refuses new data, at least 8 MiB. Default: sized by the node's data. */
+  readonly diskReserveBytes?: number | undefined;
   /** TLS certificate files. Default: no TLS. */
   readonly tls?: TlsFiles | undefined;
 }
@@ -80,15 +82,19 @@ export function plannedTopology(
   wanted: ClusterSettings,
   ports: Ports,
 ): Topology {
+  const setting = <Name extends keyof ClusterSettings & keyof Topology>(
+    field: Name,
+  ): ClusterSettings[Name] | Topology[Name] | undefined => wanted[field] ?? existing?.[field];
   const plan = localTopology({
     name: existing?.name ?? name,
     nodes: plannedNodes(existing, wanted),
     zones: wanted.zones,
-    replicas: wanted.replicas ?? existing?.replicas,
-    policy: wanted.policy ?? existing?.policy,
-    counterfactuals: wanted.counterfactuals ?? existing?.counterfactuals,
-    clientLimit: wanted.clientLimit ?? existing?.clientLimit,
-    tls: wanted.tls ?? existing?.tls,
+    replicas: setting('replicas'),
+    policy: setting('policy'),
+    counterfactuals: setting('counterfactuals'),
+    clientLimit: setting('clientLimit'),
+    diskReserveBytes: setting('diskReserveBytes'),
+    tls: setting('tls'),
     ports,
   });
   if (existing === undefined) return plan;

@@ -37,6 +37,7 @@ export const START_CLUSTER_OPTION_NAMES: OptionNames<StartClusterOptions> = {
   policy: true,
   counterfactuals: true,
   clientLimit: true,
+  diskReserveBytes: true,
   tls: true,
   folder: true,
 };

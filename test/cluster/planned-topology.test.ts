@@ -66,6 +66,7 @@ const WRITTEN = {
   insecure: true,
   chaos: false,
   counterfactuals: 0,
+  diskReserveBytes: 2 ** 24,
   clientLimit: { ratePerSecond: 5 },
 };
 const WRITTEN_TEXT = `${JSON.stringify(WRITTEN, null, 2)}\n`;

@@ -112,6 +112,13 @@ test('a cluster file can set the fraction of sampled requests', (t) => {
     );
 });
 
+test('a cluster file can set the disk reserve, in whole bytes from 8 MiB', (t) => {
+  t.is(localTopology({ name: 'local', diskReserveBytes: 2 ** 23 }).diskReserveBytes, 2 ** 23);
+  t.false('diskReserveBytes' in parseTopology(valid));
+  for (const wrong of [0, 512, 2 ** 23 + 0.5, 2 ** 60, '1GiB', null])
+    t.regex(problem({ ...valid, diskReserveBytes: wrong }), /"diskReserveBytes" must be .* in bytes, from 8388608/);
+});
+
 const tls = { ca: 'ca.pem', cert: '{id}.pem', key: '{id}.key', client: { cert: 'client.pem', key: 'client.key' } };
 
 test('TLS settings in a cluster file are preserved when the cluster is planned again', (t) => {

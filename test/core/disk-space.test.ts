@@ -1,5 +1,5 @@
 import test from 'ava';
-import { diskLevelOf, reserveBytesOf } from '../../src/core/storage/disk-space.js';
+import { diskLevelOf, diskThresholdsOf } from '../../src/core/storage/disk-space.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import { diskFull, overloaded } from '../../src/core/requests/refusals.js';
 import { errorToResponse } from '../../src/edge/gateway/problem-details.js';
@@ -9,15 +9,34 @@ import { Timeline } from '../node/timeline.js';
 
 const MEBIBYTE = 2 ** 20;
 
-test('the reserve is a quarter of a small disk, and at most 1 GiB', (t) => {
-  const reserves = [16, 150, 1_024, 16_384, 1_000_000].map((size) => reserveBytesOf(size * MEBIBYTE) / MEBIBYTE);
+function thresholdsInMiB(capacity: number, stored: number, reserve?: number): number[] {
+  const { reserveBytes, warningBytes } = diskThresholdsOf({
+    capacityBytes: capacity * MEBIBYTE,
+    storedBytes: stored * MEBIBYTE,
+    logBytesMax: 192 * MEBIBYTE,
+    reserveBytes: reserve && reserve * MEBIBYTE,
+  });
+  return [reserveBytes / MEBIBYTE, warningBytes / MEBIBYTE];
+}
+
+test('the reserve of a node that fills its disk is a quarter of a small disk, and at most 1 GiB', (t) => {
+  const reserves = [16, 150, 1_024, 16_384, 1_000_000].map((size) => thresholdsInMiB(size, 0.7 * size)[0]);
   t.deepEqual(reserves, [4, 37.5, 96, 1_024, 1_024]);
 });
 
+test("on a large disk, the reserve and the warning grow with the node's data, unless the reserve is set", (t) => {
+  t.deepEqual(thresholdsInMiB(1_000_000, 0), [224, 256]);
+  t.deepEqual(thresholdsInMiB(1_000_000, 100), [324, 456]);
+  t.deepEqual(thresholdsInMiB(1_000_000, 500_000), [1_024, 33_792]);
+  t.deepEqual(thresholdsInMiB(1_000_000, 100, 8), [8, 140]);
+  t.deepEqual(thresholdsInMiB(1_000_000, 100, 5_000), [5_000, 5_132]);
+});
+
 test('the level rises as soon as space falls, and falls only with some space to spare', (t) => {
-  let level = diskLevelOf(1_024 * MEBIBYTE, 1_024 * MEBIBYTE, 'ok');
+  const thresholds = { reserveBytes: 96 * MEBIBYTE, warningBytes: 224 * MEBIBYTE };
+  let level = diskLevelOf(1_024 * MEBIBYTE, thresholds, 'ok');
   const levels = [225, 223, 97, 95, 47, 49, 107, 109, 235, 237].map(
-    (free) => (level = diskLevelOf(free * MEBIBYTE, 1_024 * MEBIBYTE, level)),
+    (free) => (level = diskLevelOf(free * MEBIBYTE, thresholds, level)),
   );
   t.deepEqual(levels, ['ok', 'low', 'low', 'full', 'critical', 'full', 'full', 'low', 'low', 'ok']);
 });

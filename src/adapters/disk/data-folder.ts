@@ -11,6 +11,7 @@ import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import { requireNodePlatform } from '../system/platform.js';
+import { isDiskError } from './disk-errors.js';
 import {
   exists,
   makePrivate,
@@ -124,7 +125,7 @@ export async function quarantineDamagedData(folder: string): Promise<string> {
   await mkdir(aside, { mode: PRIVATE_FOLDER });
   for (const part of [...DATA_SUBFOLDERS, DAMAGE_FILE]) {
     await rename(join(folder, part), join(aside, part)).catch((error: unknown) => {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      if (!isDiskError(error, 'missing')) throw error;
     });
   }
   await syncFolder(folder);

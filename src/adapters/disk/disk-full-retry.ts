@@ -97,7 +97,7 @@ export async function openWhenSpaceIsFree<T>(space: FreeSpace, open: () => Promi
       if (after > before && failures === 0) continue;
       // The disk has enough free space, so the cause is a quota or a limit on the number of files. Fail, because the
       // node cannot detect when such a limit is lifted.
-      if (space.level === 'ok') throw error;
+      if (space.isAmple) throw error;
       onWait();
       if (!(await space.waitFor(after + SEGMENT_STEP_BYTES))) throw error;
     }

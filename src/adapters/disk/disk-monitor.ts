@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskStats } from '../../core/live/node-stats.js';
 import type { Log } from '../../ports/log.js';
+import { isDiskError } from './disk-errors.js';
 import type { FreeSpace } from './free-space.js';
 import type { CompactionListener } from './level-compactor.js';
 
@@ -23,6 +24,10 @@ export class DiskMonitor implements CompactionListener {
   /** The sizes are those of the last periodic measurement, so reading them does no I/O. */
   get stats(): DiskStats {
     return { ...this.#stats, ...(this.space && { space: this.space.stats }) };
+  }
+
+  get storedBytes(): number {
+    return this.#stats.storeBytes + this.#stats.walBytes;
   }
 
   /** Measures the folders now, and then periodically until {@link stop}. */
@@ -64,7 +69,7 @@ async function folderBytes(folder: string): Promise<number> {
       bytes += (await stat(join(folder, name))).size;
     } catch (error) {
       // A compaction may have removed the file since it was listed.
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      if (!isDiskError(error, 'missing')) throw error;
     }
   }
   return bytes;

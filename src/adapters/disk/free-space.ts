@@ -1,30 +1,30 @@
 /** Tracks the free space of a node's disk, and gives up the reserve file when a write needs its space. */
-import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { diskLevelOf, isFull, reserveBytesOf, type DiskLevel } from '../../core/storage/disk-space.js';
+import {
+  diskLevelOf,
+  diskThresholdsOf,
+  isFull,
+  reserveBytesMaxOf,
+  type DiskLevel,
+  type DiskThresholds,
+} from '../../core/storage/disk-space.js';
 import type { SpaceStats } from '../../core/live/node-stats.js';
 import type { DiskSpace } from '../../ports/disk-space.js';
 import type { Log } from '../../ports/log.js';
+import { fileSizesFor, logBytesMaxOf, type FileSizes } from './file-sizes.js';
+import type { FileSystemSpace } from './file-system-space.js';
 import { ReserveFile } from './reserve-file.js';
 
-interface FileSystemSpace {
-  readonly freeBytes: number;
-  readonly capacityBytes: number;
-}
-
-/** Measures the file system that holds a folder. */
-export type MeasureSpace = (folder: string) => Promise<FileSystemSpace>;
-
-export const measureSpace: MeasureSpace = async (folder) => {
-  const { bavail, blocks, bsize } = await statfs(folder);
-  return { freeBytes: bavail * bsize, capacityBytes: blocks * bsize };
-};
+/** Measures the file system that holds a folder. Only fault injection needs the node's current reserve. */
+export type MeasureSpace = (folder: string, reserveBytes: number) => Promise<FileSystemSpace>;
 
 interface FreeSpaceOptions {
   /** The node's data folder. */
   readonly folder: string;
   readonly log: Log;
   readonly measure: MeasureSpace;
+  /** Default: sized by the node's data. */
+  readonly reserveBytes?: number | undefined;
   /** How often the disk is measured while the node writes nothing. */
   readonly periodMs?: number;
 }
@@ -59,6 +59,7 @@ export class FreeSpace implements DiskSpace {
   #storeSizes: StoreSizes | undefined;
   /** Undefined if the file system reports no size, in which case the disk never counts as full. */
   #measuredSpace: FileSystemSpace | undefined;
+  #fileSizes: FileSizes | undefined;
   #reserveFileBytes = 0;
   #writtenSinceMeasured = 0;
   /**
@@ -78,7 +79,18 @@ export class FreeSpace implements DiskSpace {
     if (this.#measuredSpace === undefined) return undefined;
     const { capacityBytes } = this.#measuredSpace;
     const [level, freeBytes] = [this.level, this.#usableBytes];
-    return { level, freeBytes, capacityBytes, reserveBytes: reserveBytesOf(capacityBytes) };
+    return { level, freeBytes, capacityBytes, reserveBytes: this.#thresholds().reserveBytes };
+  }
+
+  /** Chosen at the first use, because an open store cannot change them. */
+  get fileSizes(): FileSizes {
+    const { reserveBytes = reserveBytesMaxOf(this.#measuredSpace?.capacityBytes ?? Infinity) } = this.#options;
+    return (this.#fileSizes ??= fileSizesFor(reserveBytes, this.#usableBytes));
+  }
+
+  /** Whether the free space is enough for a store of any size. */
+  get isAmple(): boolean {
+    return this.#measuredSpace === undefined || this.#usableBytes >= this.#thresholds(Infinity).warningBytes;
   }
 
   /** Whether even a small write might fail unless the reserve file shrinks first. */
@@ -115,9 +127,9 @@ export class FreeSpace implements DiskSpace {
     return this.#runSerially(async () => {
       await this.#measure();
       if (this.#measuredSpace === undefined) return Infinity;
-      const { freeBytes, capacityBytes } = this.#measuredSpace;
+      const { freeBytes } = this.#measuredSpace;
       const spare = Math.max(0, freeBytes + this.#reserveFileBytes - bytes - SLACK_BYTES);
-      const kept = Math.floor(spare - Math.min(reserveBytesOf(capacityBytes) / 4, spare / 2));
+      const kept = Math.floor(spare - Math.min(this.#thresholds().reserveBytes / 4, spare / 2));
       if (kept >= this.#reserveFileBytes) return freeBytes;
       await this.#reserveFile.shrinkTo(kept).catch((error: unknown) => this.#logFailureOnce(error));
       await this.#measure();
@@ -164,7 +176,7 @@ export class FreeSpace implements DiskSpace {
     )
       return;
     const { min, max, perPeriod } = RESERVE_FILE_BYTES;
-    const reserve = reserveBytesOf(this.#measuredSpace.capacityBytes);
+    const reserve = this.#thresholds().reserveBytes;
     const wanted = Math.min(min + this.#storeSizes!.storedBytes(), max, reserve / 2);
     // Limit the reserve file's growth, so that another node on the same disk does not see the disk as full.
     const bytes = Math.floor(
@@ -176,7 +188,8 @@ export class FreeSpace implements DiskSpace {
   async #measure(): Promise<void> {
     const { folder, measure } = this.#options;
     try {
-      const [measured, fileBytes] = await Promise.all([measure(folder), this.#reserveFile.size()]);
+      const reserveBytes = this.stats?.reserveBytes ?? 0;
+      const [measured, fileBytes] = await Promise.all([measure(folder, reserveBytes), this.#reserveFile.size()]);
       if (measured.capacityBytes > 0) this.#measuredSpace = measured;
       this.#reserveFileBytes = fileBytes;
       this.#updateDiskLevel();
@@ -190,10 +203,17 @@ export class FreeSpace implements DiskSpace {
     return Math.max(0, (this.#measuredSpace?.freeBytes ?? Infinity) + this.#reserveFileBytes - unflushed);
   }
 
+  #thresholds(storedBytes = this.#storeSizes?.storedBytes() ?? 0): DiskThresholds {
+    const { capacityBytes } = this.#measuredSpace!;
+    const logBytesMax = logBytesMaxOf(this.fileSizes);
+    return diskThresholdsOf({ capacityBytes, storedBytes, logBytesMax, reserveBytes: this.#options.reserveBytes });
+  }
+
   #updateDiskLevel(): void {
-    const capacityBytes = this.#measuredSpace?.capacityBytes ?? 0;
-    const level = diskLevelOf(this.#usableBytes, capacityBytes, this.level);
-    this.headroomBytes = Math.max(0, this.#usableBytes - reserveBytesOf(capacityBytes) / 2);
+    if (this.#measuredSpace === undefined) return;
+    const thresholds = this.#thresholds();
+    const level = diskLevelOf(this.#usableBytes, thresholds, this.level);
+    this.headroomBytes = Math.max(0, this.#usableBytes - thresholds.reserveBytes / 2);
     if (level === this.level) return;
     this.level = level;
     const [severity, message] = DISK_LEVEL_MESSAGES[level];

@@ -3,10 +3,10 @@
  * so deletions alone free nothing. The compactor works on one small key range at a time and pauses in between. It also
  * schedules the collection of value files.
  */
-import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { storeClosedError } from '../../core/errors.js';
 import type { StoreBatch } from '../../ports/store.js';
+import { measureSpace } from './file-system-space.js';
 import { BYTE_KEYS, type LevelDatabase } from './level-database.js';
 import { diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
 import type { MakeChanges } from './level-writer.js';
@@ -51,6 +51,8 @@ export interface CompactionOptions {
   readonly periodMs?: number;
   /** Returns the free space of the store's file system, after trying to make `wantedBytes` free. */
   readonly freeBytes?: (wantedBytes: number) => Promise<number>;
+  /** Returns the size of the node's files, which limits the space that a compaction needs. */
+  readonly storedBytes?: () => number;
   /** Returns whether the node refuses writes for lack of space. */
   readonly isFull?: () => boolean;
 }
@@ -224,7 +226,8 @@ export class LevelCompactor {
     const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes);
     if (diskBytes - liveBytes < Math.max(this.#garbageBytesMin, GARBAGE_SHARE_MIN[this.#diskSpaceMode] * diskBytes))
       return 0;
-    await this.#requireSpace(liveBytes + SPARE_WRITE_BUFFERS * this.#deps.writeBufferBytes);
+    const { writeBufferBytes, storedBytes = () => Infinity } = this.#deps;
+    await this.#requireSpace(Math.min(liveBytes + SPARE_WRITE_BUFFERS * writeBufferBytes, storedBytes()));
     // LevelDB rewrites a table of the deepest level only if newer data overlaps it. Deleting an unused key in each
     // table creates that overlap.
     const markers = [range.from, ...range.tableStarts].map(keyAfter);
@@ -239,7 +242,7 @@ export class LevelCompactor {
 
   /** LevelDB rejects all writes after a failed compaction, so none is started that could fill the disk. */
   async #requireSpace(bytes: number): Promise<void> {
-    const { folder, freeBytes = () => statfs(folder).then(({ bavail, bsize }) => bavail * bsize) } = this.#deps;
+    const { folder, freeBytes = () => measureSpace(folder).then((space) => space.freeBytes) } = this.#deps;
     const free = await freeBytes(bytes);
     if (free >= bytes) return;
     throw new Error(

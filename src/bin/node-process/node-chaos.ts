@@ -1,6 +1,7 @@
 /** Provides a node's clock and store, wrapped for fault injection if the node runs in chaos mode. */
 import { FaultyStore } from '../../adapters/disk/faulty-store.js';
-import { measureSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
+import { measureSpace } from '../../adapters/disk/file-system-space.js';
+import type { MeasureSpace } from '../../adapters/disk/free-space.js';
 import { measureAsFull } from '../../adapters/disk/simulated-full-disk.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
@@ -30,7 +31,8 @@ export function createPlatform(node: string, forChaos: boolean): NodePlatform {
   return {
     clock,
     store: (real) => (disk = new FaultyStore(real, systemClock)),
-    measureSpace: (folder) => (disk?.fault.full === true ? measureAsFull : measureSpace)(folder),
+    measureSpace: (folder, reserveBytes) =>
+      disk?.fault.full === true ? measureAsFull(folder, reserveBytes) : measureSpace(folder),
     chaos: {
       state: () => ({
         node,

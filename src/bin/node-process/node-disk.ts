@@ -1,7 +1,6 @@
 /** Fits a node's storage to its disk, and watches the disk's use and free space. */
 import { markDamaged } from '../../adapters/disk/data-folder.js';
 import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
-import { fileSizesFor } from '../../adapters/disk/file-sizes.js';
 import { FreeSpace, type MeasureSpace } from '../../adapters/disk/free-space.js';
 import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { openWhenSpaceIsFree } from '../../adapters/disk/disk-full-retry.js';
@@ -22,8 +21,9 @@ export class NodeDisk {
     private readonly log: Log,
     measure: MeasureSpace,
     private readonly startup: StartupReporter,
+    reserveBytes?: number,
   ) {
-    this.space = new FreeSpace({ folder, log, measure });
+    this.space = new FreeSpace({ folder, log, measure, reserveBytes });
     this.monitor = new DiskMonitor(folder, log, this.space);
   }
 
@@ -35,7 +35,7 @@ export class NodeDisk {
   /** Returns the store's options that depend on the machine. The disk has been measured once {@link withSpace} ran. */
   storeOptions(): Pick<NodeStoreOptions, 'space' | 'segmentBytes' | 'tuning' | 'compaction'> {
     const { space } = this;
-    const { segmentBytes, writeBufferBytesMax, ...sizes } = fileSizesFor(space.stats?.capacityBytes);
+    const { segmentBytes, writeBufferBytesMax, ...sizes } = space.fileSizes;
     return {
       space,
       segmentBytes,
@@ -48,6 +48,7 @@ export class NodeDisk {
       compaction: {
         listener: this.monitor,
         freeBytes: (wanted) => space.makeRoom(wanted),
+        storedBytes: () => this.monitor.storedBytes,
         isFull: () => isFull(space.level),
       },
     };
@@ -57,7 +58,7 @@ export class NodeDisk {
     await this.monitor.start();
     this.space.start({
       unflushedBytes: () => store.unflushedBytes,
-      storedBytes: () => this.monitor.stats.storeBytes + this.monitor.stats.walBytes,
+      storedBytes: () => this.monitor.storedBytes,
     });
   }
 
@@ -75,8 +76,8 @@ export class NodeDisk {
     if (error instanceof CodecError) this.markDamaged(error.message);
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.monitor.stop();
-    return this.space.stop();
+    await this.space.stop();
   }
 }

@@ -171,6 +171,13 @@ export const CLUSTER_SCHEMA: Schema = {
       description:
         'The most bytes per second that one node receives in the bulk copy of a rebalance or recovery. Unlimited by default.',
     },
+    diskReserveBytes: {
+      type: 'integer',
+      minimum: 8 * 2 ** 20,
+      maximum: 2 ** 50,
+      description:
+        "the free disk space below which a node refuses new data, in bytes, from 8388608 (8 MiB) to 1 PiB (default: sized by the node's data)",
+    },
     counterfactuals: {
       type: 'number',
       minimum: 0,

@@ -56,6 +56,8 @@ export interface Topology {
   readonly counterfactuals?: number | undefined;
   /** The most that one node receives in the bulk copy of a rebalance or recovery. Unlimited by default. */
   readonly rebalanceBytesPerSecond?: number | undefined;
+  /** The free disk space below which a node refuses new data. Sized by the node's data by default. */
+  readonly diskReserveBytes?: number | undefined;
   /** The rate limit per client and node. Unlimited by default. */
   readonly clientLimit?: ClientLimit | undefined;
   /** Enables mutual TLS on all gRPC connections. They are plaintext by default. */

@@ -20,22 +20,49 @@ export const SEGMENT_BYTES_MIN = 256 * 1024;
  */
 export const REPLACEMENT_BYTES_MAX = 4 * 1024;
 
-/** Returns the space that is kept for checkpoints, compaction and deletes on a file system of this size. */
-export function reserveBytesOf(capacityBytes: number): number {
-  return Math.floor(Math.min(capacityBytes / 4, 32 * MEBIBYTE + capacityBytes / 16, GIBIBYTE));
+/** Covers an empty node's small files, and the writes that are in flight when its disk fills. */
+const BASE_BYTES = 32 * MEBIBYTE;
+
+/** Returns the reserve of a node whose data fills a file system of this size. */
+export function reserveBytesMaxOf(capacityBytes: number): number {
+  return Math.floor(Math.min(capacityBytes / 4, BASE_BYTES + capacityBytes / 16, GIBIBYTE));
+}
+
+export interface DiskUse {
+  readonly capacityBytes: number;
+  /** The size of the node's files. A compaction rewrites at most this much. */
+  readonly storedBytes: number;
+  /** The size to which the node's logs can grow, however little data it has. */
+  readonly logBytesMax: number;
+  /** The `diskReserveBytes` setting. */
+  readonly reserveBytes?: number | undefined;
+}
+
+export interface DiskThresholds {
+  /** The space that is kept for checkpoints, compaction and deletes. */
+  readonly reserveBytes: number;
+  /** The free space below which the level is `low`. */
+  readonly warningBytes: number;
+}
+
+/** Both thresholds follow the node's own data, because other programs may use most of the disk. */
+export function diskThresholdsOf(use: DiskUse): DiskThresholds {
+  const { capacityBytes, storedBytes, logBytesMax } = use;
+  const dataBytes = BASE_BYTES + storedBytes;
+  const reserveBytes = use.reserveBytes ?? Math.min(reserveBytesMaxOf(capacityBytes), dataBytes + logBytesMax);
+  return { reserveBytes, warningBytes: reserveBytes + Math.min(capacityBytes / 8, 32 * GIBIBYTE, dataBytes) };
 }
 
 /**
  * Classifies the free disk space. Recovering from `low` or `full` requires an extra margin (hysteresis), so that the
  * level does not change with every checkpoint.
  */
-export function diskLevelOf(freeBytes: number, capacityBytes: number, before: DiskLevel): DiskLevel {
-  const reserve = reserveBytesOf(capacityBytes);
-  const margin = reserve / 8;
-  if (freeBytes < reserve / 2) return 'critical';
-  if (freeBytes < reserve + (isFull(before) ? margin : 0)) return 'full';
-  const warning = reserve + Math.min(capacityBytes / 8, 32 * GIBIBYTE);
-  return freeBytes < warning + (before === 'ok' ? 0 : margin) ? 'low' : 'ok';
+export function diskLevelOf(freeBytes: number, thresholds: DiskThresholds, before: DiskLevel): DiskLevel {
+  const { reserveBytes, warningBytes } = thresholds;
+  const margin = reserveBytes / 8;
+  if (freeBytes < reserveBytes / 2) return 'critical';
+  if (freeBytes < reserveBytes + (isFull(before) ? margin : 0)) return 'full';
+  return freeBytes < warningBytes + (before === 'ok' ? 0 : margin) ? 'low' : 'ok';
 }
 
 export function isFull(level: DiskLevel): boolean {

@@ -20,16 +20,18 @@ async function newFolder(t: ExecutionContext): Promise<string> {
 }
 
 /** A disk of 100 MiB that holds the real reserve file, and `disk.usedBytes` of other files. */
-async function started(t: ExecutionContext, capacityBytes = 100 * MEBIBYTE) {
+async function started(t: ExecutionContext, capacityBytes = 100 * MEBIBYTE, usedBytes = 0, reserveBytes?: number) {
   const folder = await newFolder(t);
-  const disk = { usedBytes: 0 };
+  const disk = { usedBytes, storedBytes: 0 };
   const fileBytes = (): number => statSync(join(folder, 'reserve'), { throwIfNoEntry: false })?.size ?? 0;
   const measure = async () => ({ capacityBytes, freeBytes: Math.max(0, capacityBytes - disk.usedBytes - fileBytes()) });
-  const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-  const space = new FreeSpace({ folder, log, measure, periodMs: 2 });
+  const complaints: string[] = [];
+  const complain = (_: unknown, message: string): void => void complaints.push(message);
+  const log = { debug: ignore, info: ignore, warn: complain, error: complain };
+  const space = new FreeSpace({ folder, log, measure, reserveBytes, periodMs: 2 });
   t.teardown(() => space.stop());
-  space.start({ unflushedBytes: () => 0, storedBytes: () => 0 });
-  return { space, disk, fileBytes };
+  space.start({ unflushedBytes: () => 0, storedBytes: () => disk.storedBytes });
+  return { space, disk, fileBytes, complaints };
 }
 
 function ignore(): void {
@@ -49,6 +51,29 @@ test('the reserve file is given up in parts when another program takes the disk,
   disk.usedBytes = 0;
   t.true(await waiting);
   await until(() => space.level === 'ok' && fileBytes() === 4 * MEBIBYTE);
+});
+
+for (const freeMiB of [900, 150])
+  test(`a node with little data works quietly with ${freeMiB} MiB free of 20 GiB, until its data grows`, async (t) => {
+    const { space, disk, fileBytes, complaints } = await started(t, 20_480 * MEBIBYTE, (20_480 - freeMiB) * MEBIBYTE);
+    await until(() => fileBytes() === 4 * MEBIBYTE);
+    t.deepEqual([space.level, complaints], ['ok', []]);
+    t.false(space.isAmple, 'a start that finds this disk full waits for space');
+    const { segmentBytes, writeBufferBytesMax } = space.fileSizes;
+    t.true(4 * segmentBytes + writeBufferBytesMax < space.stats!.reserveBytes, 'the logs fit in the reserve');
+    disk.storedBytes = freeMiB * MEBIBYTE;
+    await until(() => space.level === 'full');
+  });
+
+test('a configured reserve replaces the default, and limits the file sizes', async (t) => {
+  const { space, disk, fileBytes } = await started(t, 20_480 * MEBIBYTE, 0, 16 * MEBIBYTE);
+  await until(() => fileBytes() === 4 * MEBIBYTE);
+  t.deepEqual(new Set(Object.values(space.fileSizes)), new Set([MEBIBYTE]));
+  disk.usedBytes = (20_480 - 17) * MEBIBYTE;
+  await until(() => space.level === 'low');
+  disk.usedBytes = (20_480 - 15) * MEBIBYTE;
+  await until(() => space.level === 'full');
+  t.is(space.stats!.reserveBytes, 16 * MEBIBYTE);
 });
 
 test('a file system that reports no size is never full', async (t) => {

@@ -1,11 +1,12 @@
 /** Small real file systems for tests. Each is a tmpfs in a private mount namespace, so it needs no privileges. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFile, mkdir, mkdtemp, rm, statfs, symlink } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { startCluster, type LocalCluster, type StartClusterOptions } from '../../../cluster/index.js';
+import { measureSpace } from '../../../src/adapters/disk/file-system-space.js';
 
 export const MEBIBYTE = 2 ** 20;
 
@@ -21,8 +22,7 @@ export class SmallDisk {
   constructor(readonly root: string) {}
 
   async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.root);
-    return bavail * bsize;
+    return (await measureSpace(this.root)).freeBytes;
   }
 
   /** Takes all free space but `leftBytes`, as another program would. */
@@ -56,6 +56,7 @@ export async function smallDisk(t: ExecutionContext, mebibytes: number): Promise
 export async function clusterOnDisks(
   t: ExecutionContext,
   sizes: readonly number[],
+  options: StartClusterOptions = {},
 ): Promise<{ cluster: LocalCluster; disks: SmallDisk[] }> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-full-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
@@ -66,7 +67,7 @@ export async function clusterOnDisks(
     await symlink(join(disk.root, 'data'), join(folder, `n${index + 1}`));
     disks.push(disk);
   }
-  const cluster = await startCluster({ nodes: sizes.length, folder });
+  const cluster = await startCluster({ ...options, nodes: sizes.length, folder });
   t.teardown(() => cluster.stop());
   return { cluster, disks };
 }
