@@ -8,13 +8,16 @@ import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/mach
 import { isFull } from '../../core/storage/disk-space.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import type { WalStore } from '../../node/log/wal-store.js';
+import type { RedundancyCheck } from '../../node/repair/redundancy-check.js';
 import type { Log } from '../../ports/log.js';
+import { DamagedFolderPruner } from './damaged-folder-pruner.js';
 import type { NodeStoreOptions } from './node-store.js';
 import type { StartupReporter } from './startup-reporter.js';
 
 export class NodeDisk {
   readonly space: FreeSpace;
   readonly monitor: DiskMonitor;
+  #pruner: DamagedFolderPruner | undefined;
 
   constructor(
     private readonly folder: string,
@@ -62,6 +65,11 @@ export class NodeDisk {
     });
   }
 
+  /** Frees space in the `damaged-…` folders whenever the disk is nearly full. Call it once the node has started. */
+  startPruning(check: RedundancyCheck): void {
+    this.#pruner = new DamagedFolderPruner({ folder: this.folder, log: this.log, space: this.space, check });
+  }
+
   /** Makes the next start recover the store, even if a compaction has hidden the damage from its checks by then. */
   markDamaged(what: string): void {
     try {
@@ -78,6 +86,6 @@ export class NodeDisk {
 
   async stop(): Promise<void> {
     this.monitor.stop();
-    await this.space.stop();
+    await Promise.all([this.#pruner?.stop(), this.space.stop()]);
   }
 }

@@ -59,6 +59,8 @@ export interface SyncTask {
    * - `given`: send records that only this node has to the peer. Writes that lose go into its conflict ledger.
    */
   readonly until: 'latest' | 'copied' | 'settled' | 'agreed' | 'given';
+  /** Whether the `copied` mode may use the disk reserve, as the other modes do (docs/protocol.md rule 29d). */
+  readonly usesReserve?: boolean;
 }
 
 /**
@@ -113,9 +115,13 @@ export class Learner {
     this.#deps = deps;
   }
 
-  /** Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue. */
+  /**
+   * Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue, and a
+   * small part of the disk's headroom. The disk level does not count records in flight.
+   */
   get #concurrency(): number {
-    const fitting = (LINK_QUEUE_BYTES_MAX * this.learnt) / (2 * Math.max(this.#fetchedBytes, 1));
+    const bytesMax = Math.min(LINK_QUEUE_BYTES_MAX / 2, this.#deps.context.space.headroomBytes / 8);
+    const fitting = (bytesMax * this.learnt) / Math.max(this.#fetchedBytes, 1);
     return Math.min(ANTI_ENTROPY_KEYS, Math.max(ANTI_ENTROPY_CONCURRENCY, Math.floor(fitting)));
   }
 
@@ -177,7 +183,7 @@ export class Learner {
     const isSelected = (arc: Arc): boolean =>
       task.isSelected(arc) && (this.#copyEpochByGroup.get(arc.group) ?? -Infinity) < epoch - 1;
     const groups = this.#deps.trees.forest.groupsOf(isSelected);
-    const copy: SyncTask = { peer: task.peer, isSelected, until: 'copied' };
+    const copy: SyncTask = { peer: task.peer, isSelected, until: 'copied', usesReserve: task.until === 'settled' };
     const pass = (takenBefore: number): void => {
       const began = this.learnt;
       this.#compare(copy, (isComplete) => {
@@ -260,7 +266,8 @@ export class Learner {
     let fits = true;
     const merge = (before: ReplicaRecord, floor: Ballot): ReplicaRecord => {
       const after = rule(before, record, floor);
-      fits = space[task.until === 'copied' ? 'mayCopy' : 'mayLearn'](key, before.state, after.state);
+      const usesReserve = task.until !== 'copied' || task.usesReserve === true;
+      fits = space[usesReserve ? 'mayLearn' : 'mayCopy'](key, before.state, after.state);
       if (fits) return after;
       this.learnt -= 1;
       this.#lacksSpace = true;

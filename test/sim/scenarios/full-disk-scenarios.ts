@@ -29,4 +29,18 @@ export const FULL_DISK_SCENARIOS: readonly DirectedScenario[] = [
       b: put y 1 via n1                     => waiting
     `,
   },
+  {
+    name: 'recovery on a full disk',
+    title: 'a node that has lost its data uses its reserve to recover',
+    text: `
+      a: put x 1 at ALL via n1              => ok linearizable
+      crash n3
+      empty-disk n3
+      space full n3
+      start n3
+      run 5s
+      members                               => n1 voting, n2 voting, n3 voting
+      disks                                 => n1 1, n2 1, n3 1, one ballot
+    `,
+  },
 ];
