@@ -12,7 +12,8 @@ import {
   type RecordedOutcome,
 } from '../../core/idempotency/idempotency-record.js';
 import { outcomeToRecord, refusalAsUnknown } from '../../core/requests/idempotency-outcome.js';
-import { areOfDifferentUsers, isSameOperation } from '../../core/access/operation-user.js';
+import { isProbe } from '../../core/idempotency/user-scoped-id.js';
+import { areOfDifferentUsers, isSameOperation, OTHER_USER_REPLY } from '../../core/access/operation-user.js';
 import { isOutcomeLookup } from '../../core/register/operation.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
@@ -96,7 +97,7 @@ export class IdempotentWrite implements TickListener {
   /** Answers a waiting request from the record that another attempt has completed. */
   replay(claim: IdempotencyRecord, outcome: RecordedOutcome): void {
     this.#stopTicking();
-    this.#pending.answer(this.#matches(claim) ? this.#buildReplayReply(outcome) : refusals.opMismatch());
+    this.#pending.answer(this.#mismatch(claim) ?? this.#buildReplayReply(outcome));
   }
 
   tick(nowMs: number): void {
@@ -111,10 +112,12 @@ export class IdempotentWrite implements TickListener {
     return isOutcomeLookup(this.#pending.request.operation.mutation);
   }
 
-  #matches(claim: IdempotencyRecord): boolean {
+  /** Returns the refusal if the record belongs to another user or another write. */
+  #mismatch(claim: IdempotencyRecord): ErrorReply | undefined {
     const { request, key } = this.#pending;
-    if (areOfDifferentUsers(claim.operation, request.operation.id)) return false;
-    return claim.key === key && (this.#isLookup || claim.fingerprint === request.operation.fingerprint);
+    if (areOfDifferentUsers(claim.operation, request.operation.id)) return OTHER_USER_REPLY;
+    const isSame = claim.key === key && (this.#isLookup || claim.fingerprint === request.operation.fingerprint);
+    return isSame ? undefined : refusals.opMismatch();
   }
 
   #claim(): void {
@@ -156,6 +159,7 @@ export class IdempotentWrite implements TickListener {
       guarantee: 'quorum',
       accepted: NO_BALLOT,
     } as const;
+    if (isProbe(key, this.#idempotencyKey)) return this.#end(this.#buildReplayReply(outcome));
     const claim = { key, fingerprint, operation: id, shared: true, outcome };
     this.#register.write(claim, (reply) => {
       if (reply.kind === 'mutated') this.#end(this.#buildReplayReply(outcome), claim);
@@ -165,7 +169,9 @@ export class IdempotentWrite implements TickListener {
 
   /** Takes the next step for an existing record, which is undefined if it is malformed. */
   #handleExistingRecord(claim: IdempotencyRecord | undefined): void {
-    if (claim === undefined || !this.#matches(claim)) return this.#end(refusals.opMismatch(), claim);
+    if (claim === undefined) return this.#end(refusals.opMismatch());
+    const mismatch = this.#mismatch(claim);
+    if (mismatch !== undefined) return this.#end(mismatch, claim);
     if (claim.outcome !== null) return this.#end(this.#buildReplayReply(claim.outcome), claim);
     const others = otherAttempts(claim, this.#attempt);
     this.#isOnlyAttempt = !claim.shared && others.length === 0;
