@@ -4,6 +4,7 @@ import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { hasLargeValue, METADATA_SPACES, type MetadataSpace, type StoreBatch } from '../../ports/store.js';
 import { expiryKey, METADATA_ENTRY_PREFIX, RECORD_PREFIX, type LevelDatabase } from './level-database.js';
+import { readValues } from './level-verified-reads.js';
 import type { LevelChange } from './level-writer.js';
 import { recordCodec } from './record-codec.js';
 import type { ValueFiles } from './value-files.js';
@@ -18,14 +19,32 @@ import {
 const EMPTY_VALUE = new Uint8Array(0);
 
 /** Each change is valid until the next is requested. An expiry index entry is written atomically with its record. */
-export function* toLevelChanges(
-  { records, metadata }: StoreBatch,
+export async function toLevelChanges(
+  batch: StoreBatch,
   database: LevelDatabase,
+  values: ValueFiles | undefined,
+): Promise<Iterable<LevelChange>> {
+  const damaged = batch.records.filter(({ record }) => isDamaged(record ?? undefined)).map(({ key }) => key);
+  const stored =
+    damaged.length === 0
+      ? []
+      : await readValues(
+          database,
+          damaged.map((key) => RECORD_PREFIX + key),
+        );
+  return changesOf(batch, new Map(damaged.map((key, at) => [key, stored[at]])), values);
+}
+
+/** `stored` is what LevelDB holds for the keys of the damaged records. */
+function* changesOf(
+  { records, metadata }: StoreBatch,
+  stored: ReadonlyMap<string, Uint8Array | undefined>,
   values: ValueFiles | undefined,
 ): Generator<LevelChange> {
   for (const { key, record } of records) {
     if (record === null) yield { key: RECORD_PREFIX + key, value: null };
-    else if (isDamaged(record)) yield { key: RECORD_PREFIX + key, value: encodeDamagedRecord(database, key, record) };
+    else if (isDamaged(record))
+      yield { key: RECORD_PREFIX + key, value: encodeDamagedRecord(key, stored.get(key), record) };
     else yield changeForIntactRecord(key, record, values);
     const expiresAt = record?.state?.sweepAt ?? 0;
     if (expiresAt > 0) yield { key: expiryKey({ key, expiresAt }), value: EMPTY_VALUE };
@@ -49,8 +68,8 @@ function changeForIntactRecord(key: string, record: ReplicaRecord, values: Value
  * Encodes a damaged record. If the stored pointer has the same accepted ballot, only its header is replaced: the value
  * it points to may be the last copy, and a missing value file may come back.
  */
-function encodeDamagedRecord(database: LevelDatabase, key: string, record: ReplicaRecord): Uint8Array {
-  const pointer = decodePointer(key, database.getSync(RECORD_PREFIX + key));
+function encodeDamagedRecord(key: string, stored: Uint8Array | undefined, record: ReplicaRecord): Uint8Array {
+  const pointer = decodePointer(key, stored);
   return pointer?.hasHeader === true && sameBallot(headerAsDamagedRecord(pointer).accepted, record.accepted)
     ? pointerWithNewerHeader(key, pointer, record)
     : recordCodec.encode(record);

@@ -4,11 +4,14 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { KEY_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
+import { innermostMessage } from './disk-errors.js';
+import { LiveTables } from './level-live-tables.js';
 import { checkLogs, checkReplay, type ExpectedReplay } from './level-log-check.js';
 import { CURRENT, readManifest } from './level-manifest.js';
 import { checkTables } from './level-table-check.js';
+import { checkReplacedTables } from './level-table-links.js';
 import { applyUndo, discardUndo, needsUndo, saveUndo, undoCreation } from './level-undo.js';
-import { innermostMessage, isLocked, openFailure } from './store-failures.js';
+import { isLocked, openFailure } from './store-failures.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Expiry } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -66,8 +69,12 @@ export interface LevelTuning {
 /** LevelDB options for keys that may not be valid UTF-8. */
 export const BYTE_KEYS = { keyEncoding: 'buffer' } as const;
 
-/** Keys are UTF-8 and sort bytewise. Values are bytes. */
+/**
+ * Keys are UTF-8 and sort bytewise. Values are bytes. LevelDB's own read methods verify no checksums, so read with
+ * level-verified-reads.ts, except directly after the checks at startup.
+ */
 export type LevelDatabase = Level<string, Uint8Array> & {
+  readonly tables: LiveTables;
   /** Reads a key synchronously. Declared here because the `level` package's types omit this Node-only method. */
   getSync(key: string): Uint8Array | undefined;
   getSync(key: Buffer, options: typeof BYTE_KEYS): Uint8Array | undefined;
@@ -94,6 +101,7 @@ export async function openLevelDatabase(folder: string, tuning: LevelTuning): Pr
     opened = openProvisionally(folder, tuning, expected === undefined);
     const { database } = opened;
     await database.open();
+    database.tables.start();
     reserveKeyBuffer(database);
     if (expected !== undefined) await checkReplay(folder, expected, (key) => database.getSync(key, BYTE_KEYS));
     checkFormat(formatOf(database), folder);
@@ -122,6 +130,7 @@ async function prepareFolder(folder: string, { onVerified }: LevelTuning): Promi
   }
   const manifest = await readManifest(folder);
   await checkTables(folder, manifest, onVerified);
+  await checkReplacedTables(folder, manifest);
   const expected = await checkLogs(folder, manifest);
   await discardUndo(folder);
   await saveUndo(folder, manifest);
@@ -139,7 +148,7 @@ async function refuseIfLocked(folder: string): Promise<void> {
 
 function openProvisionally(folder: string, tuning: LevelTuning, isNew: boolean): OpenedDatabase {
   // The constructor starts opening the database.
-  const database = new Level<string, Uint8Array>(folder, {
+  const level = new Level<string, Uint8Array>(folder, {
     // LevelDB takes any failure to access CURRENT for a missing database. Creating one deletes the existing tables.
     createIfMissing: isNew,
     keyEncoding: 'utf8',
@@ -148,19 +157,23 @@ function openProvisionally(folder: string, tuning: LevelTuning, isNew: boolean):
     cacheSize: tuning.cacheBytes ?? BLOCK_CACHE_BYTES,
     writeBufferSize: tuning.writeBufferBytes ?? WRITE_BUFFER_BYTES,
     maxFileSize: tuning.tableBytes ?? TABLE_BYTES,
-    maxOpenFiles: 1000,
-  }) as LevelDatabase;
+    // The highest value allowed. LevelDB must not close a table, because it would read its index again unverified.
+    maxOpenFiles: 50_000,
+  });
+  const database = Object.assign(level, { tables: new LiveTables(folder) }) as LevelDatabase;
   let isConfirmed = false;
   return {
     database,
     confirm: async () => {
       isConfirmed = true;
       await discardUndo(folder);
+      database.tables.keepLinks();
       if ([undefined, FORMAT_WITHOUT_WAL].includes(formatOf(database)))
         await database.put(FORMAT_KEY, Buffer.from(FORMAT), { sync: true });
     },
     close: async () => {
       await database.close();
+      await database.tables.close();
       // The caller reports why the start failed. The next start repeats an undo that fails.
       if (!isConfirmed) await (isNew ? undoCreation(folder) : applyUndo(folder)).catch(() => undefined);
     },

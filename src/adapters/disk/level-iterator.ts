@@ -10,28 +10,32 @@ import { reportNativeGarbage } from './native-memory-pressure.js';
 const ITERATOR_BYTES = 4096;
 const ENTRY_BYTES = 96;
 
-export type Bounds = { readonly lt: string; readonly reverse?: boolean } & (
-  | { readonly gt: string }
-  | { readonly gte: string }
-);
+export type Bounds = {
+  readonly lt: string;
+  readonly reverse?: boolean;
+  readonly snapshot?: ReturnType<LevelDatabase['snapshot']>;
+} & ({ readonly gt: string } | { readonly gte: string });
 
 type Entry = [key: string, value: Uint8Array];
+
+export interface EntryPage {
+  readonly entries: Entry[];
+  /** True if the page ended because of its size in bytes. */
+  readonly isCut: boolean;
+}
 
 /** Unlike the public `nextv`, this method can read past the iterator's limit, which makes the binding report errors. */
 interface NativeIterator {
   _nextv(size: number): Promise<Entry[]>;
 }
 
-/**
- * Returns the first `limit` entries. It may return fewer once their size exceeds `bytesMax`, and then sets `isCut`. The
- * database must stay open until this settles.
- */
-export async function readEntries(
+/** Use `readEntries` of level-verified-reads.ts, which also verifies the blocks that were read. */
+export async function readUnverifiedEntries(
   database: LevelDatabase,
   bounds: Bounds,
   limit: number,
   bytesMax = 2 ** 31,
-): Promise<{ readonly entries: Entry[]; readonly isCut: boolean }> {
+): Promise<EntryPage> {
   const iterator = database.iterator({ ...bounds, limit, highWaterMarkBytes: bytesMax });
   const native = iterator as unknown as NativeIterator;
   try {

@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { crc32c } from './crc32c.js';
 
 /** A LevelDB log consists of fixed-size blocks. Records are split into fragments that never cross a block boundary. */
-const BLOCK_BYTES = 32 * 1024;
+export const LOG_BLOCK_BYTES = 32 * 1024;
 /** Fragment header: checksum (4 bytes), length (2) and type (1). */
 const FRAGMENT_HEADER_BYTES = 7;
 const LENGTH_OFFSET = 4;
@@ -51,8 +51,8 @@ export function* changesIn(record: Buffer): Generator<{ readonly key: Buffer; re
 /** Returns the offset of corruption that is followed by another write, or undefined. A torn tail is ignored. */
 export function findMidLogCorruption(log: Uint8Array): number | undefined {
   let wrongAt: number | undefined;
-  for (let block = 0; block < log.length; block += BLOCK_BYTES) {
-    const end = Math.min(block + BLOCK_BYTES, log.length);
+  for (let block = 0; block < log.length; block += LOG_BLOCK_BYTES) {
+    const end = Math.min(block + LOG_BLOCK_BYTES, log.length);
     for (let at = block; end - at >= FRAGMENT_HEADER_BYTES;) {
       const kind = fragmentTypeAt(log, at, end);
       if (kind === undefined) {
@@ -76,15 +76,18 @@ export function* recordsOf(log: Uint8Array): Generator<Buffer> {
   }
 }
 
-/** Yields every intact record, and between them the offset of each damaged or incomplete fragment. */
-export function* recordsAndDamageOffsets(log: Uint8Array): Generator<Buffer | number> {
+/**
+ * Yields every intact record, and between them the offset of each damaged or incomplete fragment. `from` is the end of a
+ * record.
+ */
+export function* recordsAndDamageOffsets(log: Uint8Array, from = 0): Generator<Buffer | number> {
   let fragments: Uint8Array[] | undefined;
-  for (let block = 0; block < log.length; block += BLOCK_BYTES) {
-    const end = Math.min(block + BLOCK_BYTES, log.length);
+  for (let block = 0; block < log.length; block += LOG_BLOCK_BYTES) {
+    const end = Math.min(block + LOG_BLOCK_BYTES, log.length);
     // After damage, this follows the length field and does not search, because a stored value could imitate a fragment.
     for (
-      let at = block;
-      at < end && block + BLOCK_BYTES - at >= FRAGMENT_HEADER_BYTES;
+      let at = Math.max(block, from);
+      at < end && block + LOG_BLOCK_BYTES - at >= FRAGMENT_HEADER_BYTES;
       at += FRAGMENT_HEADER_BYTES + lengthAt(log, at)
     ) {
       const kind = end - at < FRAGMENT_HEADER_BYTES ? undefined : fragmentTypeAt(log, at, end);

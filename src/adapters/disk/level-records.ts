@@ -2,8 +2,9 @@
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import type { HeaderEntry, HeaderQuery, RangePage, RecordPage, StoreEntry } from '../../ports/store.js';
 import { RECORD_PREFIX, type LevelDatabase } from './level-database.js';
-import { readEntries, type Bounds } from './level-iterator.js';
+import type { Bounds } from './level-iterator.js';
 import { LevelReader } from './level-reader.js';
+import { readEntries, readValues } from './level-verified-reads.js';
 import { decodeStoredRecord, viewRecord } from './record-codec.js';
 import { damagedRecord } from './store-failures.js';
 import { decodePointer, recordAt, recordHeaderIn, type ValuePointer } from './value-pointer.js';
@@ -66,7 +67,8 @@ export class LevelRecords {
   }
 
   async #lookUp(keys: readonly string[], isSelected: boolean): Promise<StoredEntry[]> {
-    const found = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
+    const prefixed = keys.map((key) => RECORD_PREFIX + key);
+    const found = await readValues(this.database, prefixed, () => this.#reader.read(prefixed));
     return keys.map((key, at) => ({ key, bytes: found[at], pointer: decodePointer(key, found[at]), isSelected }));
   }
 

@@ -34,14 +34,15 @@ import {
   type OpenedDatabase,
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
-import { readEntries, type Bounds } from './level-iterator.js';
+import type { Bounds } from './level-iterator.js';
 import { deleteLeftoverTables, tablesInUse } from './level-orphan-tables.js';
 import { LevelRecords } from './level-records.js';
+import { readEntries } from './level-verified-reads.js';
 import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
 import { HeaderConversion } from './store-format-migration.js';
 import { toLevelChanges, metadataKey } from './level-changes.js';
-import { isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
+import { DamagedStore, isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
 import { LevelStoreFiles } from './store-files.js';
 import { ValueFileGc } from './value-file-gc.js';
 import { ValueFiles } from './value-files.js';
@@ -149,7 +150,7 @@ class LevelStore implements ProvisionalStore {
    */
   async open(): Promise<void> {
     let damaged = await this.#valueFiles.open(this.#database);
-    if (this.#headerConversion.mayHaveOldPointers) {
+    if (await this.#headerConversion.mayHaveOldPointers()) {
       damaged = await this.#valueFiles.verify(this.#options.onVerified);
       if (damaged.size > 0) await this.#headerConversion.checkOldPointers(damaged);
     }
@@ -274,10 +275,11 @@ class LevelStore implements ProvisionalStore {
   async #write(make: MakeChanges): Promise<Error | null> {
     if (this.#failure !== undefined) return this.#failure;
     try {
+      this.#database.tables.throwIfDamaged();
       this.#valueFiles.begin();
       await this.#writer.stage(this.#valueFiles.withListing(await make()));
     } catch (error) {
-      // A record could not be encoded. Nothing was written, so the store stays usable.
+      // Nothing was written, so the store stays usable if only a record could not be encoded.
       return error instanceof Error ? error : new Error(String(error));
     }
     try {
@@ -286,7 +288,7 @@ class LevelStore implements ProvisionalStore {
       if (NEEDS_DRIVE_FLUSH) await syncFolder(this.#folder);
       return null;
     } catch (error) {
-      this.#failure = writeFailure(this.#folder, error);
+      this.#failure = this.#database.tables.damageAfter(error) ?? writeFailure(this.#folder, error);
       return this.#failure;
     }
   }
@@ -317,7 +319,7 @@ class LevelStore implements ProvisionalStore {
   }
 
   #toReadError(error: unknown): Error {
-    if (error instanceof CodecError) return error;
+    if (error instanceof CodecError || error instanceof DamagedStore) return error;
     return this.#closing === undefined ? readFailure(this.#folder, error) : storeClosedError();
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Verifies the block checksums of LevelDB's tables, at startup and in a scrub. The Node binding never does. Record
- * checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote with an older one
- * or none (docs/protocol.md rule 2). LevelDB's table/format.cc defines the format, which uses protobuf-style
- * varints.
+ * Verifies the block checksums of LevelDB's tables, at startup, after a compaction and in a scrub. The Node binding
+ * never does. Record checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote
+ * with an older one or none (docs/protocol.md rule 2). LevelDB's table/format.cc defines the format, which uses
+ * protobuf-style varints.
  */
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
@@ -13,7 +13,7 @@ import { fileName, type LevelManifest } from './level-manifest.js';
 import { readAhead } from './read-ahead.js';
 
 /** A table's footer holds the handles of its two index blocks and a magic number. */
-const FOOTER_BYTES = 48;
+export const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** Block trailer: compression type (1 byte) and checksum (4). */
 export const TRAILER_BYTES = 5;
@@ -38,7 +38,7 @@ export async function checkTables(
   }
 }
 
-function isIntact(table: Buffer): boolean {
+export function isIntact(table: Buffer): boolean {
   for (const block of blocksOf(table)) if (block === undefined) return false;
   return true;
 }
@@ -55,11 +55,20 @@ export async function isIntactInSteps(table: Buffer): Promise<boolean> {
 
 /** Yields each block, or undefined for a corrupt one. */
 function* blocksOf(table: Buffer): Generator<Buffer | undefined> {
-  const footer = footerOf(table);
-  // The metaindex block (filters) and the data index block.
-  for (const index of footer === undefined ? [undefined] : [blockAt(table, footer), blockAt(table, footer)]) {
+  for (const index of indexBlocksOf(table)) {
     yield index;
     if (index !== undefined) for (const place of blockHandlesIn(index)) yield blockAt(table, place);
+  }
+}
+
+/** Returns the metaindex block (filters) and the data index block. */
+function indexBlocksOf(table: Buffer): (Buffer | undefined)[] {
+  const footer = footerOf(table);
+  try {
+    return footer === undefined ? [undefined] : [blockAt(table, footer), blockAt(table, footer)];
+  } catch {
+    // The footer has no checksum, so its numbers may be malformed.
+    return [undefined];
   }
 }
 
@@ -80,10 +89,15 @@ export function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefin
   return checksumOf(block) === checksumAt(table, end + 1) ? block : undefined;
 }
 
+/** Decompresses a block that is followed by its compression byte. */
+export function contentOf(block: Buffer): Buffer {
+  const packed = block.subarray(0, -1);
+  return block.at(-1) === SNAPPY ? snappy.uncompress(packed) : packed;
+}
+
 /** Returns the block handles stored in an index block. */
 export function blockHandlesIn(index: Buffer): protobuf.Reader[] {
-  const packed = index.subarray(0, -1);
-  const block = index.at(-1) === SNAPPY ? snappy.uncompress(packed) : packed;
+  const block = contentOf(index);
   // A block ends with its 4-byte restart offsets and their count.
   const restarts = protobuf.Reader.create(block.subarray(-4)).fixed32();
   const entries = protobuf.Reader.create(block.subarray(0, -4 * (restarts + 1)));

@@ -4,7 +4,7 @@
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { RECORD_PREFIX, RECORDS_END, type LevelDatabase } from './level-database.js';
-import { readEntries } from './level-iterator.js';
+import { readEntries, readValues } from './level-verified-reads.js';
 import type { LevelChange, MakeChanges } from './level-writer.js';
 import { decodeRecord } from './record-codec.js';
 import { decodePointer, recordAt, type ValuePointer } from './value-pointer.js';
@@ -65,7 +65,10 @@ export async function readPointerTargets(
   keys: readonly string[],
   select: PointerFilter,
 ): Promise<PointerWithEntry[]> {
-  const stored = await database.getMany(keys.map((key) => RECORD_PREFIX + key));
+  const stored = await readValues(
+    database,
+    keys.map((key) => RECORD_PREFIX + key),
+  );
   const pointers = keys
     .map((key, at) => decodePointer(key, stored[at]))
     .map((one) => (one && select(one) ? one : undefined));

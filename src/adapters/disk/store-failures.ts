@@ -3,8 +3,6 @@ import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js'
 import { CodecError } from '../wire/codec-error.js';
 import { causeChain, innermostMessage, isDiskError, isFailedRead, isFromLevelDb, withRereads } from './disk-errors.js';
 
-export { innermostMessage };
-
 /**
  * Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes
  * (damaged-store-guard.ts).

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import { RECORD_PREFIX, RECORDS_END, formatEntry, hasHeaderFormat, OLD_POINTERS_KEY } from './level-database.js';
 import type { CompactionOptions } from './level-compactor.js';
-import { readEntries } from './level-iterator.js';
+import { readEntries, readValues } from './level-verified-reads.js';
 import type { LevelChange } from './level-writer.js';
 import {
   intactRecord,
@@ -52,9 +52,9 @@ export class HeaderConversion {
     deps.values.hasHeaders = hasHeaderFormat(deps.database);
   }
 
-  get mayHaveOldPointers(): boolean {
+  async mayHaveOldPointers(): Promise<boolean> {
     const { values, database } = this.deps;
-    return !values.hasHeaders || database.getSync(OLD_POINTERS_KEY) !== undefined;
+    return !values.hasHeaders || (await readValues(database, [OLD_POINTERS_KEY]))[0] !== undefined;
   }
 
   /**
@@ -151,7 +151,7 @@ export class HeaderConversion {
     for (let pauseMs = periodMs; await this.#pause(pauseMs);) {
       pauseMs = periodMs;
       try {
-        if (!this.mayHaveOldPointers) return;
+        if (!(await this.mayHaveOldPointers())) return;
         if (!values.hasHeaders && !isAllowed()) continue;
         await this.enable();
         const damaged = await this.#addHeaders();
@@ -168,7 +168,7 @@ export class HeaderConversion {
 
   /** Returns a key that keeps its old pointer because its entry is damaged, if there is one. */
   async #addHeaders(): Promise<string | undefined> {
-    if (!this.mayHaveOldPointers) return undefined;
+    if (!(await this.mayHaveOldPointers())) return undefined;
     let damaged: string | undefined;
     let startedMs = performance.now();
     const replace = (found: PointerWithEntry): Uint8Array | undefined => {

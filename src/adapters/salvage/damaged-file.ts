@@ -12,12 +12,6 @@ interface DamagedFile {
   readonly hasBadPages: boolean;
 }
 
-export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return codes.includes((error as NodeJS.ErrnoException).code ?? '');
-}
-
-export const isBadSector = isUnreadable;
-
 export async function readDamagedFile(path: string): Promise<DamagedFile> {
   try {
     return { bytes: await withRereads(() => readFile(path)), hasBadPages: false };

@@ -1,7 +1,9 @@
 /** Finds out which files make up a damaged LevelDB database, and which parts of them cannot be read. */
 import { join } from 'node:path';
 import { changesIn, recordsAndDamageOffsets, recordSequenceRange } from '../disk/level-log-format.js';
-import { fileName, parseManifest, type LevelManifest, type ListedTable } from '../disk/level-manifest.js';
+import { fileName, manifestAfter, parseEdit, type ListedTable, type ManifestEdit } from '../disk/level-manifest.js';
+import { isIntact } from '../disk/level-table-check.js';
+import { replacedTables, tableLinkName } from '../disk/level-table-links.js';
 import { LAST_KEY, type ByteKey, type KeySpan } from './byte-keys.js';
 import { numberedFiles, fileNumberOf, readDamagedFile } from './damaged-file.js';
 import { dataBlocksOf, entriesOfBlock, userKeyOf, type LevelEntry } from './table-blocks.js';
@@ -38,18 +40,21 @@ export async function surveyLevel(
 ): Promise<LevelSurvey> {
   const present = await numberedFiles(folder, /^\d+\.ldb$/);
   const logs = await numberedFiles(folder, /^\d+\.log$/);
-  const { manifest, isIntact } = await newestManifest(folder);
+  const { edits, isComplete } = await newestManifest(folder);
+  const manifest = manifestAfter(edits);
   const listed = [...manifest.tables.keys()].map((number) => fileName(number, 'ldb'));
   const missing = listed.filter((name) => !present.includes(name));
   const hasLog = logs.includes(fileName(manifest.logNumber, 'log'));
   // A truncated manifest looks intact, but describes an earlier set of files.
   const isOutdated = (missing.length > 0 || !hasLog) && present.some((name) => !listed.includes(name));
-  const hasManifest = isIntact && !isOutdated;
-  const names = hasManifest ? listed : present;
+  const hasManifest = isComplete && manifest.logNumber > 0 && !isOutdated;
+  const sources = hasManifest
+    ? await tablesBeforeDamagedCompaction(folder, edits)
+    : new Map(present.map((name) => [name, manifest.tables.get(fileNumberOf(name))]));
   const tables: SurveyedTable[] = [];
-  for (const name of names) {
-    tables.push(await surveyTable(folder, name, manifest.tables.get(fileNumberOf(name)), hasManifest));
-    onTable(tables.length, names.length);
+  for (const [name, table] of sources) {
+    tables.push(await surveyTable(folder, name, table, hasManifest));
+    onTable(tables.length, sources.size);
   }
   for (const name of hasManifest ? [] : missing) {
     const lost = await surveyTable(folder, name, manifest.tables.get(fileNumberOf(name)), false);
@@ -66,15 +71,36 @@ export async function surveyLevel(
 }
 
 /** Prefers the manifest that CURRENT names, because a newer one may be the remainder of an interrupted start. */
-async function newestManifest(folder: string): Promise<{ manifest: LevelManifest; isIntact: boolean }> {
+async function newestManifest(folder: string): Promise<{ edits: ManifestEdit[]; isComplete: boolean }> {
   const names = await numberedFiles(folder, /^MANIFEST-\d+$/);
   const current = (await readDamagedFile(join(folder, 'CURRENT'))).bytes.toString().trimEnd();
   const name = names.includes(current) ? current : names.at(-1);
   const read =
     name === undefined ? [] : [...recordsAndDamageOffsets((await readDamagedFile(join(folder, name))).bytes)];
   const records = read.filter((record) => typeof record !== 'number');
-  const manifest = parseManifest(records);
-  return { manifest, isIntact: records.length === read.length && manifest.logNumber > 0 };
+  return { edits: records.map(parseEdit), isComplete: records.length === read.length };
+}
+
+/**
+ * Returns the tables to read, by file name. A compaction gives a damaged block a valid checksum, so the inputs of such a
+ * compaction, and of all later ones, take the place of their outputs.
+ */
+async function tablesBeforeDamagedCompaction(
+  folder: string,
+  edits: readonly ManifestEdit[],
+): Promise<Map<string, ListedTable>> {
+  const replaced = await replacedTables(folder, manifestAfter(edits));
+  const damaged = new Set<number>();
+  for (const number of replaced)
+    if (!isIntact((await readDamagedFile(join(folder, tableLinkName(number)))).bytes)) damaged.add(number);
+  const first = edits.findIndex(({ added, deleted }) => deleted.some((one) => damaged.has(one) && !added.has(one)));
+  const tables = new Map(manifestAfter(first < 0 ? edits : edits.slice(0, first)).tables);
+  // An edit that deletes nothing adds the newest writes.
+  for (const { added, deleted } of first < 0 ? [] : edits.slice(first))
+    if (deleted.length === 0) for (const [number, table] of added) tables.set(number, { ...table, level: 0 });
+  const nameOf = (number: number): string =>
+    replaced.includes(number) ? tableLinkName(number) : fileName(number, 'ldb');
+  return new Map(Array.from(tables, ([number, table]) => [nameOf(number), table]));
 }
 
 async function surveyTable(

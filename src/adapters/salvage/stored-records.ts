@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
+import { isDiskError, isUnreadable } from '../disk/disk-errors.js';
 import { decodeRecord, decodeStoredRecord } from '../disk/record-codec.js';
 import {
   ENTRY_HEAD_BYTES,
@@ -16,7 +17,7 @@ import {
 import { VALUE_FILE_BYTES } from '../disk/value-files.js';
 import { decodePointer, recordAt } from '../disk/value-pointer.js';
 import { byteKey, textKey, type ByteKey } from './byte-keys.js';
-import { hasCode, isBadSector, numberedFiles, readDamagedFile } from './damaged-file.js';
+import { numberedFiles, readDamagedFile } from './damaged-file.js';
 
 const OPEN_FILES_MAX = 64;
 
@@ -73,7 +74,7 @@ export class StoredRecords {
       const entry = Buffer.allocUnsafe(length);
       return readSync(this.#descriptors.get(file)!, entry, 0, length, offset) === length ? entry : undefined;
     } catch (error) {
-      if (hasCode(error, 'ENOENT') || isBadSector(error)) return undefined;
+      if (isDiskError(error, 'missing') || isUnreadable(error)) return undefined;
       throw error;
     }
   }

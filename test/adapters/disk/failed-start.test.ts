@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { Level } from 'level';
 import type { LevelDatabase } from '../../../src/adapters/disk/level-database.js';
-import { readEntries } from '../../../src/adapters/disk/level-iterator.js';
+import { readUnverifiedEntries } from '../../../src/adapters/disk/level-iterator.js';
 import { openLevelStore, openProvisionalStore } from '../../../src/adapters/disk/level-store.js';
 import { DamagedStore, TruncatedLog } from '../../../src/adapters/disk/store-failures.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
@@ -114,7 +114,9 @@ test.serial('a range read fails if LevelDB cannot open a table, whether a count 
   rmSync(firstOf(folder, '.ldb'));
   for (const reverse of [false, true])
     for (const bytesMax of [undefined, 150])
-      await t.throwsAsync(readEntries(database, { gt: 'a', lt: 'z', reverse }, 10, bytesMax), { message: /\.ldb/ });
+      await t.throwsAsync(readUnverifiedEntries(database, { gt: 'a', lt: 'z', reverse }, 10, bytesMax), {
+        message: /\.ldb/,
+      });
   await database.close();
 });
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { Level } from 'level';
 import type { LevelDatabase } from '../../../src/adapters/disk/level-database.js';
-import { readEntries } from '../../../src/adapters/disk/level-iterator.js';
+import { readUnverifiedEntries } from '../../../src/adapters/disk/level-iterator.js';
 
 const PAGES = 1_500;
 
@@ -26,7 +26,7 @@ test('a long scan does not accumulate closed iterators, which hold their pages i
       return iterator;
     },
   });
-  for (let page = 0; page < PAGES; page += 1) await readEntries(observed, { gte: '0', lt: 'a' }, 32);
+  for (let page = 0; page < PAGES; page += 1) await readUnverifiedEntries(observed, { gte: '0', lt: 'a' }, 32);
   t.log(`at most ${most} iterators were uncollected`);
   t.true(most < PAGES / 3);
 });

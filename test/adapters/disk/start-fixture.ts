@@ -58,10 +58,10 @@ export async function wrongKeys(folder: string): Promise<string[]> {
   }
 }
 
-/** Returns a hash of each file, except LevelDB's lock and diagnostic logs. */
+/** Returns a hash of each file, except LevelDB's lock and diagnostic logs, and the second links to its tables. */
 export function filesOf(folder: string): Record<string, string> {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !/^(LOCK|LOG)/.test(entry.name))
+    .filter((entry) => entry.isFile() && !/^(LOCK|LOG)|\.table$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name));
   return Object.fromEntries(
     files.sort().map((file) => [relative(folder, file), createHash('sha1').update(readFileSync(file)).digest('hex')]),
