@@ -164,7 +164,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The store of {{ $labels.instance }} needs a full recovery.'
-          description: The node may lack records or return older ones. With three or more replicas, restart it while all other nodes are ready.
+          description: The node is copying its data from its peers, and serves no requests until then. Keep the other nodes running, and check the disk.
 
       - alert: FulcrumScrubOverdue
         expr: fulcrum_scrub_age_seconds > 14 * 24 * 3600

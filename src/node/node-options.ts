@@ -48,7 +48,7 @@ export interface NodeOptions {
   readonly transferLimits?: TransferLimits | undefined;
   /** The time between background scrubs. Default: no background scrub. */
   readonly scrubPeriodMs?: number | undefined;
-  /** Called when a scrub finds damage that hides ballots. The next process must recover the whole store. */
+  /** Called when a scrub finds damage that hides ballots. The node must halt and recover the whole store. */
   readonly onStoreDamage?: ((what: string) => void) | undefined;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
@@ -67,6 +67,6 @@ export interface NodeOptions {
   readonly onVote?: () => void;
   /** Called when a peer reports that this node has lost data. The process must restart and recover as a learner. */
   readonly onDataLoss: (lossEvidence: string) => void;
-  /** Called on a disk failure or a violated invariant. The process must exit before it writes or replies again. */
+  /** Called on a disk failure or a violated invariant. The node must not write or reply again. */
   readonly onFatal: (error: Error) => void;
 }

@@ -163,6 +163,12 @@ export class Node implements Kv {
     inspectLocalCopy(this.#components.context, this.layout, ...args);
   }
 
+  /** Stops voting and serving at once, because the store is damaged. A running scrub reports that. */
+  halt(): void {
+    this.#components.background.scrubber.storeDamageFound();
+    this.#components.shutdown.halt();
+  }
+
   /** Rejects new requests, then waits for in-flight requests and disk writes to finish. */
   stop(): Promise<void> {
     return this.#components.shutdown.run();

@@ -1,6 +1,7 @@
 /**
  * Stops a node within a bounded time. It refuses new requests, tells its peers to forward no more, finishes the
- * requests in flight, and only then closes its links. Until then it still votes.
+ * requests in flight, and only then closes its links. Until then it still votes. A node whose store is damaged halts
+ * instead.
  */
 import { SUSPECT_AFTER_MS, TOTAL_TIMEOUT_MS } from '../core/defaults.js';
 import type { LoggedStore } from '../ports/store.js';
@@ -17,6 +18,7 @@ export class Shutdown {
   /** Once set, the store may close, so even a timer's internal request is refused. */
   isDrained = false;
   #stopped: Promise<void> | undefined;
+  #endWait: (() => void) | undefined;
 
   /** @param stopBackground - stops the components that start work of their own */
   constructor(
@@ -31,8 +33,21 @@ export class Shutdown {
   }
 
   run(): Promise<void> {
-    this.#stopped ??= this.#run();
+    this.#stopped ??= new Promise((resolve, reject) => {
+      this.#endWait = resolve;
+      this.#run().then(resolve, reject);
+    });
     return this.#stopped;
+  }
+
+  /** Stops voting before it returns, and abandons the requests in flight. To its peers, the node has crashed. */
+  halt(): void {
+    const hadBegun = this.hasBegun;
+    this.#stopped ??= Promise.resolve();
+    this.isDrained = true;
+    if (!hadBegun) this.stopBackground();
+    void this.context.links.stop();
+    this.#endWait?.();
   }
 
   async #run(): Promise<void> {

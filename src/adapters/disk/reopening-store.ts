@@ -94,8 +94,8 @@ export class ReopeningStore implements Store {
       else
         withRereads(promisify<T>((got) => ask(store, got))).then(
           (found) => done(null, found),
-          (last: Error) =>
-            store === this.#store ? done(this.#toReadError(last), nothing) : this.#read(ask, done, nothing),
+          (last: unknown) =>
+            store === this.#store ? done(this.#toReadError(last as Error), nothing) : this.#read(ask, done, nothing),
         );
     });
   }

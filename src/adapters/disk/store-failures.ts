@@ -33,7 +33,7 @@ export class UnreplayableWrites extends FulcrumError {
   }
 }
 
-/** Creates the error for damage that an earlier process recorded. */
+/** Creates the error for damage that a scrub or an earlier process has described. */
 export function recordedDamageError(message: string): DamagedStore {
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
 }
@@ -46,10 +46,11 @@ export function openFailure(folder: string, cause: unknown): FulcrumError {
   return permanentRefusal('UNAVAILABLE', openFailureMessage(folder, cause), cause);
 }
 
-/** The message omits that of a CodecError, which names a key, because `/readyz` shows it to everyone. */
+/** The message omits that of a CodecError, which may name a key, because `/readyz` shows it to everyone. */
 export function damagedStore(folder: string, cause: unknown): DamagedStore {
   if (cause instanceof DamagedStore) return cause;
-  const reason = cause instanceof CodecError ? 'a stored record or index is invalid' : innermostMessage(cause);
+  const isInvalid = cause instanceof CodecError && cause.cause === undefined;
+  const reason = isInvalid ? 'a stored record or index is invalid' : innermostMessage(cause);
   const message = `The store in ${folder} is damaged: ${reason}. The node does not use it, and nothing in it was changed.`;
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
 }
@@ -98,7 +99,11 @@ export function unconvertibleRecord(key: string): Error {
   );
 }
 
-export function inUseMessage(folder: string): string {
+export function storeInUse(folder: string): FulcrumError {
+  return permanentRefusal('UNAVAILABLE', inUseMessage(folder));
+}
+
+function inUseMessage(folder: string): string {
   return (
     `The store in ${folder} is in use by another process, probably a node that is still running. Nothing was changed. ` +
     'Stop that process or give this node another folder.'

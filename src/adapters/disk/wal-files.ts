@@ -111,7 +111,7 @@ class SegmentFile implements Segment {
   }
 
   eraseIfAbove(bytesMax: number): void {
-    if (this.#length <= bytesMax || this.#pendingPreallocation !== undefined) return;
+    if (this.#isClosed || this.#length <= bytesMax || this.#pendingPreallocation !== undefined) return;
     try {
       ftruncateSync(this.#descriptor, 0);
     } catch {
@@ -125,7 +125,10 @@ class SegmentFile implements Segment {
 
   close(): void {
     this.#isClosed = true;
-    closeSync(this.#descriptor);
+    // The process may continue, so a queued write must not find the descriptor number reused for another file.
+    const close = (): void => closeSync(this.#descriptor);
+    if (this.#pendingPreallocation === undefined) close();
+    else this.#pendingPreallocation.then(close, close).catch(() => undefined);
   }
 
   #grow(): Promise<void> {

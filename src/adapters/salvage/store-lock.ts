@@ -1,9 +1,14 @@
-/** Takes the lock of a LevelDB database without opening the database or changing its folder. */
+/** Tests or takes the lock of a LevelDB database without opening the database or changing its data files. */
 import { existsSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { Level } from 'level';
 import { isLocked } from '../disk/store-failures.js';
+
+/** Whether another process holds the lock. With these options, LevelDB takes its lock and then fails. */
+export function isStoreInUse(store: string): Promise<boolean> {
+  return new Level(store, { createIfMissing: false, errorIfExists: true }).open().then(() => false, isLocked);
+}
 
 /**
  * Opens an empty database in `scratch` whose lock file is a link to that of `store`. Unlike a pid file, this also

@@ -2,10 +2,11 @@
  * Decides whether a node may replace its damaged store with an empty one. This is unsafe while the store may hold the
  * last copy of any key.
  */
-import { relative, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DamagedStore, openWithRereads } from '../../adapters/disk/store-failures.js';
+import { DamagedStore, openWithRereads, storeInUse } from '../../adapters/disk/store-failures.js';
 import { isServing } from '../../adapters/grpc/admin/health-check.js';
+import { isStoreInUse } from '../../adapters/salvage/store-lock.js';
 import type { Topology } from '../../core/cluster-file/topology.js';
 import { permanentRefusal } from '../../core/errors.js';
 import { Ring, type Membership } from '../../core/placement/ring.js';
@@ -52,8 +53,12 @@ export async function openStoreOrAwaitPeers<Store>(
     });
   const found = await attempt();
   const hasWaited = found instanceof DamagedStore && (await awaitIntactMajority(found, options));
-  // During a wait, an operator may have repaired the folder, or a salvage may have locked it.
-  return hasWaited ? attempt() : found;
+  // During a wait, an operator may have repaired the folder.
+  const latest = hasWaited ? await attempt() : found;
+  // A salvage may be reading a store that was marked as damaged, and therefore never opened.
+  const store = join(options.folder, 'store');
+  if (latest instanceof DamagedStore && (await isStoreInUse(store))) throw storeInUse(store);
+  return latest;
 }
 
 /**

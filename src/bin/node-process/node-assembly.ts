@@ -1,11 +1,18 @@
 /** Starts a node's components in dependency order and stops them in reverse order. */
-import { removeRunFile, runningNode, writeRunFile } from '../../../cluster/processes/run-file.js';
+import { join } from 'node:path';
+import { runningNode, writeRunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
 import { readDamageMarker, openDataFolder, quarantineDamagedData } from '../../adapters/disk/data-folder.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
-import { recordedDamageError, DamagedStore } from '../../adapters/disk/store-failures.js';
+import {
+  damagedStore,
+  isStoreDamage,
+  recordedDamageError,
+  storeInUse,
+  DamagedStore,
+} from '../../adapters/disk/store-failures.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import { GrpcLinks } from '../../adapters/grpc/grpc-links.js';
 import { startGrpcServer, type GrpcServer } from '../../adapters/grpc/grpc-server.js';
@@ -18,6 +25,9 @@ import { defaultCacheBytes, memoryScale } from '../../adapters/system/machine-me
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../core/defaults.js';
+import { InvariantViolation } from '../../core/invariants.js';
+import { FULL_RECOVERY_ADVICE } from '../../core/live/damage-stats.js';
+import type { NodeStats } from '../../core/live/node-stats.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
 import { readinessOf, startingReadiness, type NodeIdentity } from '../../edge/status/readiness.js';
@@ -53,6 +63,7 @@ import {
   type Cluster,
 } from './initial-membership.js';
 import { wrapListenErrors, wrapDataFolderErrors } from '../cluster/start-failure.js';
+import { packageVersion } from '../package-version.js';
 
 interface AssemblyOptions {
   readonly self: ProcessId;
@@ -66,15 +77,17 @@ interface AssemblyOptions {
   /** The shared secret with which nodes authenticate each other without TLS. */
   readonly secret: Uint8Array;
   readonly log: Log;
-  /** Called on a disk failure or a violated invariant. The process must exit. */
+  /** Damage that the previous assembly found. The disk may have failed to record it. */
+  readonly knownDamage?: DamagedStore | undefined;
+  /** Called on a disk failure other than damage, or a violated invariant. The process must exit. */
   readonly onFatal: (error: Error) => void;
-  /**
-   * Called when a peer reveals that this node has lost data. The node must restart and recover the data before it
-   * votes.
-   */
-  readonly onDataLoss: (lossEvidence: string) => void;
   /** Called when this node has been removed from the cluster. */
   readonly onRemoved: () => void;
+}
+
+export interface ListeningAddresses {
+  readonly address: string;
+  readonly http: string;
 }
 
 type CleanupStep = () => unknown;
@@ -96,6 +109,13 @@ interface GrpcServiceDeps {
 }
 
 export class NodeAssembly {
+  /** Resolves when the node must be stopped and assembled again, to recover its data from its peers. */
+  readonly restartRequest: Promise<undefined>;
+  /** Set once the node has halted because its open store is damaged. */
+  damage: DamagedStore | undefined;
+  #requestRestart!: () => void;
+  /** Callbacks that each cut the node off at once, in the order in which they must run. */
+  readonly #haltSteps: ((damage: DamagedStore) => void)[] = [];
   readonly #options: AssemblyOptions;
   readonly #identity: NodeIdentity;
   readonly #platform: NodePlatform;
@@ -113,6 +133,7 @@ export class NodeAssembly {
   #stamper: FolderStamper | undefined;
   #isWalIntact = false;
   #lossEvidence: string | undefined;
+  #hasVoted = false;
   /** Transport for in-process clients. Undefined until the node listens. */
   pipes: InProcessTransport | undefined;
   #getPeerRefusals = (): ReadonlyMap<string, string> => new Map();
@@ -120,6 +141,7 @@ export class NodeAssembly {
   constructor(options: AssemblyOptions) {
     const { self, topology } = options;
     this.#options = options;
+    this.restartRequest = new Promise((resolve) => (this.#requestRestart = () => resolve(undefined)));
     this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
     this.#startup = new StartupReporter(systemClock, options.log);
@@ -128,7 +150,7 @@ export class NodeAssembly {
   }
 
   /** Resolves once the node listens. On failure, closes all components and throws a StartFailure. */
-  async start(): Promise<{ readonly address: string; readonly http: string }> {
+  async start(): Promise<ListeningAddresses> {
     try {
       return await this.#start();
     } catch (error) {
@@ -153,14 +175,14 @@ export class NodeAssembly {
     for (let step = this.#cleanupSteps.pop(); step !== undefined; step = this.#cleanupSteps.pop()) await step();
   }
 
-  async #start(): Promise<{ readonly address: string; readonly http: string }> {
-    const { self, topology, folder } = this.#options;
+  async #start(): Promise<ListeningAddresses> {
+    const { self, topology, folder, log } = this.#options;
     // Start the HTTP server first, because an orchestrator's liveness probe would time out while a large store is
     // verified.
-    const http = await this.#startHttp().catch(async (error: unknown) => {
-      // If another process already runs this node, open the store to get a "store is locked" error, which is more
-      // helpful than "port in use".
-      if (runningNode(folder) !== undefined) await this.#openStore();
+    const http = await this.#startHttp().catch((error: unknown) => {
+      // If another process already runs this node, saying so is more helpful than "port in use".
+      const isRunning = (runningNode(folder)?.pid ?? process.pid) !== process.pid;
+      if (isRunning) return wrapDataFolderErrors<never>(Promise.reject(storeInUse(join(folder, 'store'))));
       throw error;
     });
     const store = await this.#openStore();
@@ -189,6 +211,13 @@ export class NodeAssembly {
     const served = [grpc, pipes];
     announce = () => served.forEach((one) => one.announce());
     usersChanged = () => served.forEach((one) => one.usersChanged());
+    if (this.damage !== undefined) throw this.damage;
+    // Clients are cut off first, so that they repeat their calls elsewhere instead of getting this node's errors.
+    this.#haltSteps.push(
+      () => void grpc.stop(),
+      () => pipes.stop(),
+      () => node.halt(),
+    );
     node.start(users);
     this.#runningLinks = links;
     users.start();
@@ -198,8 +227,8 @@ export class NodeAssembly {
     this.#cleanupSteps.push(publishHealth(node, grpc));
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
     await this.#disk.withSpace(() => writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real }));
-    this.#cleanupSteps.push(() => removeRunFile(folder));
     this.#reportStatus(http, node, kv, users);
+    log.info({ ...real, incarnation: self.incarnation, release: packageVersion() }, 'The node listens');
     return real;
   }
 
@@ -208,17 +237,18 @@ export class NodeAssembly {
     const owner = { folder, cluster: topology.name, node: self.node };
     const dataFolder = await wrapDataFolderErrors(this.#disk.withSpace(() => openDataFolder(owner)));
     const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
-    const system = { clock: systemClock, random: systemRandom, ...format, ...this.#disk.storeOptions() };
+    const system = { clock: systemClock, random: systemRandom, ...format, ...this.#storeOptions() };
     const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
     const wal = {
       frames: createFrameReplay(replicationCodec),
       took: this.#changes.took,
-      onFatal: this.#options.onFatal,
+      onFatal: this.#onFailure,
     };
     const options = { ...system, ...wal, folder, log, isOnlyCopy };
-    const damage = isOnlyCopy ? undefined : await readDamageMarker(folder);
+    const marker = isOnlyCopy ? undefined : await readDamageMarker(folder);
+    const damage = this.#options.knownDamage ?? (marker === undefined ? undefined : recordedDamageError(marker.trim()));
     const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
-    const openUnmarked = damage === undefined ? open : () => Promise.reject(recordedDamageError(damage));
+    const openUnmarked = damage === undefined ? open : () => Promise.reject(damage);
     const onWait = (step: string): void => void (this.#startup.progress = { step });
     const lastCopy = { ...this.#options, node: self.node, onWait, signal: this.#abortWaiting.signal };
     const real = await wrapDataFolderErrors(
@@ -226,6 +256,7 @@ export class NodeAssembly {
         found instanceof DamagedStore ? this.#replaceCorruptStore(open, found) : found,
       ),
     );
+    this.#haltSteps.push((reason) => real.refuseWrites(reason));
     this.#isWalIntact = dataFolder.isOriginal && real.isIntact;
     const store = this.#platform.store(real);
     this.#cleanupSteps.push(() => store.close());
@@ -235,10 +266,42 @@ export class NodeAssembly {
     return store;
   }
 
+  /** Makes the store's background tasks report the damage that they find. */
+  #storeOptions(): ReturnType<NodeDisk['storeOptions']> {
+    const { compaction, ...options } = this.#disk.storeOptions();
+    const { monitor } = this.#disk;
+    const listener = {
+      compacted: (bytes: number) => monitor.compacted(bytes),
+      failed: (error: unknown) => (isStoreDamage(error) ? this.#onFailure(error as Error) : monitor.failed(error)),
+    };
+    return { ...options, compaction: { ...compaction, listener } };
+  }
+
+  /** After a halt, the abandoned requests fail on the closed store, which is no new fault. */
+  readonly #onFailure = (error: Error): void => {
+    const { folder, onFatal } = this.#options;
+    if (isStoreDamage(error)) this.#halt(damagedStore(join(folder, 'store'), error));
+    else if (this.damage === undefined || error instanceof InvariantViolation) onFatal(error);
+  };
+
+  /** Stops voting and serving before it returns. The next assembly then recovers like any start on a damaged store. */
+  #halt(damage: DamagedStore): void {
+    if (this.damage !== undefined) return;
+    this.damage = damage;
+    this.#stopping = true;
+    this.#disk.markDamaged(damage.message);
+    for (const step of this.#haltSteps) step(damage);
+    this.#options.log.error(
+      { error: damage.cause ?? damage },
+      `The store needs a full recovery. ${FULL_RECOVERY_ADVICE}`,
+    );
+    this.#requestRestart();
+  }
+
   /** Moves a corrupt store aside and opens an empty one. The node then recovers its data from its peers. */
   async #replaceCorruptStore(open: () => Promise<WalStore>, error: DamagedStore): Promise<WalStore> {
     const { folder, log } = this.#options;
-    const aside = await quarantineDamagedData(folder);
+    const aside = await this.#disk.withSpace(() => quarantineDamagedData(folder));
     log.error(
       { error: error.message, aside },
       'The store is damaged and was moved aside; recovering data from the other nodes',
@@ -272,11 +335,7 @@ export class NodeAssembly {
   }
 
   #createNode({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
-    const { self, topology, log, onDataLoss, onRemoved } = this.#options;
-    const onFatal = (error: Error): void => {
-      this.#disk.markIfDamage(error);
-      this.#options.onFatal(error);
-    };
+    const { self, topology, log, onRemoved } = this.#options;
     return new Node({
       self,
       cluster,
@@ -291,9 +350,15 @@ export class NodeAssembly {
       wireVersion: links.versions.wireVersion,
       log,
       isWalIntact: this.#isWalIntact,
-      onVote: () => this.#stamper?.start(),
-      onFatal,
-      onDataLoss,
+      onVote: () => {
+        this.#hasVoted = true;
+        this.#stamper?.start();
+      },
+      onFatal: this.#onFailure,
+      onDataLoss: (doubt) => {
+        log.warn({ doubt }, 'A peer reports that this node has lost data; restarting to recover it');
+        this.#requestRestart();
+      },
       memory,
       metadataCodec,
       ownerWriteCodec: replicationCodec,
@@ -306,7 +371,7 @@ export class NodeAssembly {
         bytesPerSecond: topology.rebalanceBytesPerSecond,
       },
       scrubPeriodMs: SCRUB_PERIOD_MS,
-      onStoreDamage: (what) => this.#disk.markDamaged(what),
+      onStoreDamage: (what) => this.#halt(recordedDamageError(what)),
       counterfactualShare: topology.counterfactuals ?? COUNTERFACTUAL_SHARE,
     });
   }
@@ -346,13 +411,19 @@ export class NodeAssembly {
         return who.grants === undefined ? users.refusal(who, 'read', '') : undefined;
       },
       metrics: createMetrics(() => [
-        ...nodeMetrics(node.stats()),
+        ...nodeMetrics(this.#withRecoveryState(node.stats())),
         throttledRequests(kv.throttled),
         certificateExpiry(
           tls === undefined ? {} : { node: certificateExpiryMs(tls.cert), authority: certificateExpiryMs(tls.ca) },
         ),
       ]),
     });
+  }
+
+  /** Reports a damaged store for as long as the node that has replaced it does not vote. */
+  #withRecoveryState(stats: NodeStats): NodeStats {
+    if (this.#lossEvidence === undefined || this.#hasVoted) return stats;
+    return { ...stats, scrub: stats.scrub && { ...stats.scrub, needsRecovery: true } };
   }
 
   async #startGrpc(node: Node, { kv, hello, users, links }: GrpcServiceDeps): Promise<GrpcServer> {

@@ -1,6 +1,7 @@
 /** Runs one node: loads its configuration, starts its components and handles signals and crashes. */
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { logFileOf, openLog } from '../../../cluster/processes/node-log.js';
+import { removeRunFile, runningNode } from '../../../cluster/processes/run-file.js';
 import {
   folderOf,
   reloadTopology,
@@ -9,6 +10,7 @@ import {
 } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
 import { loadNodeTls } from '../../adapters/cluster-file/tls-files.js';
+import type { DamagedStore } from '../../adapters/disk/store-failures.js';
 import { createLogger } from '../../adapters/system/logger.js';
 import { machineMemoryBytes } from '../../adapters/system/machine-memory.js';
 import { internString } from '../../core/register/interned-incarnations.js';
@@ -21,11 +23,11 @@ import { exposureProblem, exposureWarning } from '../../core/access/insecure-bin
 import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
 import { wrapConfigErrors } from '../cluster/start-failure.js';
-import { packageVersion } from '../package-version.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import { letHeapGrow } from './heap-growth.js';
 import { NodeAssembly } from './node-assembly.js';
 import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
+import { RestartingNode } from './restarting-node.js';
 
 interface RunNodeOptions {
   readonly configFile: string;
@@ -42,7 +44,10 @@ interface RunningNode {
   readonly id: string;
   readonly address: string;
   readonly http: string;
-  /** Resolves with the exit code once the node has stopped after a signal, its parent's exit or its removal. */
+  /**
+   * Resolves with the exit code once the node has stopped after a signal, its parent's exit or its removal. Rejects
+   * with a StartFailure if the node had to recover its data and could not start again.
+   */
   readonly ended: Promise<number>;
 }
 
@@ -65,48 +70,43 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   let exitCode: number = NODE_EXIT.stopped;
   let leave = (_reason: string): void => undefined;
   const removed = new Promise<string>((resolve) => (leave = resolve));
-  const assemble = (incarnation: string): NodeAssembly =>
+  const assemble = (knownDamage?: DamagedStore): NodeAssembly =>
     new NodeAssembly({
-      self: { node: internString(node.id), incarnation },
+      self: { node: internString(node.id), incarnation: systemRandom.hex64() },
       topology: { ...cluster.topology, insecure: isInsecure },
       present: () => reloadTopology(cluster),
       folder,
       tls,
       secret,
       log,
+      knownDamage,
       // Exit rather than acknowledge writes that cannot be stored. Earlier acknowledged writes are already durable.
       onFatal: (error) => crash(log, `${causeOf(error)}; the node is exiting`, error),
-      onDataLoss: (lossEvidence) => {
-        log.warn({ doubt: lossEvidence }, 'A peer reports that this node has lost data; restarting to recover it');
-        const again = assemble(systemRandom.hex64());
-        const before = assembly;
-        assembly = again;
-        before
-          .stop()
-          .then(() => again.start(), crashed)
-          .catch(crashed);
-      },
       onRemoved: () => {
         exitCode = NODE_EXIT.removed;
         leave('the node was removed from the cluster');
       },
     });
-  const incarnation = systemRandom.hex64();
-  let assembly = assemble(incarnation);
-  const stopRequest = waitForStopRequest(log, options).finally(() => assembly.stopWaiting());
-  const { address, http } = await assembly.start();
-  log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
+  const running = new RestartingNode(assemble);
+  const stopRequest = waitForStopRequest(log, options).finally(() => running.cancelStarts());
+  const { address, http } = await running.start();
   for (const warning of exposureWarnings(node, tls !== undefined)) log.warn({}, warning);
-  const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
+  const closeRedis = openNodeRedisEndpoint(cluster, node, () => running.assembly.pipes, tls, log);
   tuneHeapForMemory(log);
-  const ended = Promise.race([stopRequest, removed]).then(async (reason) => {
-    log.info({ reason }, 'The node is stopping');
-    await closeRedis();
-    await assembly.stop();
+  const run = async (): Promise<number> => {
+    try {
+      const reason = await running.runUntil(Promise.race([stopRequest, removed]));
+      log.info({ reason }, 'The node is stopping');
+    } finally {
+      await closeRedis();
+      // The run file outlasts a restart, so that commands can still find and stop a node that waits for its peers.
+      if (runningNode(folder)?.pid === process.pid) await removeRunFile(folder);
+      await running.assembly.stop();
+    }
     log.info({}, 'The node has stopped');
     return exitCode;
-  });
-  return { id: node.id, address, http, ended };
+  };
+  return { id: node.id, address, http, ended: run() };
 }
 
 /** Resolves with the reason once a signal or the end of the parent process asks the node to stop. */

@@ -15,7 +15,7 @@ export function damageMetrics({ found, repaired, reverted, left, fetchedBytes }:
 
 export function scrubMetrics({ isRunning, completedAtMs, ageMs, needsRecovery }: ScrubStats): MetricFamily[] {
   return [
-    gauge('fulcrum_store_damaged', '1 if a scrub found damage that needs a full recovery.', Number(needsRecovery)),
+    gauge('fulcrum_store_damaged', '1 until a node whose store was damaged votes again.', Number(needsRecovery)),
     gauge('fulcrum_scrub_running', '1 while a scrub runs.', Number(isRunning)),
     gauges(
       'fulcrum_scrub_completed_timestamp_seconds',

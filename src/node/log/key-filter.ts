@@ -43,6 +43,7 @@ export class KeyFilter {
   #savedRemovedKeyCount = 0;
   #timer: Timer | undefined;
   #onRebuilt: (() => void) | undefined;
+  #onReadError: ((error: Error) => void) | undefined;
 
   /** @param saved - The contents of the journal. */
   constructor(deps: KeyFilterDeps, [snapshot, ...deltas]: readonly Uint8Array[] = []) {
@@ -62,8 +63,9 @@ export class KeyFilter {
   }
 
   /** Builds the filter in the background if none was loaded. */
-  start(onRebuilt: () => void): void {
+  start(onRebuilt: () => void, onReadError?: (error: Error) => void): void {
     this.#onRebuilt = onRebuilt;
+    this.#onReadError = onReadError;
     if (this.#filter === undefined) this.#rebuild();
   }
 
@@ -123,10 +125,11 @@ export class KeyFilter {
     const beganMs = clock.monotonicMs();
     store.headers({ from, to: '', reverse: false }, { limit: SCAN_PAGE_KEYS }, (error, { entries, through }) => {
       if (filter !== this.#filterBeingBuilt) return;
-      // The previous filter, if any, stays valid. The reads that need the unreadable records report the error.
+      // The previous filter, if any, stays valid.
       if (error !== null) {
         this.#removedKeyCount = 0;
-        return this.stop();
+        this.stop();
+        return this.#onReadError?.(error);
       }
       for (const { key } of entries) addToFilter(filter, key);
       if (through !== null) {

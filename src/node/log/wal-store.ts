@@ -2,6 +2,7 @@
  * A store with a write-ahead log (WAL): a batch is durable after one synced append. Changes stay in memory until a
  * checkpoint flushes them to the backing store (LevelDB). Operations that fail transiently are repeated, so callers see
  * only a slow disk. Range reads and `forgetExpiries` fail instead, because their callers can do without them.
+ * Any read that finds the backing store damaged stops the node.
  */
 import { storeClosedError } from '../../core/errors.js';
 import type { OnFatal } from '../../core/invariants.js';
@@ -95,7 +96,10 @@ export class WalStore implements LoggedStore {
       onFailure: (error) => this.#fail(error),
     });
     this.#scheduleHealthProbe();
-    deps.filter.start(() => this.#checkpoints.changed());
+    deps.filter.start(
+      () => this.#checkpoints.changed(),
+      (error) => this.#failIfDamaged(error),
+    );
     this.#checkpoints.changed();
   }
 
@@ -151,6 +155,7 @@ export class WalStore implements LoggedStore {
     if (!pending.sortSome()) return clock.defer(() => this.headers(range, query, done));
     const unflushed = pending.within(range, query.limit + 1);
     store.headers(range, query, (error, stored) => {
+      this.#failIfDamaged(error);
       done(error, error === null && unflushed ? overlay(stored, unflushed, range, query) : stored);
     });
   }
@@ -205,6 +210,11 @@ export class WalStore implements LoggedStore {
       };
       this.#onEnd();
     });
+  }
+
+  /** Fails all further writes, and omits the final checkpoint, which could make LevelDB compact a damaged table. */
+  refuseWrites(reason: Error): void {
+    this.#failure ??= reason;
   }
 
   /** Finishes queued writes and takes a final checkpoint, so the next start has nothing to replay. */
@@ -319,8 +329,13 @@ export class WalStore implements LoggedStore {
    * failure, may not come for a long time.
    */
   #fail(error: Error): void {
-    this.#failure ??= error;
-    if (this.#closing === undefined) this.#deps.onFatal?.(error);
+    this.refuseWrites(error);
+    // Damage must be recorded even by a stopping node, because the next start may not find it.
+    if (this.#closing === undefined || this.files?.isDamage(error) === true) this.#deps.onFatal?.(error);
+  }
+
+  #failIfDamaged(error: Error | null): void {
+    if (error !== null && this.files?.isDamage(error) === true) this.#fail(error);
   }
 
   #scheduleHealthProbe(): void {
@@ -346,8 +361,11 @@ export class WalStore implements LoggedStore {
     ask: (done: Done<NoInfer<T>>) => void,
   ): void {
     this.#checkpoints.flush(slices, (error) => {
-      if (error === null) this.#deps.retries.run(ask, done);
-      else done(error, nothing);
+      if (error !== null) return done(error, nothing);
+      this.#deps.retries.run<[T]>(ask, (failure, found) => {
+        this.#failIfDamaged(failure);
+        done(failure, found);
+      });
     });
   }
 
@@ -366,6 +384,7 @@ export class WalStore implements LoggedStore {
     const others = keys.filter((_, index) => changed[index] === undefined);
     const read = (got: typeof done): void => ask(others, got);
     retries.run(read, (error, found) => {
+      this.#failIfDamaged(error);
       if (error !== null) return done(error, []);
       let next = 0;
       done(

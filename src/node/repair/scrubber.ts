@@ -2,12 +2,7 @@
  * Schedules scrubs, so that damage is repaired before another replica loses the same key. A scheduled scrub is rate
  * limited, and continues after a restart.
  */
-import {
-  FULL_RECOVERY_ADVICE,
-  NO_SCRUB_COUNTS,
-  type ScrubStats,
-  type ScrubStep,
-} from '../../core/live/damage-stats.js';
+import { NO_SCRUB_COUNTS, type ScrubStats, type ScrubStep } from '../../core/live/damage-stats.js';
 import type { Store } from '../../ports/store.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { DamageRepair } from './damage-repair.js';
@@ -94,6 +89,12 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     if (!hasDamage || soonMs < dueAtMs) this.#save({ hasDamage: true, dueAtMs: soonMs });
   }
 
+  /** Ends a running scrub, because some read has found damage that needs a full recovery. */
+  storeDamageFound(): void {
+    const reason = 'a read found damage in its store';
+    if (this.#pass !== undefined) this.#end({ reason, storeDamage: reason });
+  }
+
   repaired(key: string): void {
     this.#pass?.repairedMeanwhile.add(key);
   }
@@ -176,7 +177,6 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     if (storeDamage === undefined)
       return context.log.error({ ...counts, reason }, 'The scrub could not read the store; it continues in an hour');
     this.#storeDamage = failure;
-    context.log.error({ reason: storeDamage }, `The store needs a full recovery. ${FULL_RECOVERY_ADVICE}`);
     onStoreDamage?.(storeDamage);
   }
 

@@ -105,7 +105,8 @@ test('a value file with a damaged inode damages only its own records', async (t)
 test('a running store reports damage if LevelDB keeps failing a read, or misses a table', async (t) => {
   const readAfter = (failures: number, text: string) => {
     const failure = readFailure('store', new Error(`IO error: store/000005.ldb: ${text}`));
-    const flaky: Store['read'] = (_keys, done) => done(failures-- > 0 ? failure : null, []);
+    let reads = 0;
+    const flaky: Store['read'] = (_keys, done) => done(reads++ < failures ? failure : null, []);
     const reopen = (): Promise<Store> => Promise.reject(new Error('a read must not reopen the store'));
     return read(new ReopeningStore({ read: flaky } as Store, { folder: 'store', reopen }), []);
   };

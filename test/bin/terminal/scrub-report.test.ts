@@ -33,7 +33,11 @@ test('the result is intact only if every node has ended its scrub with nothing l
     [{ damaged: 2, repaired: 2 }, 'intact', /All damage was repaired/],
     [undefined, 'incomplete', /n2 was not completely scrubbed: it is down or does not answer\. gone$/],
     [{ phase: 'failed', reason: 'the node is stopping' }, 'incomplete', /n2 was not .*: the node is stopping$/],
-    [{ phase: 'failed', reason: 'a is wrong', needsRecovery: true }, 'damaged', /recovery: a is wrong\. Restart/],
+    [
+      { phase: 'failed', reason: 'a is wrong', needsRecovery: true },
+      'damaged',
+      /recovery: a is wrong\. The node stops/,
+    ],
     [{ left: 3, unrepairedKeys: ['a', 'b\u001b[2J\n'] }, 'damaged', /\n {2}a\n {2}"b\\u001b\[2J\\n"\nNot listed: 1\./],
   ];
   for (const [second, expected, pattern] of cases) {

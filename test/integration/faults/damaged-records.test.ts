@@ -1,15 +1,18 @@
 /** Damages the store files of real nodes. The serial tests share one cluster, and each leaves it intact. */
-import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { startCluster, type ClusterNode, type LocalCluster } from '../../../cluster/index.js';
+import { readinessAt } from '../../../cluster/processes/readiness.js';
+import { runningNode } from '../../../cluster/processes/run-file.js';
 import { readBackup } from '../../../src/adapters/backup/backup-files.js';
 import { readBackupFiles } from '../../../src/adapters/backup/backup-folder.js';
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import type { Client, DamageStats, FulcrumError, Level } from '../../../src/index.js';
 import { Seeded } from '../../chaos/support/seeded.js';
 import { until } from '../../until.js';
+import { putAll } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
 import * as disk from './value-damage.js';
 
@@ -23,6 +26,9 @@ const keysOf = (prefix: string, count: number): string[] =>
 const GROUPS = ['get', 'put', 'update', ...LEVELS, 'idle'] as const;
 const KEYS = GROUPS.flatMap((group) => keysOf(group, 150));
 const BACKUP_KEYS = keysOf('backup', 60);
+/** Their values stay in LevelDB's tables. */
+const SMALL_KEYS = keysOf('small', 300);
+const smallValueOf = (key: string): Buffer => disk.valueOf(key).subarray(0, 100);
 
 const root = mkdtempSync(join(tmpdir(), 'fulcrum-damaged-records-'));
 const random = new Seeded(1);
@@ -174,23 +180,67 @@ test.serial('a scrub rewrites value files that were deleted under a running node
   await checkIntact(t);
 });
 
-test.serial('a scrub reports a damaged table, and a restart recovers that node', async (t) => {
-  t.timeout(280_000);
-  const file = disk.storeFiles(cluster.nodes[1]!, '.ldb').at(-1)!;
-  // Nothing reads a table's footer again once it is open, so only the scrub can meet this damage.
+/** Nothing reads a table's footer again once it is open, so only a scrub can meet this damage. */
+function damageFooter(node: ClusterNode): void {
+  const file = disk.storeFiles(node, '.ldb').at(-1)!;
   disk.flipBit({ file, offset: statSync(file).size - 8, length: 8 }, random);
-  const { code, out } = await fulcrum(cluster, 'scrub');
-  t.is(code, 1, out);
-  t.regex(out, /n2 needs a full recovery: \d+\.ldb does not match its checksums\. Restart this node/);
-  t.regex((await fulcrum(cluster, 'status')).out, /n2 needs a full recovery/);
-  t.regex(await (await fetch(`http://${cluster.nodes[1]!.http}/metrics`)).text(), /^fulcrum_store_damaged 1$/m);
-  t.regex(readFileSync(join(cluster.nodes[1]!.folder, 'damaged.txt'), 'utf8'), /does not match its checksums/);
-  await cluster.kill('n2');
-  const down = await fulcrum(cluster, 'scrub', '--json');
+}
+
+function untilRecovered({ http, pid, folder }: ClusterNode): Promise<void> {
+  return until(async () => {
+    const said = disk.wasMovedAside({ folder }) ? await readinessAt(http) : undefined;
+    return said?.ready === true && said.pid === pid;
+  });
+}
+
+test.serial('a scrub reports a damaged table, and that node recovers by itself once its peers are ready', async (t) => {
+  t.timeout(280_000);
+  const node = cluster.nodes[1]!;
+  const client = await cluster.connect(disk.PATIENT);
+  await cluster.kill('n3');
+  const down = await fulcrum(cluster, 'scrub', 'n1', 'n3', '--json');
   t.is(down.code, 3);
   t.like(JSON.parse(down.out), { result: 'incomplete', nodes: [{ result: 'intact' }, { result: 'incomplete' }] });
-  await cluster.restart('n2');
+  damageFooter(node);
+  const { code, out } = await fulcrum(cluster, 'scrub', 'n2');
+  t.is(code, 1, out);
+  t.regex(out, /n2 needs a full recovery: \d+\.ldb does not match its checksums\. The node stops serving/);
+  await t.throwsAsync(client.put('needs', 'the vote of n2', { level: 'QUORUM', timeoutMs: 300 }));
+  await until(async () => /may hold the last copy.*Start (n1, )?n3/.test((await readinessAt(node.http))?.reason ?? ''));
+  t.regex(readFileSync(join(node.folder, 'damaged.txt'), 'utf8'), /does not match its checksums/);
+  t.deepEqual([disk.wasMovedAside(node), runningNode(node.folder)?.pid], [false, node.pid]);
+  await cluster.restart('n3');
+  await untilRecovered(node);
   t.deepEqual(cluster.nodes.map(disk.wasMovedAside), [false, true, false]);
+  t.regex(await (await fetch(`http://${node.http}/metrics`)).text(), /^fulcrum_store_damaged 0$/m);
+  await client.delete('needs', { level: 'ALL' });
+  await checkIntact(t);
+});
+
+test.serial('a node whose read meets a damaged table recovers by itself, and no call fails', async (t) => {
+  const entries = SMALL_KEYS.map((key) => ({ key, value: smallValueOf(key) }));
+  for (const { key, value } of entries) expected.set(key, value);
+  await putAll(await cluster.connect(disk.PATIENT), entries, 'ALL');
+  await restartAfter(t, () => undefined);
+  const node = cluster.nodes[0]!;
+  let isRecovered = false;
+  const use = async (counter: string): Promise<void> => {
+    const client = await cluster.connect(disk.PATIENT);
+    for (let total = 1; !isRecovered; total += 1) {
+      const [found, { value: counted }] = await Promise.all([
+        Promise.all(SMALL_KEYS.map((key) => client.get<Uint8Array>(key, { level: 'ONE' }))),
+        client.increment(counter),
+      ]);
+      t.deepEqual([counted, entries.filter(({ value }, at) => !value.equals(found[at]!.value!))], [total, []]);
+    }
+    await client.delete(counter, { level: 'ALL' });
+  };
+  for (const file of disk.storeFiles(node, '.ldb')) {
+    const content = readFileSync(file);
+    for (const offset of entries.map(({ value }) => content.indexOf(value.subarray(40, 60))))
+      if (offset >= 0) disk.flipBit({ file, offset, length: 20 }, random);
+  }
+  await Promise.all([...keysOf('counter', 3).map(use), untilRecovered(node).finally(() => (isRecovered = true))]);
   await checkIntact(t);
 });
 
@@ -223,4 +273,17 @@ test.serial('with one replica only the damaged keys fail, until a put or a delet
   t.deepEqual([(await patient.get('deleted')).found, (await patient.get(LOST_KEYS[1]!)).value], [false, 'new']);
   t.like(await (await single.admin()).scrub(), [{ step: { phase: 'done', damaged: 0, left: 0 } }]);
   t.false(disk.wasMovedAside(node!));
+});
+
+test.serial('with one replica a node exits on a damaged table, and keeps its store for a salvage', async (t) => {
+  const node = single.nodes[0]!;
+  damageFooter(node);
+  t.like(await (await single.admin()).scrub(), [{ step: { phase: 'failed', needsRecovery: true } }]);
+  await until(() => !single.nodes[0]!.running);
+  t.regex(readFileSync(join(node.folder, 'node.log'), 'utf8'), /No other node has a copy.*npx fulcrum salvage/);
+  t.deepEqual(
+    readdirSync(node.folder).filter((name) => /^(damaged-|run\.json|store)/.test(name)),
+    ['store'],
+  );
+  t.is((await cliIn(root)('salvage', node.folder, '--to', 'salvaged')).code, 0);
 });

@@ -308,7 +308,6 @@ test('a damaged table needs a full recovery, even after a compaction has removed
   t.like(machine.command().at(-1), failed);
   t.like(machine.scrubber.stats(), { needsRecovery: true, completedAtMs: 0 });
   t.deepEqual(machine.storeDamage, ['The store is damaged: a is wrong.']);
-  t.regex(machine.errors.join('\n'), /^The store needs a full recovery\. Restart this node[^\n]+$/);
 });
 
 test('a record without readable ballots needs a full recovery, and callers do not learn its key', (t) => {
@@ -317,6 +316,14 @@ test('a record without readable ballots needs a full recovery, and callers do no
   machine.store.failure = Object.assign(new Error('key "secret" is damaged'), { name: 'CodecError' });
   t.like(machine.command().at(-1), { needsRecovery: true, reason: 'the ballots of a record are unreadable' });
   t.deepEqual(machine.storeDamage, ['key "secret" is damaged']);
+});
+
+test('a running scrub reports the damage that another read has found', (t) => {
+  const machine = new Machine().start();
+  const steps: ScrubStep[] = [];
+  machine.scrubber.scrub((step) => steps.push(step));
+  machine.scrubber.storeDamageFound();
+  t.like(steps.at(-1), { phase: 'failed', needsRecovery: true });
 });
 
 test('without a period, the scrubber stores nothing, draws no number and sets no timer', (t) => {
