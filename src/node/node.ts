@@ -16,6 +16,7 @@ import type { AdminService } from '../ports/admin.js';
 import type { Caller, Kv } from '../ports/kv.js';
 import type { Epochs } from '../ports/peers.js';
 import { refusedChange } from './policy/policy-change.js';
+import { checkRedundancy, type RedundancyCheck } from './repair/redundancy-check.js';
 import type { Scrubber } from './repair/scrubber.js';
 import { inspectLocalCopy, listLocalConflicts } from './reads/local-listing.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
@@ -127,6 +128,10 @@ export class Node implements Kv {
 
   /** Reads every record of this node at once, repairs the damaged ones, and reports the progress. */
   readonly scrub: Scrubber['scrub'] = (report) => this.#components.background.scrubber.scrub(report);
+
+  /** Asks a record's replicas whether this node's `damaged-…` folder still has to keep it. */
+  readonly checkRedundancy: RedundancyCheck = (record, done) =>
+    checkRedundancy(this.#components.context, this.#components.membership.members.config.epoch, record, done);
 
   /** Purges the key's tombstone immediately if all replicas have it and its grace period has passed. */
   collect(key: string, done: (collected: boolean) => void): void {

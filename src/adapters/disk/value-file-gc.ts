@@ -6,6 +6,7 @@
  */
 import { isUnreadable } from './disk-errors.js';
 import { formatEntry, RECORD_PREFIX } from './level-database.js';
+import { readValues } from './level-verified-reads.js';
 import type { LevelChange } from './level-writer.js';
 import {
   intactRecord,
@@ -192,7 +193,10 @@ export class ValueFileGc {
   }
 
   async #findLiveEntries(id: number, entries: readonly KeyAndOffset[]): Promise<Map<KeyAndOffset, ValuePointer>> {
-    const stored = await this.deps.database.getMany(entries.map(({ key }) => RECORD_PREFIX + key));
+    const stored = await readValues(
+      this.deps.database,
+      entries.map(({ key }) => RECORD_PREFIX + key),
+    );
     const live = new Map<KeyAndOffset, ValuePointer>();
     for (const [index, entry] of entries.entries()) {
       const pointer = decodePointer(entry.key, stored[index]);

@@ -1,26 +1,14 @@
-/**
- * Follows pointers into the value files. A synchronous read from the page cache costs a fraction of a thread pool call,
- * but one from disk blocks the event loop. The reader therefore uses the pool while many of its reads are slow.
- */
+/** Follows pointers into the value files. */
 import { read, readSync } from 'node:fs';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { isUnreadable, withRereads } from './disk-errors.js';
+import { SlowReads } from './slow-reads.js';
 import type { EntryLocation } from './value-entry.js';
 import type { ValueFiles } from './value-files.js';
 
-/**
- * A read that takes longer than this, plus the time to copy its bytes into new memory, probably waited for the disk.
- */
-const SLOW_READ_MS = 0.08;
-const COPIED_BYTES_PER_MS = 512 * 1024;
 /** Adjacent entries share a read up to this size. From 128 KiB on, malloc maps new pages instead of reusing memory. */
 const COALESCED_BYTES_MAX = 120 * 1024;
-/** The weight of the latest read in the moving share of slow reads, and the share above which the pool is used. */
-const SMOOTHING = 1 / 16;
-const SLOW_SHARE_MAX = 1 / 4;
-/** While the pool is used, one read in this many is synchronous, to notice when the data is cached again. */
-const PROBE_PERIOD = 32;
 const YIELD_AFTER_MS = 4;
 /**
  * Maximum concurrent thread pool reads per `read` call. The write-ahead log shares the pool, and must not wait behind a
@@ -54,8 +42,7 @@ export class ValueReader {
    * transient error cannot affect the replay of the write-ahead log.
    */
   isStrict = false;
-  #slowReadShare = 0;
-  #reads = 0;
+  readonly #slowReads = new SlowReads();
 
   constructor(
     private readonly files: Pick<ValueFiles, 'handleOf' | 'files'>,
@@ -70,7 +57,7 @@ export class ValueReader {
     const deferred: CoalescedRead[] = [];
     let blockedMs = 0;
     for (const span of this.#coalesceReads(locations)) {
-      if (this.#slowReadShare > SLOW_SHARE_MAX && ++this.#reads % PROBE_PERIOD !== 0) {
+      if (this.#slowReads.prefersPool()) {
         deferred.push(span);
         continue;
       }
@@ -80,8 +67,7 @@ export class ValueReader {
       const tookMs = this.monotonicMs() - startedMs;
       if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
       else deferred.push(...(this.#needsRereads(span) ? [span] : splitPerEntry(span)));
-      const isSlow = tookMs > SLOW_READ_MS + span.length / COPIED_BYTES_PER_MS;
-      this.#slowReadShare += SMOOTHING * (Number(isSlow) - this.#slowReadShare);
+      this.#slowReads.record(tookMs, span.length);
       if ((blockedMs += tookMs) > YIELD_AFTER_MS) blockedMs = await nextIteration(0);
     }
     if (deferred.length > 0) await runWithConcurrencyLimit(deferred, (span) => this.#readInPool(span, entries));

@@ -1,8 +1,12 @@
 /** Tunes how much a node's V8 heap may grow between full garbage collections. */
+import { totalmem } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
+import { MEMORY_BYTES_MIN } from '../../core/defaults.js';
 
 /** Lets the heap reach four times its live size, the largest factor that V8 would choose automatically. */
 const GROWTH_PERCENT = 300;
+/** The growth that V8 chooses if it knows that memory is short. */
+const SMALL_GROWTH_PERCENT = 30;
 
 /**
  * Makes full garbage collections less frequent. Records live off-heap, so the heap is small, and V8 counts short-lived
@@ -11,7 +15,10 @@ const GROWTH_PERCENT = 300;
  * Call this after the program has loaded. V8 rejects a code cache created under different flags, so the flag is reset
  * on exit before src/bin/compiled-program.ts saves the cache.
  */
-export function letHeapGrow(): void {
-  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+export function tuneHeapGrowth(memoryBytes: number): void {
+  const isSmall = memoryBytes < 2 * MEMORY_BYTES_MIN;
+  // With little memory, keep V8's own growth, unless the limit is on a parent cgroup, which V8 does not see.
+  if (isSmall && memoryBytes >= Math.min(totalmem(), process.constrainedMemory() || Infinity)) return;
+  setFlagsFromString(`--heap-growing-percent=${isSmall ? SMALL_GROWTH_PERCENT : GROWTH_PERCENT}`);
   process.prependOnceListener('exit', () => setFlagsFromString('--heap-growing-percent=0'));
 }

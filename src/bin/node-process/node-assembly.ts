@@ -145,7 +145,8 @@ export class NodeAssembly {
     this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
     this.#startup = new StartupReporter(systemClock, options.log);
-    this.#disk = new NodeDisk(options.folder, options.log, this.#platform.measureSpace, this.#startup);
+    const { measureSpace } = this.#platform;
+    this.#disk = new NodeDisk(options.folder, options.log, measureSpace, this.#startup, topology.diskReserveBytes);
     this.#identity = { cluster: topology.name, node: self.node, pid: process.pid, incarnation: self.incarnation };
   }
 
@@ -219,6 +220,7 @@ export class NodeAssembly {
       () => node.halt(),
     );
     node.start(users);
+    this.#disk.startPruning(node.checkRedundancy);
     this.#runningLinks = links;
     users.start();
     this.#cleanupSteps.push(() => Promise.resolve(users.stop()));

@@ -24,7 +24,7 @@ import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
 import { wrapConfigErrors } from '../cluster/start-failure.js';
 import { waitForStopSignal } from '../stop-signals.js';
-import { letHeapGrow } from './heap-growth.js';
+import { tuneHeapGrowth } from './heap-growth.js';
 import { NodeAssembly } from './node-assembly.js';
 import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
 import { RestartingNode } from './restarting-node.js';
@@ -131,8 +131,7 @@ function createNodeLogger(cluster: ClusterFile, node: NodeTopology, level: RunNo
 
 function tuneHeapForMemory(log: Log): void {
   const memoryBytes = machineMemoryBytes();
-  // With little memory, keep V8's own heap growth, which follows the container's limit.
-  if (memoryBytes >= 2 * MEMORY_BYTES_MIN) letHeapGrow();
+  tuneHeapGrowth(memoryBytes);
   if (memoryBytes < MEMORY_BYTES_MIN)
     log.warn(
       { memoryBytes, neededBytes: MEMORY_BYTES_MIN },

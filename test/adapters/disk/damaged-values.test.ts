@@ -211,12 +211,15 @@ test.serial('a changed pointer, or the pointer of another key, is an error', asy
 test.serial('one failed read is damage only in a running store with headers; other errors fail the call', async (t) => {
   const { readSync } = fs;
   t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
-  const provisional = await openProvisionalStore({ folder: await filled() });
-  const [running, old] = [await open(await filled()), await open(await filled(OLD_FORMAT), OLD_FORMAT)];
+  const folders = [await filled(), await filled(), await filled(OLD_FORMAT)] as const;
+  const valueFiles = folders.map((folder) => fs.statSync(firstFile(folder)).ino);
+  const provisional = await openProvisionalStore({ folder: folders[0] });
+  const [running, old] = [await open(folders[1]), await open(folders[2], OLD_FORMAT)];
   const failWith = (code: string) => {
-    fs.readSync = () => {
+    fs.readSync = ((fd: number, ...rest: [Buffer, number, number, number]) => {
+      if (!valueFiles.includes(fs.fstatSync(fd).ino)) return readSync(fd, ...rest);
       throw Object.assign(new Error(code), { code });
-    };
+    }) as typeof readSync;
     syncBuiltinESMExports();
   };
   failWith('EIO');
