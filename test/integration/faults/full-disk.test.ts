@@ -1,5 +1,8 @@
 /** Nodes on small real file systems. The tests are skipped where this user may not mount one. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
+import { flipBit, salvage } from '../../bin/salvage/salvage-fixture.js';
 import { until } from '../../until.js';
 import { untilAnswered } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
@@ -11,7 +14,9 @@ import {
   isNodeFull,
   logOf,
   putBatch,
+  readinessOf,
   untilWritable,
+  VALUE,
 } from './full-disk-steps.js';
 import { CAN_MOUNT, clusterOnDisks, MEBIBYTE } from './small-disk.js';
 
@@ -76,4 +81,28 @@ withMounts('a node survives a disk that another program fills, and starts on it'
   await untilAnswered(() => client.delete(stored.pop()!));
   await disk.unfill();
   await untilWritable(cluster, client);
+});
+
+withMounts('a damaged node recovers on a disk that is more than half used, and keeps its last copies', async (t) => {
+  const { cluster } = await clusterOnDisks(t, [48, 128, 128], { policy: 'PA/EL', diskReserveBytes: 10 * MEBIBYTE });
+  const client = await cluster.connect({ level: 'ALL', timeoutMs: 30_000 });
+  const keys: string[] = [];
+  for (let batch = 0; batch < 44; batch += 1) keys.push(...(await putBatch(client, `key/${batch}`)).stored);
+  t.is(keys.length * VALUE.length, 22 * MEBIBYTE);
+  for (const id of ['n2', 'n3']) await cluster.kill(id);
+  await untilAnswered(() => client.put('only on n1', VALUE, { level: 'ONE' }));
+  await cluster.kill('n1');
+  const { folder } = cluster.nodes[0]!;
+  const manifest = readdirSync(join(folder, 'store')).find((name) => name.startsWith('MANIFEST'))!;
+  flipBit(join(folder, 'store', manifest), 10);
+
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
+  await untilWritable(cluster, client);
+  t.is((await readinessOf(cluster, 0)).disk!.reserveBytes, 10 * MEBIBYTE);
+  await cluster.kill('n2');
+  await assertReadable(t, client, keys);
+  await cluster.kill('n1');
+  const aside = readdirSync(folder).find((name) => name.startsWith('damaged-'))!;
+  const { records } = await salvage(join(folder, aside));
+  t.true(records.has('only on n1') && records.size < keys.length, `${records.size} records are left`);
 });
