@@ -150,7 +150,8 @@ export class Learner {
   learn(task: SyncTask, done: (isComplete: boolean) => void): void {
     const { clock, space } = this.#deps.context;
     const beganMs = clock.monotonicMs();
-    if (this.#lacksSpace && space.isFull && beganMs < this.#pausedUntilMs) return done(false);
+    const isStillShort = task.until === 'copied' ? space.isFull : space.isCritical;
+    if (this.#lacksSpace && isStillShort && beganMs < this.#pausedUntilMs) return done(false);
     this.#lacksSpace = false;
     this.#run(task, (isComplete) => {
       const nowMs = clock.monotonicMs();

@@ -50,6 +50,10 @@ export class SpacePolicy {
     return isNow;
   }
 
+  get isCritical(): boolean {
+    return this.deps.disk.level === 'critical';
+  }
+
   get headroomBytes(): number {
     return this.deps.disk.headroomBytes;
   }
