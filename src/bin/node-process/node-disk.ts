@@ -6,7 +6,6 @@ import { BLOCK_CACHE_BYTES } from '../../adapters/disk/level-database.js';
 import { openWhenSpaceIsFree } from '../../adapters/disk/disk-full-retry.js';
 import { defaultWriteBufferBytes, memoryScale } from '../../adapters/system/machine-memory.js';
 import { isFull } from '../../core/storage/disk-space.js';
-import { CodecError } from '../../adapters/wire/codec-error.js';
 import type { WalStore } from '../../node/log/wal-store.js';
 import type { RedundancyCheck } from '../../node/repair/redundancy-check.js';
 import type { Log } from '../../ports/log.js';
@@ -77,11 +76,6 @@ export class NodeDisk {
     } catch (error) {
       this.log.error({ error }, 'The damage could not be recorded, so a restart may miss it; use "fulcrum replace"');
     }
-  }
-
-  /** Marks the store as damaged if this fatal error was caused by corrupt data. */
-  markIfDamage(error: Error): void {
-    if (error instanceof CodecError) this.markDamaged(error.message);
   }
 
   async stop(): Promise<void> {
