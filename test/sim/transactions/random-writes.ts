@@ -27,11 +27,12 @@ export function varied(
 /**
  * Draws one of three transactions: delete `gate` and reset the counter, create `gate` and put the counter beyond its
  * bound, or increment the counter if `gate` is absent. A refusal that mixes the two states has no serial order.
+ * That is likeliest if `gate` is the higher key, because its validation then waits for a pending write (rule T14).
  */
-export function gatedItems(random: Prng, name: string, gate: string, counter: string): TransactionItem[] {
+export function gatedItems(random: Prng, counter: string, gate: string): TransactionItem[] {
   const max = 100 * AMOUNT_MAX;
-  const put = (text: string | number | null): ValueWrite => ({
-    value: text === null ? null : Buffer.from(String(text)),
+  const put = (integer: number | null): ValueWrite => ({
+    value: integer === null ? null : Buffer.from(String(integer)),
     encoding: 'bytes',
     ttlMs: 0,
   });
@@ -42,7 +43,7 @@ export function gatedItems(random: Prng, name: string, gate: string, counter: st
     ];
   const isOpen = random.chance(0.5);
   return [
-    { key: gate, expect: null, write: put(isOpen ? null : name) },
+    { key: gate, expect: null, write: put(isOpen ? null : amount(random)) },
     { key: counter, expect: null, write: put((isOpen ? 0 : max) + amount(random)) },
   ];
 }

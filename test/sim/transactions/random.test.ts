@@ -1,5 +1,6 @@
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from '../plan/draw-plan.js';
+import type { Plan } from '../plan/plan.js';
 import { runPlan } from '../run-plan.js';
 import { withTransactions } from './draw-transaction-plan.js';
 import { hasSerialOrder, type Step } from './serial-order.js';
@@ -20,6 +21,23 @@ for (const [faults, flag, draw] of [
     }
     t.true(checked > 10 * SEEDS, `${checked} operations succeeded`);
   });
+
+test('refusals are strictly serializable when five clients contend for a counter and a checked key', (t) => {
+  t.timeout(600_000);
+  const plan = withTransactions(drawPlan(5));
+  const keys = ['t1', 't2'];
+  const contended: Plan = {
+    ...plan,
+    keys,
+    transactions: { keys, slots: 2, counters: ['t2'] },
+    clients: ['c1', 'c2', 'c3', 'c4', 'c5'].map((name) => ({ name, operations: 20 })),
+    workload: { ...plan.workload, thinkMs: 10, timeoutMs: { low: 2_000, high: 3_000 } },
+    network: { ...plan.network, delayMs: 5, drop: 0, olderNodes: undefined },
+    clockOffsetMs: {},
+    faults: [],
+  };
+  for (let seed = 1; seed <= 8; seed += 1) t.is(runPlan({ ...contended, seed }).violation, undefined, `seed ${seed}`);
+});
 
 test('a lock whose check fails leaves the owner path when that path has no majority', (t) => {
   const plan = withTransactions(drawPlan(913_300_116));

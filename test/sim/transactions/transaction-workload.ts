@@ -90,9 +90,8 @@ export class TransactionWorkload {
       onInvoke();
       const kind = this.#random.pick(KINDS);
       const name = `${client}.${operations}`;
-      const counter = plan.transactions!.counters?.find((key) => key !== this.#keys[0]);
-      if (counter !== undefined && this.#random.chance(GATED_SHARE))
-        this.#write(name, 'commit', timeoutMs, next, gatedItems(this.#random, name, this.#keys[0]!, counter));
+      if (plan.transactions!.counters !== undefined && this.#random.chance(GATED_SHARE))
+        this.#write(name, 'commit', timeoutMs, next, gatedItems(this.#random, this.#keys[0]!, this.#keys.at(-1)!));
       else if (kind === 'commit' || kind === 'write') this.#write(name, kind, timeoutMs, next);
       else if (kind === 'check') this.#readAndCheck(name, timeoutMs, next);
       else this.#read(name, this.#readRequest(kind, this.#someKeys(), timeoutMs), next);
