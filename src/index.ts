@@ -59,7 +59,7 @@ export type {
 } from './core/live/live-sample.js';
 export type { ConditionalReadResult, GetResult, IncrementResult, MutateResult, ReadResult } from './client/results.js';
 export type { Entry } from './client/calls/batch.js';
-export type { PutEntry } from './client/calls/put-entry.js';
+export type { PutEntry, PutRow } from './client/calls/put-entry.js';
 export type { ClientEvent, ClientListener } from './client/events.js';
 export type { CallMetrics, ClientMetrics, LatencySummary, NodeMetrics } from './client/metrics.js';
 export type { Attributes, CallEnd, CallHook, CallObserver, CallStart } from './client/telemetry.js';

@@ -32,7 +32,7 @@ import {
   type UpdateOptions,
   type ReadOptions,
 } from './calls/options.js';
-import type { PutRow } from './calls/put-entry.js';
+import type { NullInCalls, PutRow } from './calls/put-entry.js';
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { type Settings, checkKey } from './calls/settings.js';
 import { UNCONDITIONAL, parseExpectOption, optionalExpectation } from './calls/writes.js';
@@ -378,7 +378,10 @@ export class Client {
    * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
    * const failed = entries.filter(({ ok }) => !ok);
    */
-  async putMany(entries: readonly PutRow[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+  async putMany<Known extends string = ''>(
+    entries: readonly PutRow<unknown, NullInCalls<Known>>[],
+    options: PutManyOptions = NO_OPTIONS,
+  ): Promise<Entry<MutateResult>[]> {
     return putMany(this.dispatch, entries, options, this.#deps.seal);
   }
 

@@ -28,7 +28,8 @@ const [RELEASED, NARROWED, ROWS, RELEASED_TRANSACTIONS, NARROWED_TRANSACTIONS] =
 const project = await projectOf(
   PROGRAMS.map((name) => ({ location: name, language: 'ts', text: readFileSync(join(FOLDER, name), 'utf8') })),
 );
-const errors = await typeErrors(project, OPTIONS);
+// The two compilers limit recursive types differently, and applications use both.
+const errors = [...(await typeErrors(project, OPTIONS)), ...(await typeErrors(project, OPTIONS, 'typescript'))];
 await project.remove();
 
 /** Returns the errors in this program, and those that belong to no program. */

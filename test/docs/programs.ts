@@ -10,7 +10,6 @@ import { CHECKOUT, type CodeBlock } from './code-blocks.js';
 /** The syntax of the oldest supported Node release. Node 20.19 has no `using`. */
 const SYNTAX = { ecmaVersion: 2023, sourceType: 'module' } as const;
 
-const COMPILER = join(CHECKOUT, 'node_modules', 'typescript-native', 'bin', 'tsc');
 const STRICT = {
   target: 'ES2023',
   lib: ['ES2023'],
@@ -67,13 +66,21 @@ export function withoutTypes(text: string): string {
 }
 
 /** Compiles the samples and returns the errors, each with its page and line. */
-export async function typeErrors({ folder, programs }: Project, compilerOptions: object = STRICT): Promise<string[]> {
+export async function typeErrors(
+  { folder, programs }: Project,
+  compilerOptions: object = STRICT,
+  compiler: 'typescript' | 'typescript-native' = 'typescript-native',
+): Promise<string[]> {
   const files = programs.map(({ source }) => source);
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
-  const { status, stdout } = spawnSync(process.execPath, [COMPILER, '--pretty', 'false'], {
-    cwd: folder,
-    encoding: 'utf8',
-  });
+  const { status, stdout } = spawnSync(
+    process.execPath,
+    [join(CHECKOUT, 'node_modules', compiler, 'bin', 'tsc'), '--pretty', 'false'],
+    {
+      cwd: folder,
+      encoding: 'utf8',
+    },
+  );
   const found = [...stdout.matchAll(/^(?:(.+)\((\d+),\d+\): )?error (.*)$/gm)].map(
     ([, file = '', line = '', message]) => {
       const program = programs.find(({ source }) => source === join(folder, file));

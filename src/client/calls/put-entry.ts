@@ -25,10 +25,17 @@ export interface PutEntry<Value = unknown> {
 }
 
 type EntryOptions = Omit<PutEntry, 'key' | 'value'>;
-type Nullable<Fields> = { readonly [Name in keyof Fields]: Fields[Name] | null };
+type Nullable<Fields, Unset> = { readonly [Name in keyof Fields]: Fields[Name] | Unset };
 
 /** What `putMany` accepts as a {@link PutEntry}. Entries are often database rows, so null counts as not set. */
-export interface PutRow<Value = unknown> extends Pick<PutEntry<Value>, 'key' | 'value'>, Nullable<EntryOptions> {}
+export interface PutRow<Value = unknown, Unset = null | undefined>
+  extends Pick<PutEntry<Value>, 'key' | 'value'>, Nullable<EntryOptions, Unset> {}
+
+/**
+ * Includes null only if the method's type parameter `Known` has its default, '', as in a call. `Parameters` and mocks
+ * use the constraint of `Known`, so they see entries that are assignable to {@link PutEntry}.
+ */
+export type NullInCalls<Known extends string> = ({ readonly '': null | undefined } & Record<string, undefined>)[Known];
 
 export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutEntry> = {
   key: true,

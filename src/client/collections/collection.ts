@@ -33,7 +33,7 @@ import { tagWithStoredKey } from './prefixed-key-lookup.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
-import { PUT_ENTRY_FIELD_NAMES, type PutEntry, type PutRow } from '../calls/put-entry.js';
+import { PUT_ENTRY_FIELD_NAMES, type NullInCalls, type PutEntry, type PutRow } from '../calls/put-entry.js';
 import {
   deletePrefix,
   type DeletePrefixOptions,
@@ -192,7 +192,10 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.putMany`. An invalid value fails only its own entry, and the others are written. */
-  async putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
+  async putMany<Known extends string = ''>(
+    entries: readonly PutRow<Input, NullInCalls<Known>>[],
+    options?: PutManyOptions,
+  ): Promise<Entry<MutateResult>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
     const captured = copyOptions(options);

@@ -2,6 +2,7 @@
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
 import { tagWithStoredKey } from '../collections/prefixed-key-lookup.js';
+import type { OrPlain } from '../results.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 
@@ -59,11 +60,13 @@ export class Transaction {
    * @example
    * const { value: user } = await tx.collection(users).get('1');
    */
-  collection<Input, Output>(collection: Collection<Input, Output>): TransactionView<Input, Output> {
+  collection<Input, Output, Known extends string = ''>(
+    collection: Collection<Input, Output>,
+  ): TransactionView<Input, Output> | OrPlain<TransactionCollection<Input, Output>, Known> {
     if (!(collection instanceof Collection)) refuse('tx.collection takes the result of client.collection(prefix)');
     const { storedKey, check } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
-    return {
+    const view: TransactionView<Input, Output> = {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
           if (!read.found) return tagWithStoredKey(read.key, { ...read, key });
@@ -78,5 +81,6 @@ export class Transaction {
       increment: (key, by, options) => this.increment(storedKey(key), by, options),
       delete: (key) => buffer.delete(storedKey(key)),
     };
+    return view;
   }
 }

@@ -8,18 +8,28 @@ import type { ReadResult } from '../results.js';
 /** Transactions always run at QUORUM, so they take no `level`. */
 export type SnapshotOptions = Omit<CallOptions, 'level'>;
 
-type Tuple<T, Length, Built extends T[] = []> = Built['length'] extends Length
-  ? Built
-  : Tuple<T, Length, [...Built, T]>;
+/** Tuples by length. A recursive type would exceed the compiler's depth limit when it compares two snapshots. */
+interface Tuples<T> {
+  1: [T];
+  2: [T, T];
+  3: [T, T, T];
+  4: [T, T, T, T];
+  5: [T, T, T, T, T];
+  6: [T, T, T, T, T, T];
+  7: [T, T, T, T, T, T, T];
+  8: [T, T, T, T, T, T, T, T];
+}
 
 /** At least `Length` keys. */
-export type SnapshotKeys<Length> = readonly [...Tuple<string, Length>, ...string[]];
+export type SnapshotKeys<Length extends keyof Tuples<string>> = readonly [...Tuples<string>[Length], ...string[]];
 
 /**
  * The tuple makes the first `Length` results defined under `noUncheckedIndexedAccess`. The array lets a program assign
  * other results to the same variable, or mock the call.
  */
-export type SnapshotResults<T, Length> = [...Tuple<ReadResult<T>, Length>, ...ReadResult<T>[]] | ReadResult<T>[];
+export type SnapshotResults<T, Length extends keyof Tuples<T>> =
+  | [...Tuples<ReadResult<T>>[Length], ...ReadResult<T>[]]
+  | ReadResult<T>[];
 
 export interface CommitOptions extends SnapshotOptions {
   /** An idempotency key. For 24 hours, any process that repeats the commit gets the first outcome. */
