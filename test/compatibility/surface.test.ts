@@ -9,9 +9,9 @@ import { TypeSurface, type ExportShape } from './type-surface.js';
 
 const types = new TypeSurface(CURRENT.entries);
 
-/** Returns the public names of one kind that were recorded for all earlier releases. */
-function recorded(file: string): string[] {
-  return readdirSync(RECORDINGS).flatMap((name) =>
+/** Returns the public names of one kind that were recorded for these releases. */
+function recorded(file: string, releases = readdirSync(RECORDINGS)): string[] {
+  return releases.flatMap((name) =>
     readFileSync(join(RECORDINGS, name, file), 'utf8')
       .trim()
       .split('\n'),
@@ -38,21 +38,57 @@ for (const [kind, list] of Object.entries(surfaces)) {
   });
 }
 
-test('types: every released type, member and parameter still exists', (t) => {
-  t.deepEqual(types.missing(recorded('types.jsonl').map((line) => JSON.parse(line) as ExportShape)), []);
+/** Changes that cannot be undone without breaking the programs of another release. */
+const ACCEPTED_TYPE_CHANGES = [
+  // Calls accept null, as in 0.4.0, but `Parameters` shows the entries of 0.3.0. See released-rows.txt.
+  /^0\.4\.0: \. type Client\.putMany\(0\)<0>\.\w+=null$/,
+  // `Parameters` shows the null cursor of 0.3.0.
+  /^(fd80d53|0\.2\.0): \. type (Client|Collection)\.page\(0\)\.cursor\+=null$/,
+  // Programs get these objects from the chaos package, and later releases read the new members.
+  /^(fd80d53|0\.2\.0): \.\/chaos type RecordedClient\+\.\w+$/,
+  /^fd80d53: \.\/chaos value \w+Scenarios?\(\)(<0>)*\+\.(zones|zoneLatency|clients|late)$/,
+];
+
+test('types: every released type, member and parameter still exists, and none is wider', (t) => {
+  const changes = readdirSync(RECORDINGS).flatMap((release) => {
+    const shapes = recorded('types.jsonl', [release]).map((line) => JSON.parse(line) as ExportShape);
+    return types.breakingChanges(shapes).map((change) => `${release}: ${change}`);
+  });
+  t.deepEqual(
+    changes.filter((change) => !ACCEPTED_TYPE_CHANGES.some((accepted) => accepted.test(change))),
+    [],
+  );
 });
 
 test('the type check reports a missing export, option or literal, a changed type and a private member', (t) => {
-  const missing = types.missing([
+  const changes = types.breakingChanges([
     ['. type Gone', {}],
     ['. type Level', { "='ONE'": {}, "='TWO'": {} }],
-    ['. type Client', { '.put': { '(2)': { '.gone': {}, '.ttlMs': { '=string': {} } } }, '.dispatch': {} }],
+    [
+      '. type Client',
+      {
+        '.put': { '(2)': { '=undefined': {}, '.gone': {}, '.ttlMs': { '=string': {}, '=undefined': {} } } },
+        '.dispatch': {},
+      },
+    ],
   ]);
-  t.deepEqual(missing, [
+  t.deepEqual(changes, [
     '. type Gone',
     ". type Level='TWO'",
     '. type Client.put(2).gone',
     '. type Client.put(2).ttlMs=string',
+    '. type Client.put(2).ttlMs+=number',
     '. type Client.dispatch',
   ]);
+});
+
+test('the type check reports a wider member and a new required one, also in a type that replaced an export', (t) => {
+  const changes = types.breakingChanges([
+    ['. type PutOptions', { '.key': {}, '.existed': { '=boolean': {} }, '.receipt': {} }],
+    ['. type Client', { '.put': { '()': { '<0>': { '@. type PutOptions': {} } } } }],
+  ]);
+  t.deepEqual(
+    changes.filter((change) => change.startsWith('. type Client')),
+    ['. type Client.put()<0>.existed+=undefined', '. type Client.put()<0>+.version'],
+  );
 });
