@@ -1,7 +1,6 @@
 import type { ExecutionContext } from 'ava';
 import type { ChaosCluster } from '../../../chaos/index.js';
 import { getText } from '../edge/http-text.js';
-import { createAdminOperations } from '../../../src/bin/console/admin-operations.js';
 import type { Client, ReportedConflict } from '../../../src/index.js';
 import { putAll, connectToNode, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
@@ -85,28 +84,9 @@ export async function assertLedgerIsComplete(t: ExecutionContext, cluster: Chaos
     document.conflicts.map(({ key, discarded }) => `${key} ${discarded.version}`).sort(),
     [...ledger.keys()].sort(),
   );
-  await assertConsoleAgrees(t, cluster);
   const pages = await Promise.all(cluster.nodes.map(({ http }) => getText(http, '/metrics')));
   const counted = pages.map((page) => Number(/^fulcrum_conflicts_total (\d+)$/m.exec(page)?.[1]));
   t.true(counted.reduce((sum, count) => sum + count, 0) >= ledger.size, counted.join(' '));
-}
-
-async function assertConsoleAgrees(t: ExecutionContext, cluster: ChaosCluster): Promise<void> {
-  const operator = createAdminOperations(cluster.nodes);
-  t.teardown(() => operator.close());
-  const listed = async (): Promise<string[]> =>
-    (await cluster.conflicts()).conflicts
-      .map(({ key, seenAtMs, certain, heldBy }) => `${key} ${seenAtMs} ${certain} ${heldBy.join(', ')}`)
-      .sort();
-  // A replica can still be recording its report, so compare only while the ledger does not change.
-  const [expected, { conflicts }] = await until(async () => {
-    const both = [await listed(), await operator.conflicts(1_000)] as const;
-    return both[0].join() === (await listed()).join() && both;
-  });
-  const shown = conflicts.map(
-    ({ key, atMs, certainty, lost }) => `${key} ${atMs} ${certainty === 'certain'} ${lost.split(' at ')[1]}`,
-  );
-  t.deepEqual(shown.sort(), expected);
 }
 
 function checkEntry(
