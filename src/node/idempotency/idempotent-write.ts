@@ -116,7 +116,8 @@ export class IdempotentWrite implements TickListener {
   #mismatch(claim: IdempotencyRecord): ErrorReply | undefined {
     const { request, key } = this.#pending;
     if (areOfDifferentUsers(claim.operation, request.operation.id)) return OTHER_USER_REPLY;
-    const isSame = claim.key === key && (this.#isLookup || claim.fingerprint === request.operation.fingerprint);
+    if (claim.key !== key) return refusals.opOfOtherKey();
+    const isSame = this.#isLookup || claim.fingerprint === request.operation.fingerprint;
     return isSame ? undefined : refusals.opMismatch();
   }
 
