@@ -49,6 +49,7 @@ for (const release of readdirSync(RECORDINGS)) {
       await t.throwsAsync(client.snapshot(['a']), { message: /fulcrum transactions --enable/ });
     else t.is((await client.get(PAIR[0])).value, expected.commits);
     t.is((await client.get('last-write')).value, true);
+    for (const key of expected.idempotentKeys ?? []) t.is((await client.get(key)).value, key);
     await assertComplete(t, cluster, expected);
     const { items } = await client.page({ prefix: 'data/', cursor: expected.cursor });
     t.deepEqual(

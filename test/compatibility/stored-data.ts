@@ -41,10 +41,18 @@ export interface Expected {
    * The final value of both keys of {@link PAIR}. Absent if the release has no transactions, counters or value files.
    */
   readonly commits?: number | undefined;
+  /** Keys whose value is their name, and that were written with an `opId`. Recorded from 0.4.0 on. */
+  readonly idempotentKeys?: readonly string[] | undefined;
 }
 
 const FIFTY_YEARS_MS = 50 * 365 * 86_400_000;
 const BLOCK_BYTES = 4_096;
+/** The states of these keys retain an outcome: one in the store, and one only in the write-ahead log. */
+const IDEMPOTENT_KEYS = ['once/stored', 'once/logged'] as const;
+
+function putOnce(client: Client, key: string): Promise<unknown> {
+  return client.put(key, key, { opId: key });
+}
 
 export async function recordStoredData(release: Release, recording: string): Promise<void> {
   const folder = join(recording, 'folders');
@@ -63,6 +71,7 @@ async function writeCheckpointed(release: Release, folder: string): Promise<void
     await client.put(key, value, key === 'data/expiring' ? { ttlMs: FIFTY_YEARS_MS } : {});
   }
   if (hasTransactions(client)) await client.increment('counter', 2);
+  await putOnce(client, IDEMPOTENT_KEYS[0]);
 }
 
 /** Writes more data and a backup, then kills the nodes, which leaves the latest writes in the write-ahead log. */
@@ -85,9 +94,11 @@ async function writeAndCrash(release: Release, folder: string, backup: string): 
   let commits: number | undefined;
   if (hasTransactions(client)) commits = await commitDuring(client, takeBackup);
   else await takeBackup();
+  await putOnce(client, IDEMPOTENT_KEYS[1]);
   await client.put('last-write', true);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
-  return { versions, expiresAtMs, lockToken: lease.token, userToken, sessionToken: session.token, cursor, commits };
+  const tokens = { lockToken: lease.token, userToken, sessionToken: session.token };
+  return { versions, expiresAtMs, ...tokens, cursor, commits, idempotentKeys: IDEMPOTENT_KEYS };
 }
 
 function hasTransactions(client: object): boolean {
@@ -117,7 +128,7 @@ async function commitDuring(client: Client, takeBackup: () => Promise<unknown>):
 export async function trimFolders(folder: string): Promise<void> {
   for (const name of await readdir(folder, { recursive: true })) {
     const path = join(folder, name);
-    if (/\/(node\.log|LOG|LOG\.old|LOCK|run\.json|cluster\.secret)$/.test(path)) await rm(path);
+    if (/\/(node\.log|LOG|LOG\.old|LOCK|reserve|run\.json|cluster\.secret)$/.test(path)) await rm(path);
     if (/\/log\/\d+\.log$/.test(path)) {
       const used = (await readFile(path)).findLastIndex((byte) => byte !== 0) + 1;
       // Keep one extra block after the last non-zero byte, because the final log entry may itself end in zeros.
