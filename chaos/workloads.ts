@@ -6,9 +6,12 @@ import type { RecordedClient } from './record-history.js';
 import type { Session } from '../src/client/session/session.js';
 import { ACCOUNTS } from './bank/accounts.js';
 import { BankCalls } from './bank/calls.js';
+import type { Verdict } from './checkers/verdict.js';
+import type { Client } from '../src/client/client.js';
+import { ExpiryWorkload } from './expiry-workload.js';
 
 /** A sequential caller, with one call in flight at a time. */
-interface Caller {
+export interface Caller {
   readonly client: RecordedClient;
   readonly random: SeededRandom;
   /** Returns a value that is unique within the run, so that checkers can tell writes apart. */
@@ -28,6 +31,8 @@ export interface Workload {
   readonly keys: readonly string[];
   /** Makes one call or a short sequence of calls. It may reject; failures are recorded in the history. */
   step(caller: Caller): Promise<unknown>;
+  /** Starts checks that the history cannot show. The returned function ends them, once the cluster has healed. */
+  observe?(client: Client): Promise<() => Promise<Verdict[]>>;
 }
 
 export function makeWorkloadKeys(prefix: string, count: number): string[] {
@@ -191,6 +196,7 @@ export const WORKLOADS = {
   sessions,
   bank,
   'large-values': largeValues,
+  expiry: ({ timeoutMs }: WorkloadOptions): Workload => new ExpiryWorkload(timeoutMs),
 } as const satisfies {
   readonly [name: string]: (options: WorkloadOptions) => Workload;
 };

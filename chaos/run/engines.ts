@@ -53,9 +53,10 @@ export function assertScenarioSupported(engine: Engine | undefined, scenario: Sc
       `Scenario ${name} uses zones or named clients, which the Cassandra engine does not support. Run it on Fulcrum.`,
     );
   }
-  if (scenario.workloads.includes('bank')) {
+  if (scenario.workloads.includes('bank') || scenario.workloads.includes('expiry')) {
+    const feature = scenario.workloads.includes('bank') ? 'transactions' : 'watches';
     throw invalidArgument(
-      `Scenario ${name} uses transactions, which the Cassandra engine does not support. Run it on Fulcrum.`,
+      `Scenario ${name} uses ${feature}, which the Cassandra engine does not support. Run it on Fulcrum.`,
     );
   }
   const foreign = steps.map(({ action }) => action.kind).filter((kind) => !CASSANDRA_ACTIONS.includes(kind));

@@ -137,6 +137,7 @@ async function runOnCluster(
   const any = await cluster.connect({ name: 'any' });
   const clients = new Map([...pinned, ['any', any]]);
   for (const client of scenario.clients ?? []) clients.set(client.name, await cluster.connect(client));
+  const observers = await Promise.all(workloads.flatMap((workload) => workload.observe?.(any) ?? []));
   watcher?.phase('running', history);
   const startMs = historyTimeMs();
   const callers = new Callers({ clients, workloads, seed, pauseMs, into: history });
@@ -160,10 +161,11 @@ async function runOnCluster(
   const admin = await cluster.admin?.();
   const converged = await awaitConvergence({ clients: present, admin, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
   await recordFinalReads(keys, any, history);
+  const observed = (await Promise.all(observers.map((end) => end()))).flat();
   watcher?.phase('checking', history);
   const operations = pairOperations(history);
   const judged = undecidedIf(
-    runAllCheckers(history, replicas, converged),
+    observed.reduce(withVerdict, runAllCheckers(history, replicas, converged)),
     inconclusiveRunReason(player.spans, operations),
   );
   return {

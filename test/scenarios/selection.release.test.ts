@@ -10,6 +10,7 @@ const SELECTION: readonly { readonly name: string; readonly policy: Policy; read
   { name: 'split-brain', policy: 'PC/EC', seconds: 8 },
   { name: 'split-brain', policy: 'PA/EL', seconds: 8 },
   { name: 'clock-ahead', policy: 'PC/EC', seconds: 8 },
+  { name: 'wrong-clock', policy: 'PC/EC', seconds: 12 },
   { name: 'power-cut', policy: 'PC/EC', seconds: 10 },
   { name: 'zone-outage', policy: 'PC/EC', seconds: 8 },
   { name: 'bank', policy: 'PC/EC', seconds: 14 },

@@ -46,7 +46,7 @@ A scenario file has one directive per line (explanations on the right):
   title My own
   policy PC/EC PA/EL                      one run per policy; "each" runs all four
   workload register counters              register, counters, increments, deletes, sessions, latency, bank,
-                                          large-values
+                                          large-values, expiry
   nodes 3
   zones eu us ap                          actions can name a zone in place of a node
   zone-latency 60ms eu:us=80ms            round trips between zones, or "typical"

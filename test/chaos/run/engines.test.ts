@@ -35,6 +35,7 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
     'policy-change',
     'power-cut',
     'slow-disk',
+    'wrong-clock',
     'zone-outage',
   ]);
   const run = runScenario(scenarios.get('power-cut')!, { engine: 'cassandra', policy: 'PC/EC', seed: 1 });
