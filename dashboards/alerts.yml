@@ -94,7 +94,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ by {{ $value | humanizeDuration }}.'
-          description: Beyond 0.5 s ballots are refused with CLOCK_SKEW. Check NTP.
+          description: Beyond 0.5 s a node uses the majority's time, and writes with a TTL can fail while another node is down. Check NTP.
 
       - alert: FulcrumPolicyNotSettled
         expr: min(fulcrum_policy_settled) == 0

@@ -103,6 +103,7 @@ const NO_OPTIONS: GetOptions = Object.freeze({});
 export const INTERNAL = {
   withTap: 'withTap',
   localNodeId: 'localNodeId',
+  clusterTimeMs: 'clusterTimeMs',
   readLocal: 'readLocal',
   subscribeToKeys: 'subscribeToKeys',
   listKeys: 'listKeys',
@@ -688,6 +689,11 @@ export class Client {
   /** Internal: the ID of the node that embeds this client, if any. */
   get [INTERNAL.localNodeId](): string | undefined {
     return this.#settings.localNodeId;
+  }
+
+  /** Internal: the cluster's time, for converting between a TTL and an expiry time. */
+  [INTERNAL.clusterTimeMs](): number {
+    return this.dispatch.clusterTimeMs();
   }
 
   /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */

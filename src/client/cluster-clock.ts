@@ -4,32 +4,10 @@
  */
 import { BALLOT_TIME_MAX, type Ballot, type Micros, type ProcessId } from '../core/register/ballot.js';
 import { CLOCK_BOUND_MS } from '../core/defaults.js';
+import { refineOffset, type ClockRoundTrip, type OffsetSample } from '../core/peers/clock-offset.js';
 
 const MICROS_PER_MS = 1_000;
 const MAX_SKEW_MICROS = CLOCK_BOUND_MS * MICROS_PER_MS;
-/** The assumed maximum drift between two clocks, in microseconds per millisecond (200 ppm). */
-const MAX_DRIFT_MICROS_PER_MS = 0.2;
-
-/** A node's clock minus our monotonic clock, in microseconds. */
-interface OffsetSample {
-  /** The best estimate. */
-  readonly offset: number;
-  /** The lower and upper bounds of the clock offset at `takenMs`, derived from round trips to the node. */
-  readonly low: number;
-  readonly high: number;
-  readonly takenMs: number;
-  /** The smallest uncertainty (`high - low`) measured so far. */
-  readonly narrowest: number;
-}
-
-/** One round trip to a node, timed on the monotonic clock. `clock` is the time that the node reported. */
-export interface ClockRoundTrip {
-  readonly sentMs: number;
-  readonly receivedMs: number;
-  readonly clock: Micros;
-  /** The local wall clock at `receivedMs`. */
-  readonly wallClock?: Micros;
-}
 
 export class ClusterClock {
   readonly #samples = new Map<string, OffsetSample>();
@@ -59,9 +37,24 @@ export class ClusterClock {
     this.advancePast(clock, receivedMs);
   }
 
+  /**
+   * Takes a time that a node sent unasked, as it does after correcting its clock. The message may have been delayed, so
+   * it can only show that the node's clock has jumped forward.
+   */
+  learnAtLeast(node: string, clock: Micros, nowMs: number): void {
+    const high = this.#samples.get(node)?.high ?? Infinity;
+    if (clock > nowMs * MICROS_PER_MS + high + MAX_SKEW_MICROS)
+      this.learn(node, { sentMs: nowMs, receivedMs: nowMs, clock });
+  }
+
   /** Returns the best estimate of the cluster's time, in whole milliseconds since 1970. */
   estimateMs(nowMs: number): number {
-    return Math.floor(this.#estimate(nowMs) / MICROS_PER_MS);
+    return Math.floor(this.exactMs(nowMs));
+  }
+
+  /** Like {@link estimateMs}, with the fraction of a millisecond. */
+  exactMs(nowMs: number): number {
+    return this.#estimate(nowMs) / MICROS_PER_MS;
   }
 
   /** Returns the latest time that a node's clock may show, in whole milliseconds since 1970. */
@@ -102,40 +95,6 @@ export class ClusterClock {
   #estimate(nowMs: number): number {
     return nowMs * MICROS_PER_MS + this.#offset;
   }
-}
-
-/**
- * Combines what is known about a node's clock with a new reply, which proves only that the node read its clock at some
- * time during the round trip. A slow round trip moves the estimate no further than that requires. Otherwise a delayed
- * reply would set the time back, and the client's next last-writer-wins write would lose to an earlier one.
- */
-function refineOffset(known: OffsetSample | undefined, exchange: ClockRoundTrip): OffsetSample {
-  const { sentMs, receivedMs: takenMs, clock, wallClock = NaN } = exchange;
-  let low = clock - takenMs * MICROS_PER_MS;
-  let high = clock - sentMs * MICROS_PER_MS;
-  let kept: OffsetSample | undefined;
-  if (known !== undefined) {
-    const drift = (takenMs - known.takenMs) * MAX_DRIFT_MICROS_PER_MS;
-    const hasJumped = !overlaps(known.low - drift, known.high + drift, low, high);
-    if (!hasJumped) {
-      low = clamp(known.low - drift, low, high);
-      high = clamp(known.high + drift, low, high);
-      if (high - low > known.narrowest) kept = known;
-    }
-  }
-  // A synchronized wall clock is more exact than the middle of a round trip, whose two halves can differ greatly.
-  const wall = wallClock - takenMs * MICROS_PER_MS;
-  const guess = overlaps(wall, wall, low, high) ? wall : (kept?.offset ?? (low + high) / 2);
-  return { offset: clamp(guess, low, high), low, high, takenMs, narrowest: kept?.narrowest ?? high - low };
-}
-
-/** Returns whether two intervals overlap, allowing a millisecond for cached and rounded clock readings. */
-function overlaps(from: number, to: number, low: number, high: number): boolean {
-  return from <= high + MICROS_PER_MS && to >= low - MICROS_PER_MS;
-}
-
-function clamp(value: number, low: number, high: number): number {
-  return Math.min(Math.max(value, low), high);
 }
 
 /** Using the lower median prevents one node with a fast clock from setting the time, even in a two-node cluster. */

@@ -234,7 +234,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
         });
         return;
       case 'collect':
-        this.#deps.context.replica.collect(request.key, request.accepted, request.before, (removed) => {
+        this.#collector.purge(request.key, request.accepted, request.before, (removed) => {
           done({ kind: 'collected', removed });
         });
     }

@@ -2,6 +2,7 @@
 import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
 import { scaledTimeoutMs } from '../core/limits/scaled-timeout.js';
 import { ReceiptShapeCache } from '../core/receipt.js';
+import type { Micros } from '../core/register/ballot.js';
 import { BallotGenerator } from '../core/register/hlc.js';
 import type { Ring } from '../core/placement/ring.js';
 import { UNLIMITED_SPACE } from '../ports/disk-space.js';
@@ -36,10 +37,21 @@ export function createNodeContext(
   admission: Admission,
   { execute, recover, hintSender }: LaterComponents,
 ): CoordinatorContext {
-  const { self, clock, random, memory, firstWriteLoadMin } = options;
+  const { self, random, memory, firstWriteLoadMin } = options;
   const { policyState, floor, membershipConfig } = memory;
   const { addresses } = membershipConfig.layout ?? options.cluster;
-  const links = new PeerLinks({ ...options, self: self.node, heard, addresses, isFull: () => space.isFull });
+  const links = new PeerLinks({
+    ...options,
+    self: self.node,
+    heard,
+    addresses,
+    isFull: () => space.isFull,
+    clockVoters: () => (options.trustsOwnClock === true ? [self.node] : ring.survivingNodes),
+    onTimeJump: options.onLayout,
+  });
+  const clock = links.clocks.corrected;
+  // The replica takes ballots up to the latest time that may be correct (docs/protocol.md rule 1).
+  const replicaClock = { ...clock, physicalMicros: (): Micros => links.clocks.read().latest ?? links.now() };
   const disk = options.diskSpace ?? UNLIMITED_SPACE;
   const space: SpacePolicy = new SpacePolicy({ self: self.node, disk, ring, clock, links });
   const context: CoordinatorContext = {
@@ -47,7 +59,7 @@ export function createNodeContext(
     clock,
     random,
     log: options.log,
-    replica: new Replica({ ...options, floor, space, piggyback: () => peerPositionsEntry(heard) }),
+    replica: new Replica({ ...options, clock: replicaClock, floor, space, piggyback: () => peerPositionsEntry(heard) }),
     ring,
     links,
     space,

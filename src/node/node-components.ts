@@ -3,6 +3,7 @@ import type { Micros } from '../core/register/ballot.js';
 import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import type { NodeState } from '../core/live/node-stats.js';
 import { lostNodesIn } from '../core/members/membership-config.js';
+import type { MajorityTime } from '../core/peers/majority-clock.js';
 import type { PolicyState } from '../core/policy.js';
 import { Ring } from '../core/placement/ring.js';
 import type { UserListVersion } from '../ports/access.js';
@@ -44,6 +45,7 @@ export class NodeComponents implements NodeClock {
   readonly shutdown: Shutdown;
   readonly requests: RequestLifecycle;
   readonly now = (): Micros => this.context.links.now();
+  readonly time = (): MajorityTime => this.context.links.clocks.read();
   readonly executeInternal: Kv['execute'] = (request, done) => this.requests.execute(request, done, INTERNAL_SOURCE);
   #users = NO_USER_REGISTRY;
 

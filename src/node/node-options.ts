@@ -40,6 +40,8 @@ export interface NodeOptions {
   readonly createdKeysMax?: number | undefined;
   /** False makes a replica coordinate every write that it receives. Only tests set it, to make coordinators compete. */
   readonly forwardsWrites?: boolean | undefined;
+  /** True makes the node ignore its peers' clocks, as older releases do for ballots. Only tests set it. */
+  readonly trustsOwnClock?: boolean | undefined;
   readonly metadataCodec: MetadataCodec;
   readonly ownerWriteCodec: OwnerWriteCodec;
   readonly recordCodec: RecordCodec;
@@ -59,7 +61,7 @@ export interface NodeOptions {
   readonly memory: PersistentMetadata;
   /** Whether the local startup checks found no sign of lost data. */
   readonly isWalIntact: boolean;
-  /** Called when the current or planned placement of keys may have changed. */
+  /** Called when clients need a new handshake: the placement of keys may have changed, or the time has jumped. */
   readonly onLayout?: () => void;
   /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
   readonly onRemoved: () => void;

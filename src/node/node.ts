@@ -65,7 +65,8 @@ export class Node implements Kv {
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const attributed = attributeToUser(this.live.received(request, this.policyState.policy), caller?.who);
-    this.#components.requests.execute(attributed, done, { origin: 'client', connection: caller?.connection ?? '' });
+    const { connection = '', keepsOperationIds } = caller ?? {};
+    this.#components.requests.execute(attributed, done, { origin: 'client', connection, keepsOperationIds });
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
@@ -99,7 +100,7 @@ export class Node implements Kv {
     return this.#components.id;
   }
 
-  /** Returns this node's time, or the majority's time if the local clock is far ahead of it. */
+  /** Returns this node's time, which is the majority's if the local clock is wrong. */
   readonly now = (): Micros => this.#components.now();
 
   /** Generates an operation ID for a request that has none, using this node's ballot generator. */

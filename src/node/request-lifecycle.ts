@@ -18,7 +18,13 @@ import { listLocalKeys } from './reads/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
-import { isExemptFromShedding, refusalOf, type NodeClock, type RequestSource } from './requests/request-check.js';
+import {
+  clockRefusalOf,
+  isExemptFromShedding,
+  refusalOf,
+  type NodeClock,
+  type RequestSource,
+} from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';
@@ -69,7 +75,7 @@ export class RequestLifecycle implements RequestOwner {
 
   #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource): void {
     const { origin, connection } = source;
-    const problem = refusalOf(request, origin, this.deps.node);
+    const problem = refusalOf(request, origin) ?? clockRefusalOf(request, source, this.deps.node);
     if (problem !== undefined) return this.#refuse(request, problem, source, done);
     const bytes = sizeOf(request);
     const full = this.deps.admission.take(bytes, connection);

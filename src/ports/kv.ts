@@ -9,6 +9,8 @@ export interface Caller {
   readonly connection: string;
   /** The authenticated user; undefined if authentication is disabled. */
   readonly who?: Identity | undefined;
+  /** True if the caller may repeat an operation ID after the operation lifetime, as a unary gRPC client may. */
+  readonly keepsOperationIds?: boolean | undefined;
 }
 
 /**

@@ -31,6 +31,15 @@ test('the clock sample with the shortest round trip is used', (t) => {
   t.true(Math.abs(time - (T0 + 299_000)) <= 10, `${time - T0}`);
 });
 
+test('a time that a node announces moves the estimate forward after a jump, and never back', (t) => {
+  const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
+  clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
+  clock.learnAtLeast('n1', T0, 5_000);
+  t.is(clock.estimateMs(5_000), T0 / 1_000 + 5_000);
+  clock.learnAtLeast('n1', T0 + 3_600_000_000, 6_000);
+  t.is(clock.estimateMs(6_000), T0 / 1_000 + 3_600_000);
+});
+
 test('a step in a node’s clock is adopted immediately', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 1, clock: T0 });

@@ -45,6 +45,8 @@ export interface ClusterOptions {
   readonly transferLimits?: NodeOptions['transferLimits'];
   /** False makes each replica coordinate the writes that it receives. */
   readonly forwardsWrites?: boolean;
+  /** True makes the nodes ignore each other's clocks, as older releases do for ballots. */
+  readonly trustsOwnClock?: boolean;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
@@ -201,6 +203,7 @@ export class TestCluster {
       transferLimits,
       zones,
       forwardsWrites,
+      trustsOwnClock,
       unit = () => 0.5,
     }: ClusterOptions,
   ): Member {
@@ -229,6 +232,7 @@ export class TestCluster {
       },
       isWalIntact: true,
       forwardsWrites,
+      trustsOwnClock,
       onRemoved: () => undefined,
       onFatal: (error) => fatal.push(error),
       onDataLoss: (lossEvidence) => fatal.push(new Error(lossEvidence)),

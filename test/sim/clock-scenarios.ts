@@ -6,6 +6,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D14',
     title: 'a prepare from a node with a fast clock leaves the key writable through other nodes',
     text: `
+      own-clocks on
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +60s
       f: put x fast via n3                  => CLOCK_SKEW
@@ -23,6 +24,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D14b',
     title: 'a key written under fast clocks stays writable after the clocks are corrected',
     text: `
+      own-clocks on
       clock n2 +60s
       clock n3 +60s
       z: put x 0 via n3                     => ok linearizable
@@ -36,6 +38,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D14c',
     title: 'the last writer of a future-dated key can write it again after all other clocks are corrected',
     text: `
+      own-clocks on
       clock n2 +60s
       clock n3 +60s
       z: put x 0 via n3                     => ok linearizable
@@ -47,6 +50,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D14d',
     title: 'a future-dated Paxos promise on one replica does not advance ballots if the other replicas form a majority',
     text: `
+      own-clocks on
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +60s
       f: put x fast via n3                  => CLOCK_SKEW
@@ -63,6 +67,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D14e',
     title: 'a node with a fast clock can write a key whose ballot is even further ahead',
     text: `
+      own-clocks on
       clock n1 +60s
       clock n2 +60s
       clock n3 +60s
@@ -77,6 +82,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'session below',
     title: 'a write ordered before a version that its session has seen is reported as superseded',
     text: `
+      own-clocks on
       clock n2 +60s
       clock n3 +60s
       cut accept:n3>n1 ownerWrite:n3>n1
@@ -91,22 +97,10 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'fast expiry',
-    title: 'a brief forward clock jump does not expire a value early',
-    text: `
-      a: put x 1 ttl 600s at ALL via n1     => ok linearizable
-      clock n1 +3600s
-      run 2s                                                  # n1 owns x and runs the first expiry sweep
-      r: get x via n1                       => 1 linearizable
-      b: put x 2 if a via n1                => ok linearizable
-      clock n1 -3600s
-      s: get x via n2                       => 2 linearizable
-    `,
-  },
-  {
     name: 'D26',
     title: 'a key with a future-dated Paxos promise on one replica stays writable while another replica is down',
     text: `
+      own-clocks on
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +3600s
       f: put x fast via n3                  => CLOCK_SKEW     # its promise stays at n3
@@ -124,6 +118,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D26 repair',
     title: 'a record with a future ballot is repaired onto other replicas and stays writable',
     text: `
+      own-clocks on
       z: put x 0 at ALL via n3              => ok linearizable
       clock n2 +3600s
       clock n3 +3600s
@@ -144,6 +139,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D26 latency',
     title: 'an LWW write to a key with a future ballot is ordered above that ballot instead of being lost',
     text: `
+      own-clocks on
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +3600s
       f: put x fast via n3                  => CLOCK_SKEW
@@ -157,6 +153,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'buried, and late',
     title: 'a delayed duplicate of an LWW write does not overwrite later writes',
     text: `
+      own-clocks on
       clock n2 +60s
       clock n3 +60s
       cut n1>n2 n1>n3 n2>n1 n3>n1

@@ -13,6 +13,7 @@ import type { AttemptsOptions } from './plan/attempts.js';
 import { beginScans } from './plan/begin-scan.js';
 import { checkClocksBounded } from './checkers/clocks-bounded.js';
 import { checkDamageRepaired } from './checkers/damage-repaired.js';
+import { checkNothingExpired } from './checkers/early-expiry.js';
 import { describeDivergence } from './checkers/replica-divergence.js';
 import { checkTombstonePurge } from './checkers/tombstone-purge.js';
 import { checkRunHistory } from './checkers/history-checker.js';
@@ -117,7 +118,10 @@ class PlanRun {
   }
 
   get #clientOptions() {
-    const onInvoke = (): void => this.#faults.operationBegins();
+    const onInvoke = (): void => {
+      this.#checkExpiry();
+      this.#faults.operationBegins();
+    };
     return { plan: this.#plan, cluster: this.#cluster, unanswered: this.#unanswered, trace: this.#trace, onInvoke };
   }
 
@@ -163,6 +167,7 @@ class PlanRun {
     this.#trace('heal');
     this.#faults.heal();
     this.#settle();
+    this.#checkExpiry();
     checkClocksBounded(cluster.nodes);
     this.#alignClocks();
     this.#settleMembers();
@@ -190,6 +195,12 @@ class PlanRun {
       discarded,
       hasLost: this.#watch.hasLost,
     });
+  }
+
+  #checkExpiry(): void {
+    const { keys, lastingTtlMs, transactions } = this.#plan;
+    if (lastingTtlMs !== undefined && transactions === undefined)
+      checkNothingExpired(this.#cluster.machines, keys, lastingTtlMs);
   }
 
   #runClients(): void {

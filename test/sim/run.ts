@@ -1,6 +1,6 @@
 /** `npm run sim`: runs deterministic cluster simulations from consecutive seeds. */
 import { parseArgs } from 'node:util';
-import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
+import { drawClockPlan, drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
 import { withDamage } from './plan/draw-damage-plan.js';
 import { withFullDisks } from './plan/draw-full-disk-plan.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
@@ -20,6 +20,7 @@ Options:
   --members         add or remove nodes in every run; count a run's operations only if
                     the membership changed while its clients were running
   --scans           concentrate on scans: more keys, many deletes and synchronized clocks
+  --clocks          give a minority of the nodes wrong clocks in every run, and every put a TTL
   --zones           adopt or change zones in every run, with zone outages
   --transactions    run transactions and snapshots; can be combined with --members or --zones
   --damage          damage stored records; can be combined with every other option
@@ -44,6 +45,7 @@ const { values } = parseArgs({
     scheduler: { type: 'string' },
     members: { type: 'boolean', default: false },
     scans: { type: 'boolean', default: false },
+    clocks: { type: 'boolean', default: false },
     zones: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
     damage: { type: 'boolean', default: false },
@@ -56,7 +58,10 @@ const { values } = parseArgs({
 const first = number('seed', values.seed);
 const scheduler = schedulerOf(values.scheduler);
 if (values.zones && values.scans) throw new Error('--zones cannot be combined with --scans');
-const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawPlan;
+if (values.clocks && (values.zones || values.scans || values.members))
+  throw new Error('--clocks cannot be combined with --zones, --scans or --members');
+const drawStatic = values.clocks ? drawClockPlan : drawPlan;
+const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawStatic;
 const drawFaults: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
 const drawWork: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
 const drawData: typeof drawPlan = values.damage ? (...args) => withDamage(drawWork(...args)) : drawWork;
@@ -67,6 +72,7 @@ const flags = [
   ...(values.transactions ? ['--transactions'] : []),
   ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),
   ...(values.members ? ['--members'] : []),
+  ...(values.clocks ? ['--clocks'] : []),
   ...(values.zones ? ['--zones'] : []),
   ...(values.scans ? ['--scans'] : []),
 ];

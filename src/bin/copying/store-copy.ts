@@ -105,13 +105,13 @@ export class StoreCopy {
     for (const { key, value, expiresAtMs } of late)
       await this.deps.to.put(key, value, {
         level: 'QUORUM',
-        ttlMs: Math.max(1, Math.ceil(expiresAtMs! - Date.now())),
+        ttlMs: Math.max(1, Math.ceil(expiresAtMs! - this.deps.from.clusterTimeMs())),
       });
   }
 
   async #writeOne({ key, value, deleted, expiresAtMs }: WatchedChange): Promise<void> {
     const { to } = this.deps;
-    const ttlMs = expiresAtMs === undefined ? undefined : Math.ceil(expiresAtMs - Date.now());
+    const ttlMs = expiresAtMs === undefined ? undefined : Math.ceil(expiresAtMs - this.deps.from.clusterTimeMs());
     if (deleted || (ttlMs !== undefined && ttlMs <= 0)) {
       await to.delete(key, { level: 'QUORUM' });
       this.#deleted += 1;

@@ -9,6 +9,8 @@ import { quoted, type ReadOptions, type RecordContext, type SourceRecord, type W
 export interface ImporterOptions extends ReadOptions {
   /** Maximum number of writes in flight. */
   readonly concurrency: number;
+  /** Returns the time by which records have expired. Default: this machine's. */
+  readonly nowMs?: (() => number) | undefined;
   readonly skipInvalid?: boolean | undefined;
 }
 
@@ -113,7 +115,8 @@ export class Importer {
     await this.#inFlight.get(key);
     while (this.#inFlight.size >= this.#concurrency) await new Promise<void>((wake) => (this.#wake = wake));
     if (this.#failure !== undefined) return;
-    const ttlMs = pair.expiresAtMs === undefined ? pair.ttlMs : Math.ceil(pair.expiresAtMs - Date.now());
+    const { nowMs = Date.now } = this.options;
+    const ttlMs = pair.expiresAtMs === undefined ? pair.ttlMs : Math.ceil(pair.expiresAtMs - nowMs());
     if (ttlMs !== undefined && ttlMs <= 0) {
       this.#counts.expired += 1;
       return;

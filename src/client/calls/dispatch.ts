@@ -189,6 +189,11 @@ export class Dispatch {
     return this.engine.now();
   }
 
+  /** Returns the cluster's time, by which values expire, in milliseconds since 1970. */
+  clusterTimeMs(): number {
+    return this.engine.nodes.clusterClock.exactMs(this.now());
+  }
+
   #start(
     call: Call,
     { continuesBatch = false, isExtendable, traffic = 'application' }: Waiter<never>,

@@ -271,6 +271,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (!wasInFlight || hasPendingAttempt(call)) return;
     if (isRateLimit(error)) return this.pacing.retry(attempt, error, this.now());
     if (error.code === 'TOO_OLD') return this.#restartWithNewId(call, new FulcrumError(error));
+    // The reply has updated the cluster's time, so a new operation ID may be accepted.
+    if (error.code === 'CLOCK_SKEW' && call.unresolved === 0) call.discardOperation();
     this.#retryOrFail(call, new FulcrumError(error), recordRefusal(call, error, isCutOff));
   }
 

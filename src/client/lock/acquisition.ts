@@ -142,8 +142,12 @@ export class Acquisition {
     };
     const expect = read.found ? read.version! : 'absent';
     this.#mayHaveClaimed = true;
+    // The node may report a slow time, which would make the lease look expired. With an `opId`, the node refuses the
+    // write unless a majority supports that time (docs/protocol.md rule 30e).
+    const isTimeDisputed = clock.physicalMicros() / 1_000 > clusterClock.latestMs(sinceMs) + SKEW_MARGIN_MS;
+    const opId = isTimeDisputed ? `lock/${this.#holderId}/${this.context.random.hex64()}` : undefined;
     // The write takes no signal: cancelling it would leave its outcome unknown.
-    const { version } = await calls.compareAndSet(key, record, { expect });
+    const { version } = await calls.compareAndSet(key, record, { expect, opId });
     const lease = new Lease(this.context, key, { record, version, sinceMs }, this.leases);
     await this.#queue.leave(true);
     if (!lease.signal.aborted) return lease;

@@ -93,7 +93,10 @@ export class Lease implements AsyncDisposable {
     if (this.signal.aborted) return;
     const { clock, clusterClock } = this.#context;
     const sinceMs = clock.monotonicMs();
-    const record = { ...this.#grant.record, expiresAtMs: clusterClock.latestMs(sinceMs) + this.#grant.record.ttlMs };
+    const { record: held, sinceMs: heldSinceMs } = this.#grant;
+    // A starting node may report a time in the past. An expiry based on that time would let a contender take the lock.
+    const extendedMs = (held.expiresAtMs ?? 0) + Math.floor(sinceMs - heldSinceMs);
+    const record = { ...held, expiresAtMs: Math.max(extendedMs, clusterClock.latestMs(sinceMs) + held.ttlMs) };
     try {
       const version = await this.#write(record, Math.min(Math.max(1, this.#remainingTtlMs), WRITE_TIMEOUT_MS));
       if (version === undefined) return this.#markLost('another client has taken it, or its key was changed');

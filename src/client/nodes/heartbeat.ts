@@ -5,6 +5,7 @@
 import { PIPE_LOST_AFTER_MS, SUSPECT_AFTER_MS, PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
 import { PauseAwareClock } from '../../core/peers/pause-aware-clock.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { Stopwatch } from '../../ports/stopwatch.js';
 
 interface HeartbeatTarget {
   /** Called on each heartbeat. `awakeMs` is a clock that excludes pauses of this process. */
@@ -54,13 +55,11 @@ const LONG_PAUSE_MS = PIPE_LOST_AFTER_MS;
  * nothing, because it may have arrived earlier.
  */
 export class StaleConnectionDetector {
-  #lastCheckMonotonicMs: number;
-  #lastCheckWallMs: number;
+  #sinceLastCheck: Stopwatch;
   #isStale = false;
 
   constructor(private readonly clock: Clock) {
-    this.#lastCheckMonotonicMs = clock.monotonicMs();
-    this.#lastCheckWallMs = clock.physicalMicros() / 1_000;
+    this.#sinceLastCheck = new Stopwatch(clock);
   }
 
   get isStale(): boolean {
@@ -69,11 +68,8 @@ export class StaleConnectionDetector {
 
   /** Returns whether the process has had a long pause since the previous check. Call it at each heartbeat. */
   detectPause(): boolean {
-    const [monotonicMs, wallMs] = [this.clock.monotonicMs(), this.clock.physicalMicros() / 1_000];
-    // The monotonic clock stops while the machine is suspended.
-    const wasPaused =
-      Math.max(monotonicMs - this.#lastCheckMonotonicMs, wallMs - this.#lastCheckWallMs) >= LONG_PAUSE_MS;
-    [this.#lastCheckMonotonicMs, this.#lastCheckWallMs] = [monotonicMs, wallMs];
+    const wasPaused = this.#sinceLastCheck.elapsedMs >= LONG_PAUSE_MS;
+    this.#sinceLastCheck = new Stopwatch(this.clock);
     this.#isStale ||= wasPaused;
     return wasPaused;
   }

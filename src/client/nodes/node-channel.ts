@@ -13,7 +13,7 @@ import type { Timer } from '../../ports/clock.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
 import type { CallAttempt, AttemptChannel } from '../call.js';
-import type { ClockRoundTrip } from '../cluster-clock.js';
+import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
 import type { Events } from '../events.js';
 import { isAuthFailure } from '../failures.js';
 import { CircuitBreaker, type BreakerChange, type CircuitBreakerOptions } from '../resilience/circuit-breaker.js';

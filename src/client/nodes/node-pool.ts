@@ -6,7 +6,8 @@ import { Ring } from '../../core/placement/ring.js';
 import type { Policy } from '../../core/policy.js';
 import type { Hello } from '../../ports/pipe.js';
 import type { CallAttempt, Call, AttemptChannel } from '../call.js';
-import type { ClusterClock, ClockRoundTrip } from '../cluster-clock.js';
+import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
+import type { ClusterClock } from '../cluster-clock.js';
 import type { NodeMetrics } from '../metrics.js';
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
 import { Balancer, reportFailover, type BalancerOptions } from './balancer.js';
@@ -207,6 +208,7 @@ export class NodePool implements NodeChannelOwner {
 
   changed(pipe: NodeChannel, hello: Hello): void {
     if (hello.cluster !== this.#clusterInfo?.cluster || hello.process.node !== pipe.id) return;
+    this.#clusterClock.learnAtLeast(pipe.id, hello.clock, this.#deps.clock.monotonicMs());
     this.#applyClusterInfo(hello);
     this.#onConnectionChange();
   }

@@ -5,7 +5,7 @@ import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
 import type { CallAttempt, AttemptListener } from '../call.js';
-import type { ClockRoundTrip } from '../cluster-clock.js';
+import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
 import { setConnectTimer } from './connect-timer.js';
 import { LivenessTracker, StaleConnectionDetector } from './heartbeat.js';
 import type { FrameBatcher } from './frame-batcher.js';

@@ -174,7 +174,7 @@ export class UpdateBatch {
 
   #expiry(ttlMs: number | undefined): number | undefined {
     if (ttlMs === undefined) return this.state.expiresAtMs;
-    return ttlMs === 0 ? undefined : Math.ceil(this.context.clock.physicalMicros() / 1_000) + ttlMs;
+    return ttlMs === 0 ? undefined : Math.ceil(this.context.dispatch.clusterTimeMs()) + ttlMs;
   }
 
   #complete({ version, receipt }: MutateResult): void {

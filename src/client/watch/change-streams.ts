@@ -8,6 +8,7 @@ import {
 } from '../../core/watch/gap-detection.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { Stopwatch } from '../../ports/stopwatch.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import type { NodePool } from '../nodes/node-pool.js';
 import { IsolationProbe } from './isolation-probe.js';
@@ -56,7 +57,7 @@ export class ChangeStreams {
   #lastError: Error | undefined;
   /** Whether enough streams are open to see every write that reaches a majority of its replicas. */
   #isConnected = false;
-  #lastMessageAtMs: number | undefined;
+  #sinceLastMessage: Stopwatch | undefined;
 
   /** @param known - the change log positions to resume from */
   constructor(
@@ -76,11 +77,9 @@ export class ChangeStreams {
     return this.#gapDetector.positions;
   }
 
-  /**
-   * The wall-clock time of the last message received while the watch was connected to enough nodes to miss no change.
-   */
-  get heardAtMs(): number | undefined {
-    return this.#lastMessageAtMs;
+  /** The time since the last message that arrived while the watch was connected to enough nodes to miss no change. */
+  get silentMs(): number | undefined {
+    return this.#sinceLastMessage?.elapsedMs;
   }
 
   /** Whether all changes made before the streams were opened have been reported. */
@@ -152,7 +151,7 @@ export class ChangeStreams {
 
   #recordActivity(): void {
     this.#isConnected ||= this.#overlapsEveryMajority((node) => this.#isOpen(node));
-    if (this.#isConnected) this.#lastMessageAtMs = this.#deps.clock.physicalMicros() / 1_000;
+    if (this.#isConnected) this.#sinceLastMessage = new Stopwatch(this.#deps.clock);
   }
 
   #openStream(node: string, address: string): void {

@@ -19,7 +19,7 @@ interface WatchCursor {
 }
 
 export interface TimestampedCursor extends WatchCursor {
-  /** Wall-clock time at which the watch was last connected. */
+  /** The cluster's time at which the watch was last connected. */
   readonly atMs: number;
 }
 

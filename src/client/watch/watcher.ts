@@ -8,6 +8,7 @@ import type { KeyChange } from '../../core/watch/change-history.js';
 import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
 import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { Stopwatch } from '../../ports/stopwatch.js';
 import { pause } from '../calls/aborts.js';
 import type { Engine } from '../calls/engine.js';
 import { KeyPages } from '../scan/key-pages.js';
@@ -86,7 +87,9 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   readonly #changes: AsyncGenerator<WatchedChange<T>, undefined, undefined>;
   readonly #abortController = new AbortController();
   readonly #onEnd: () => void;
-  readonly #startedAtMs: number;
+  readonly #sinceStart: Stopwatch;
+  /** The age of the cursor from which the watch started. */
+  readonly #initialAgeMs: number;
   #pendingChanges = new Map<string, PendingChange>();
   /**
    * Changed keys that must be read again, with their retry timers. The watch's cursor does not advance while any
@@ -114,7 +117,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     for (const promise of [this.begun, this.caughtUp]) promise.catch(() => undefined);
     const known = typeof from === 'string' ? undefined : from;
     this.#positions = known?.positions;
-    this.#startedAtMs = known?.atMs ?? deps.clock.physicalMicros() / 1_000;
+    this.#sinceStart = new Stopwatch(deps.clock);
+    this.#initialAgeMs = known === undefined ? 0 : this.#clusterTimeMs - known.atMs;
     if (from === 'snapshot') this.#snapshot = { reportsDeletion: false, listing: undefined, through: '' };
     if (known?.through !== undefined)
       this.#snapshot = { reportsDeletion: true, listing: undefined, through: known.through };
@@ -134,11 +138,16 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    */
   get cursor(): string {
     const known = { positions: this.#positions ?? new Map(), through: this.#snapshot?.through };
-    return this.#deps.cursors.make(known, this.#connectedAtMs);
+    return this.#deps.cursors.make(known, this.#clusterTimeMs - this.#disconnectedMs);
   }
 
-  get #connectedAtMs(): number {
-    return this.#changeStreams.heardAtMs ?? this.#startedAtMs;
+  get #clusterTimeMs(): number {
+    const { engine } = this.#deps;
+    return engine.nodes.clusterClock.estimateMs(engine.now());
+  }
+
+  get #disconnectedMs(): number {
+    return this.#changeStreams.silentMs ?? this.#initialAgeMs + this.#sinceStart.elapsedMs;
   }
 
   next(): Promise<IteratorResult<DeliveredChange<T>, undefined>> {
@@ -187,7 +196,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
 
   /** Recovers from a gap in the change logs by scanning the whole range, including deleted keys. */
   #recoverFromGap(): void {
-    if (this.#deps.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
+    if (this.#disconnectedMs > CURSOR_LIFETIME_MS)
       return this.#fail(permanentRefusal('UNAVAILABLE', DISCONNECTED_TOO_LONG));
     this.#positions = undefined;
     this.#snapshot = { reportsDeletion: true, listing: undefined, through: '' };

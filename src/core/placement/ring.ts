@@ -127,6 +127,11 @@ export class Ring {
     return this.#nodes;
   }
 
+  /** The current nodes, except those whose data was declared lost. */
+  get survivingNodes(): readonly string[] {
+    return this.#nodes.filter((node) => !this.#lostNodes.includes(node));
+  }
+
   /** The current nodes plus any joining node. */
   get members(): readonly string[] {
     return this.#members;

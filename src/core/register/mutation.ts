@@ -67,6 +67,8 @@ export interface ApplyContext {
   readonly owner: ProcessId | null;
   /** The coordinator's current time, used to expire values and deduplication entries. */
   readonly now: Micros;
+  /** True if no majority supports `now`, so that no value may expire (rule 30b). */
+  readonly postponesExpiry?: boolean | undefined;
   /** The maximum number of operations remembered per key to deduplicate retries. */
   readonly windowSize: number;
   readonly lifetime: Micros;
@@ -95,6 +97,12 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     const op = operations[index]!;
     const known = outcomeWithoutChange(draft, op, context.now);
     changed ||= known === undefined;
+    if (known === undefined && op.prefersNewId === true && op.id.time > (draft.retained?.floor ?? Infinity)) {
+      // Raising the floor keeps every other attempt from applying this id, so that the id can be replaced (rule 20k).
+      draft.windowFloor = op.id.time;
+      outcomes[index] = outcomeBeforeWindow(draft, op);
+      continue;
+    }
     // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
     // through consensus.
     const version = op.form === 'lww' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
@@ -234,9 +242,9 @@ function supersededOutcome({ window }: StateDraft, { form, id }: Operation, now:
 }
 
 function applyOne(draft: StateDraft, op: Operation, version: Version, context: ApplyContext): Outcome {
-  if (op.mutation.kind === 'lock') return applyLock(draft, op.mutation, version, context.now);
+  if (op.mutation.kind === 'lock') return applyLock(draft, op.mutation, version, context);
   if (op.mutation.kind === 'release') return applyRelease(draft, op, op.mutation, version, context);
-  expire(draft, version, context.now);
+  expire(draft, version, context);
   if (op.mutation.kind === 'increment') return applyIncrement(draft, op, op.mutation, version, context);
   const existed = draft.value !== null;
   const applied = conditionHolds(draft, op.mutation);
@@ -254,8 +262,8 @@ function applyOne(draft: StateDraft, op: Operation, version: Version, context: A
 }
 
 /** Rule 15: a mutation that finds the value expired writes the tombstone too, also when its own condition fails. */
-function expire(draft: StateDraft, version: Version, now: Micros): void {
-  if (draft.value === null || draft.expiresAt === 0 || draft.expiresAt > now) return;
+function expire(draft: StateDraft, version: Version, { now, postponesExpiry }: ApplyContext): void {
+  if (draft.value === null || draft.expiresAt === 0 || draft.expiresAt > now || postponesExpiry === true) return;
   draft.value = null;
   draft.expiresAt = 0;
   draft.version = version;
@@ -265,12 +273,12 @@ function expire(draft: StateDraft, version: Version, now: Micros): void {
  * Locks the key for a transaction attempt if the lock's check holds (rule T1). The key must be unlocked, or locked by
  * the same attempt.
  */
-function applyLock(draft: StateDraft, lock: Lock, stamp: Version, now: Micros): Outcome {
+function applyLock(draft: StateDraft, lock: Lock, stamp: Version, context: ApplyContext): Outcome {
   const { attempt, holdMs } = lock;
   let failure: CounterFailure | undefined;
   if (draft.intent === null) {
-    expire(draft, stamp, now);
-    const recoverAt = Math.floor(now) + INTENT_LIFETIME_MS * 1_000;
+    expire(draft, stamp, context);
+    const recoverAt = Math.floor(context.now) + INTENT_LIFETIME_MS * 1_000;
     if (conditionHolds(draft, lock)) {
       const write = lock.write && pendingWriteOf(draft, lock.write);
       if (typeof write === 'string') failure = write;

@@ -51,6 +51,12 @@ export function hasComputedWrite(mutation: Mutation): boolean {
   return mutation.items.some(({ write }) => isAddition(write) || write?.ttlMs === KEEP_EXPIRY);
 }
 
+/** Whether the mutation gives a value an expiry that counts from the operation's time. */
+export function hasTtl(mutation: Mutation): boolean {
+  if (mutation.kind === 'transaction') return mutation.items.some(({ write }) => write !== null && write.ttlMs > 0);
+  return (mutation.kind === 'put' || mutation.kind === 'increment') && mutation.ttlMs > 0;
+}
+
 export function isTentative(mutation: Mutation): boolean {
   return mutation.kind === 'put' && mutation.isTentative === true;
 }
@@ -95,6 +101,8 @@ export interface Operation {
   readonly fingerprint: number;
   /** Set by the node that runs a write with an idempotency key (rule 20f). Requests do not transmit it. */
   readonly retention?: Retention | undefined;
+  /** Set by that node if the write should get a newer id, unless it has been applied (rule 20k). */
+  readonly prefersNewId?: boolean | undefined;
 }
 
 /**

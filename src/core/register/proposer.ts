@@ -38,6 +38,8 @@ export interface ProposerOptions {
   readonly takesOwnership?: boolean | undefined;
   readonly windowSize: number;
   readonly lifetime: Micros;
+  /** Returns true if the time given to `onReply` may not expire a value (rule 30b). */
+  readonly postponesExpiry?: (() => boolean) | undefined;
   /** Returns the retained outcomes that a state derived from `base` starts from. Default: none. */
   readonly retainedAfter?: ((base: State) => RetainedOutcomes | null) | undefined;
   /** The maximum clock skew (D in docs/protocol.md rule 1). */
@@ -376,6 +378,7 @@ export class Proposer {
       ballot,
       owner,
       now,
+      postponesExpiry: this.#options.postponesExpiry?.(),
       windowSize,
       lifetime,
       retained,

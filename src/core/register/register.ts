@@ -53,7 +53,7 @@ export interface RecordHeader extends Omit<ReplicaRecord, 'state'> {
 
 /** The acceptor's inputs other than the record. */
 export interface ReplicaContext {
-  /** The replica's wall clock, which is read only when needed. */
+  /** The replica's time, which is read only when needed. */
   readonly now: Micros;
   /** The maximum clock skew (D in rule 1). */
   readonly clockBound: Micros;

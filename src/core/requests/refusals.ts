@@ -1,6 +1,6 @@
 /** A node's error replies. Each message states the cause, the effect on the data and the remedy. */
 import { extractCause } from './error-cause-extraction.js';
-import type { Ballot } from '../register/ballot.js';
+import type { Ballot, Micros } from '../register/ballot.js';
 import { CLOCK_BOUND_MS } from '../defaults.js';
 import type { ErrorCode, ErrorDetails } from '../errors.js';
 import type { Level } from '../level.js';
@@ -195,6 +195,22 @@ export function describeClockSkew(who: string, { replica, ahead }: Skew): string
 
 export function clockSkew(who: string, skew: Skew): ErrorReply {
   return retryableReply('CLOCK_SKEW', `${describeClockSkew(who, skew)}. Nothing was done; check NTP on both hosts`);
+}
+
+export function slowClock(node: string, lag: Micros): ErrorReply {
+  return retryableReply(
+    'CLOCK_SKEW',
+    `the write is dated ${(lag / 1e6).toFixed(1)} s before the time that ${node} must allow for, so it could expire or be ` +
+      'overwritten too early. Nothing was done; check NTP on the nodes, and start those that are down',
+  );
+}
+
+export function unconfirmedClock(node: string): ErrorReply {
+  return retryableReply(
+    'CLOCK_SKEW',
+    `${node} has not compared its clock with a majority of the nodes since it started, so it cannot date a write with ` +
+      'a TTL or an opId. Nothing was done; restore its links to the other nodes',
+  );
 }
 
 export function overloaded(what: string): ErrorReply {

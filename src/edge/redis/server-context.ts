@@ -97,11 +97,6 @@ export class ServerContext {
     );
   }
 
-  /** The wall clock in milliseconds. */
-  nowMs(): number {
-    return Math.floor(this.clock.physicalMicros() / 1_000);
-  }
-
   #createUserEntry(store: KeyStore, user: string | undefined, leave: () => void): UserEntry {
     const { clock, random } = this;
     const shared = this.#stateByClient.get(store) ?? {

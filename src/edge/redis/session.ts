@@ -83,6 +83,11 @@ export class RedisSession {
     return this.#requiredUserEntry.store;
   }
 
+  /** Returns the cluster's time, by which keys expire, in whole milliseconds since 1970. */
+  nowMs(): number {
+    return Math.floor(this.store.clusterTimeMs());
+  }
+
   get turns(): KeyQueues {
     return this.#requiredUserEntry.turns;
   }

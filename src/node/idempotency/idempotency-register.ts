@@ -1,4 +1,5 @@
 /** Reads one idempotency record, and changes it by compare-and-set on the version that it saw last. */
+import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import {
   idempotencyRecordKey,
   idempotencyRecordPut,
@@ -41,7 +42,8 @@ export class IdempotencyRegister {
 
   write(record: IdempotencyRecord, done: (reply: Reply) => void): void {
     const { mint, clock } = this.context;
-    const id = mint.mint(this.#key, clock.physicalMicros());
+    // The record expires 24 hours after this ID. The node that received the write may know the time better (rule 30c).
+    const id = mint.mint(this.#key, clock.physicalMicros(), record.operation.time - CLOCK_BOUND_MS * 1_000);
     const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expectedVersion));
     const timeoutMs = Math.max(0, this.deadlineMs - clock.monotonicMs());
     this.execute(

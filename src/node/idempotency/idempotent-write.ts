@@ -14,7 +14,7 @@ import {
 import { outcomeToRecord, refusalAsUnknown } from '../../core/requests/idempotency-outcome.js';
 import { isProbe } from '../../core/idempotency/user-scoped-id.js';
 import { areOfDifferentUsers, isSameOperation, OTHER_USER_REPLY } from '../../core/access/operation-user.js';
-import { isOutcomeLookup } from '../../core/register/operation.js';
+import { hasTtl, isOutcomeLookup } from '../../core/register/operation.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
 import { NO_VERSION } from '../../core/register/version.js';
@@ -226,7 +226,8 @@ export class IdempotentWrite implements TickListener {
     const { mint, clock, links } = this.#context;
     const leadMs = Math.min(1.5 * this.#register.lastWriteMs, CLOCK_BOUND_MS, this.#timeLeft() / 4);
     const dueMs = clock.monotonicMs() + leadMs;
-    const id = mint.backdated(Math.max(links.now(), this.#windowFloor + 1) + Math.round(leadMs * 1_000));
+    const now = Math.max(links.now(), this.#pending.request.operation.id.time, this.#windowFloor + 1);
+    const id = mint.backdated(now + Math.round(leadMs * 1_000));
     // Keep the old ID's `node` field, because it identifies the user who owns the idempotency record (rule 20e).
     const operation = { ...id, node: claim.operation.node };
     const renewed = { ...claim, operation, attempts: [this.#attemptId()] };
@@ -240,8 +241,17 @@ export class IdempotentWrite implements TickListener {
     const { request } = this.#pending;
     const recording = this.#context.retention.begin(claim.operation.time);
     const retention = { idempotencyKey: this.#idempotencyKey, recorder: recording.recorder };
-    const { mutation, fingerprint } = request.operation;
-    const operation = { id: claim.operation, form: 'consensus', mutation, fingerprint, retention } as const;
+    const { id, mutation, fingerprint } = request.operation;
+    // A TTL counts from the operation ID, which an earlier call has created (rule 20k).
+    const prefersNewId = hasTtl(mutation) && claim.operation.time < id.time - IN_FLIGHT_MS * 1_000;
+    const operation = {
+      id: claim.operation,
+      form: 'consensus',
+      mutation,
+      fingerprint,
+      retention,
+      prefersNewId,
+    } as const;
     this.#deps.deferred.flush();
     this.#deps.execute({ ...request, operation, timeoutMs: this.#timeLeft() }, (reply) => {
       if (reply.kind === 'error' && (reply.error.code === 'TOO_OLD' || reply.renewAbove !== undefined)) {

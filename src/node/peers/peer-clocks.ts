@@ -1,6 +1,7 @@
-/** Estimates each peer's clock offset and round-trip time from heartbeats. */
-import { CLOCK_BOUND_MS, CLOCK_WARN_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import { MedianClock } from '../../core/peers/median-clock.js';
+/** Estimates each peer's clock offset and round-trip time from heartbeats, and derives the node's time from them. */
+import { CLOCK_BOUND_MS, CLOCK_WARN_MS } from '../../core/defaults.js';
+import { MajorityClock, type MajorityTime } from '../../core/peers/majority-clock.js';
+import { discardTime } from '../../core/peers/time-rules.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -13,28 +14,49 @@ interface ClockMeasurement {
   readonly clockOffsetMs: number;
 }
 
+export interface PeerClocksOptions {
+  readonly self: string;
+  /** The machine's clock. */
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Returns the nodes whose clocks count towards a majority. */
+  readonly clockVoters: () => readonly string[];
+  /** Called after the node's time has jumped. */
+  readonly onTimeJump?: (() => void) | undefined;
+}
+
 export class PeerClocks {
+  /** The machine's clock, with the majority's time in place of a wrong wall clock (docs/protocol.md rule 30a). */
+  readonly corrected: Clock;
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #medianClock = new MedianClock(CLOCK_BOUND_MS * 1_000);
+  readonly #majority: MajorityClock;
   readonly #roundTripsMs = new Map<string, readonly number[]>();
   readonly #measured = new Map<string, ClockMeasurement>();
   /** Peers whose last clock offset exceeded the warning threshold. */
   readonly #skewedPeers = new Set<string>();
 
-  constructor(clock: Clock, log: Log) {
+  constructor({ self, clock, log, clockVoters, onTimeJump }: PeerClocksOptions) {
     this.#clock = clock;
     this.#log = log;
+    this.#majority = new MajorityClock(self, clockVoters, () => onTimeJump && clock.defer(onTimeJump));
+    this.corrected = {
+      physicalMicros: () => this.now(),
+      monotonicMs: () => clock.monotonicMs(),
+      refresh: () => clock.refresh?.(),
+      setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
+      defer: (run) => clock.defer(run),
+    };
   }
 
   /** Records the reply to a heartbeat that was sent at `sentMs` on this node's monotonic clock. */
   heard(peer: string, sentMs: number, peerClock: Micros): void {
-    const [physical, monotonicMs] = [this.#clock.physicalMicros(), this.#clock.monotonicMs()];
+    // A cached reading may be older than the reply, which would put the peer's clock ahead.
+    this.#clock.refresh?.();
+    const [monotonicMs, physical] = [this.#clock.monotonicMs(), this.#clock.physicalMicros()];
     const roundTripMs = monotonicMs - sentMs;
     const clockOffsetMs = (peerClock - physical) / 1_000 + roundTripMs / 2;
-    // A heartbeat that was queued behind a slow transfer says little about the peer's clock.
-    if (roundTripMs < TOTAL_TIMEOUT_MS)
-      this.#medianClock.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
+    this.#majority.heard(peer, { sentMs, receivedMs: monotonicMs, clock: peerClock, wallClock: physical });
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
     this.#roundTripsMs.set(peer, [...(this.#roundTripsMs.get(peer) ?? []), roundTripMs].slice(-ROUND_TRIPS_KEPT));
     // The offset is only accurate to within half the round-trip time.
@@ -44,17 +66,39 @@ export class PeerClocks {
       this.#skewedPeers.add(peer);
       this.#log.warn(
         { peer, offsetMs: Math.round(clockOffsetMs) },
-        'the local and peer clocks differ; writes are rejected if the offset exceeds 500 ms',
+        "the local and peer clocks differ; beyond 500 ms, a node uses the majority's time. Check NTP on both hosts",
       );
     }
   }
 
-  /**
-   * Returns the time used to decide whether a value has expired: the local clock, corrected if it is far ahead of most
-   * nodes.
-   */
+  /** Takes changes of the membership into account. */
+  tick(): void {
+    this.#majority.update(this.#clock.monotonicMs(), this.#clock.physicalMicros());
+  }
+
+  /** Returns the time for ballots and operation IDs, which clients also adopt. */
   now(): Micros {
-    return this.#medianClock.at(this.#clock.physicalMicros(), this.#clock.monotonicMs());
+    return this.#majority.now(this.#clock.monotonicMs(), this.#clock.physicalMicros());
+  }
+
+  read(): MajorityTime {
+    return this.#majority.read(this.#clock.monotonicMs(), this.#clock.physicalMicros());
+  }
+
+  /** Whether a majority of the clocks supports {@link now}. */
+  get isSupported(): boolean {
+    return this.#majority.isSupported;
+  }
+
+  /** Returns the time by which a value may be replaced with a tombstone, or 0 if expiry must wait (rule 30b). */
+  expiryTime(): Micros {
+    const now = this.now();
+    return this.isSupported ? now : 0;
+  }
+
+  /** Returns the time by which anything older than `ageMs` may be discarded, or 0 if that must wait (rule 30d). */
+  discardTime(ageMs: number): Micros {
+    return discardTime(this.read(), ageMs);
   }
 
   /**
@@ -69,9 +113,12 @@ export class PeerClocks {
     return Math.min(...(this.#roundTripsMs.get(peer) ?? [0]));
   }
 
-  /** Returns the peer's clock minus the local clock, or 0 if the difference is within the measurement error. */
+  /**
+   * Returns the peer's clock minus the local clock. Returns 0 if the difference is within the measurement error, or so
+   * large that one of the nodes uses the majority's time instead.
+   */
   offsetMs(peer: string): number {
     const { clockOffsetMs = 0, roundTripMs = 0 } = this.#measured.get(peer) ?? {};
-    return Math.abs(clockOffsetMs) > roundTripMs ? clockOffsetMs : 0;
+    return Math.abs(clockOffsetMs) > roundTripMs && Math.abs(clockOffsetMs) <= CLOCK_BOUND_MS ? clockOffsetMs : 0;
   }
 }

@@ -13,8 +13,7 @@ import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { BackgroundMessage } from '../../core/repair/repair-message.js';
 import type { Request } from '../../core/requests/request.js';
 import { supportsFeature, type WireFeature } from '../../core/wire-version.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
+import type { Timer } from '../../ports/clock.js';
 import type {
   Epochs,
   Heartbeat,
@@ -30,20 +29,17 @@ import { PendingFrameAcks, type FrameSink, type ReplySink } from './pending-repl
 import { Outbox, type DraftFrame, type FrameKind, type LinkMessage } from './outbox.js';
 import { NO_EPOCH, type PeerWalPositions } from './peer-wal-positions.js';
 import { INITIAL_PEER_PROCESS_STATE, newPeer, recordHeartbeat, type Peer } from './peer.js';
-import { PeerClocks } from './peer-clocks.js';
+import { PeerClocks, type PeerClocksOptions } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { InFlightFrames } from './in-flight-frames.js';
 
 /** Builds an outgoing frame from its assigned ID and the current policy and membership epochs. */
 export type FrameFactory = (id: number, epochs: Epochs) => SingleReplyFrame;
 
-interface PeerLinksOptions {
-  readonly self: string;
+interface PeerLinksOptions extends PeerClocksOptions {
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
   readonly transport: PeerTransport;
   readonly heard: PeerWalPositions;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Returns whether this node's disk is full, which heartbeats report. */
   readonly isFull?: () => boolean;
 }
@@ -73,7 +69,7 @@ export class PeerLinks implements LinkReceiver {
   constructor(options: PeerLinksOptions) {
     this.#options = options;
     this.#pauseAwareClock = new PauseAwareClock(SUSPECT_AFTER_MS / 2);
-    this.clocks = new PeerClocks(options.clock, options.log);
+    this.clocks = new PeerClocks(options);
     for (const id of Object.keys(options.addresses)) this.#add(id);
   }
 
@@ -137,10 +133,10 @@ export class PeerLinks implements LinkReceiver {
     return this.#peers.get(id)?.isFull === true && this.reachable(id);
   }
 
-  /** Sends a heartbeat to each connected peer. */
-  announce(): void {
+  /** Sends a heartbeat to each of these peers that is connected. */
+  announce(peers: Iterable<string> = this.#peers.keys()): void {
     const { clock, transport, isFull } = this.#options;
-    const ids = [...this.#peers.keys()].filter((id) => this.isUp(id));
+    const ids = [...peers].filter((id) => this.isUp(id));
     const space = isFull?.() === true && { isFull: true as const };
     const heartbeat = { kind: 'heartbeat', sentMs: clock.monotonicMs(), ...space } as const;
     // A frame for several peers is encoded for the oldest of them, which would drop the flag.
@@ -238,7 +234,7 @@ export class PeerLinks implements LinkReceiver {
     }));
   }
 
-  /** Returns the current time for deciding whether a value has expired. */
+  /** Returns this node's time, which is the majority's if the local clock is wrong. */
   now(): Micros {
     return this.clocks.now();
   }
@@ -275,6 +271,8 @@ export class PeerLinks implements LinkReceiver {
     peer.lastHeardMs = this.#options.clock.monotonicMs();
     peer.liveness.linkUp(this.#pauseAwareNowMs());
     this.#options.log.info({ peer: id, incarnation: end.process.incarnation }, 'link up');
+    // A starting node needs its peers' clocks by the time it votes.
+    if (this.clocks.measured(id) === undefined) this.announce([id]);
     this.#service.members.linkUp(id);
     if (peer.votes) this.#service.background.linkUp(id);
   }
@@ -384,6 +382,7 @@ export class PeerLinks implements LinkReceiver {
     const { clock, transport } = this.#options;
     const nowMs = clock.monotonicMs();
     this.#pauseAwareClock.tick(nowMs);
+    this.clocks.tick();
     const up = Array.from(this.#peers.values()).filter((peer) => peer.linkUp);
     this.announce();
     for (const peer of up) {

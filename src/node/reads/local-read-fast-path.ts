@@ -41,7 +41,7 @@ export class LocalReadFastPath {
     const { policy } = this.policies.policyState;
     if ((request.level ?? defaultLevel(policy)) !== 'ONE') return undefined;
     const startedMs = this.#measuredMicros === undefined ? context.clock.monotonicMs() : 0;
-    if (refusalOf(request, 'client', node) !== undefined) return undefined;
+    if (refusalOf(request, 'client') !== undefined) return undefined;
     if (!admission.hasCapacityFor(sizeOf(request), caller?.connection)) return undefined;
     const replicas = context.ring.replicasOf(request.key);
     if (!replicas.includes(context.self.node) || unreachableMaskOf(context, replicas) !== 0) return undefined;

@@ -176,8 +176,9 @@ export class ReadCall implements ReplySink, TickListener {
     return [makeOperation(id, 'consensus', { kind: 'delete', expect: state.version })];
   }
 
+  /** Whether the value must be replaced with a tombstone, which takes a time that a majority supports (rule 30b). */
   #isExpired(state: State | null): boolean {
-    return state !== null && state.expiresAt > 0 && state.isExpired(this.#context.links.now());
+    return state !== null && state.expiresAt > 0 && state.isExpired(this.#context.links.clocks.expiryTime());
   }
 
   #onSettled(proposer: Proposer | undefined): void {
@@ -264,7 +265,7 @@ export class ReadCall implements ReplySink, TickListener {
     // A consistent read has already checked for expiry. A later look at the clock must not report it without a
     // tombstone.
     const isChecked = this.#plan.consistent && this.#chosenExpired === undefined;
-    const expired = !isChecked && this.#isExpired(state);
+    const expired = !isChecked && state !== null && state.isExpired(clock.physicalMicros());
     const read = { state, expired, holding, answered, rounds };
     const receipt = readReceipt(shapes, this.#pending, this.#plan, read);
     this.#end(valueReply(request, { accepted, state, expired }, receipt, serverMicros(clock, startedMs)));

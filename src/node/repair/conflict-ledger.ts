@@ -2,6 +2,7 @@
  * This node's conflict ledger: a list of acknowledged writes that lost to a concurrent write (see
  * src/core/repair/conflicts.ts). An entry is committed in the same batch as the winning write.
  */
+import { CONFLICT_LIFETIME_MS } from '../../core/defaults.js';
 import { messageOf } from '../../core/errors.js';
 import {
   conflictName,
@@ -144,7 +145,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
     const { context, store } = this.deps;
     store.metadata('conflict', '', after, ENTRIES_PER_PAGE, (error, metadata) => {
       if (this.isStopped || error !== null) return;
-      const now = context.clock.physicalMicros();
+      const now = context.links.clocks.discardTime(CONFLICT_LIFETIME_MS);
       for (const entry of metadata) {
         const conflict = this.#decodeConflict(entry);
         if (conflict !== undefined && !isOutdated(conflict, now)) continue;

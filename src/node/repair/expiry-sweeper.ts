@@ -43,7 +43,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   #run(): void {
-    const until = Math.floor(this.deps.context.links.now());
+    const until = Math.floor(this.deps.context.links.clocks.expiryTime());
     this.#passes.begin(until, (pass) => this.#readPage(pass, { expiresAt: pass.from, key: '' }));
   }
 

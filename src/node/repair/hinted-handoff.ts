@@ -5,7 +5,7 @@
  */
 import { messageOf } from '../../core/errors.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { HINT_BYTES_PER_SECOND, HINT_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import { HINT_BYTES_PER_SECOND, HINT_LIFETIME_MS, HINT_SWEEP_PERIOD_MS } from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { HintIndex, type Hint, type StoredHint } from '../../core/repair/hints.js';
 import type { PeerStats } from '../../core/live/node-stats.js';
@@ -164,8 +164,9 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
 
   /** Drops expired hints and hints for removed nodes, and retries the delivery of all others. */
   #sweep(): void {
-    const { clock, replica, ring } = this.deps.context;
-    for (const { target, hint } of this.#index.expired(Math.floor(clock.physicalMicros() / 1_000))) {
+    const { links, replica, ring } = this.deps.context;
+    const nowMs = Math.floor(links.clocks.discardTime(HINT_LIFETIME_MS) / 1_000);
+    for (const { target, hint } of this.#index.expired(nowMs)) {
       replica.writeMetadata(hintEntry(target, hint.key, null));
       this.expired += 1;
     }

@@ -4,7 +4,12 @@
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { findPurgeableBallot, inspect } from '../../core/repair/tombstone-gc.js';
-import { TOMBSTONE_GC_BATCH_SIZE, TOMBSTONE_GC_PERIOD_MS, SWEEP_BUSY_PAUSE_MS } from '../../core/defaults.js';
+import {
+  CLOCK_BOUND_MS,
+  TOMBSTONE_GC_BATCH_SIZE,
+  TOMBSTONE_GC_PERIOD_MS,
+  SWEEP_BUSY_PAUSE_MS,
+} from '../../core/defaults.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { Store } from '../../ports/store.js';
@@ -47,9 +52,9 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   collect(key: string, done: (collected: boolean) => void): void {
     if (this.isStopped) return done(false);
     const { context, ring, graceMs } = this.deps;
-    const { replica, clock, self } = context;
+    const { replica, links, self } = context;
     const replicas = ring.replicasOf(key);
-    const before = clock.physicalMicros() - graceMs * 1_000;
+    const before = links.clocks.discardTime(graceMs) - graceMs * 1_000;
     replica.durable(key, (record) => {
       const own = inspect(record);
       if (!replicas.includes(self.node) || findPurgeableBallot([own], 1, before) === undefined) {
@@ -69,6 +74,13 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
     });
   }
 
+  /** Purges a tombstone at a peer's request, if it is old enough by this node's time too. */
+  purge(key: string, accepted: Ballot, before: Micros, done: (removed: boolean) => void): void {
+    const { context, graceMs } = this.deps;
+    const ownBefore = context.links.clocks.discardTime(graceMs) - graceMs * 1_000 + 2 * CLOCK_BOUND_MS * 1_000;
+    context.replica.collect(key, accepted, Math.min(before, ownBefore), done);
+  }
+
   /** Indexes the tombstones that an older release wrote, and then starts collecting. */
   #migrate(after: string): void {
     this.#index.migrate(after, (error, next) => {
@@ -81,7 +93,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
 
   #run(): void {
     const { context, graceMs } = this.deps;
-    const until = Math.max(0, context.clock.physicalMicros() - graceMs * 1_000 - 1);
+    const until = Math.max(0, context.links.clocks.discardTime(graceMs) - graceMs * 1_000 - 1);
     this.#passes.begin(until, (pass) => this.#readPage(pass, { time: pass.from, key: '' }));
   }
 

@@ -13,6 +13,9 @@ import {
 } from '../../core/register/operation.js';
 import { isTransaction, type GetRequest, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import * as refusals from '../../core/requests/refusals.js';
+import { lagOfWrite } from '../../core/peers/time-rules.js';
+import type { MajorityTime } from '../../core/peers/majority-clock.js';
+import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import { incrementProblem } from '../../core/register/counter.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 import { transactionProblem } from '../../core/requests/transaction-limits.js';
@@ -20,22 +23,24 @@ import { transactionProblem } from '../../core/requests/transaction-limits.js';
 /** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';
 
-/** A node's ID and current time. */
+/** A node's ID and what it knows about the time. */
 export interface NodeClock {
   readonly id: string;
   readonly now: () => Micros;
+  readonly time: () => MajorityTime;
 }
 
 export interface RequestSource {
   readonly origin: Origin;
   /** The client connection or peer ID whose in-flight limit the request counts against. */
   readonly connection: string;
+  readonly keepsOperationIds?: boolean | undefined;
 }
 
 export const INTERNAL_SOURCE: RequestSource = { origin: 'self', connection: '' };
 
 /** Returns an error reply if the request is invalid, and otherwise undefined. */
-export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, clock: NodeClock): Reply | undefined {
+export function refusalOf(request: GetRequest | MutateRequest, origin: Origin): Reply | undefined {
   if (isTransaction(request)) {
     if (slotNumber(request.key) === undefined) return refusals.invalid('a transaction must be addressed to a slot');
   } else if (origin === 'client') {
@@ -43,7 +48,7 @@ export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, c
     if (isTransactionStep(request)) return refusals.invalid('only nodes may send the steps of a transaction');
   }
   if (!(request.timeoutMs > 0)) return refusals.timeout('the request arrived with no time left and nothing was done');
-  return request.kind === 'get' || origin === 'self' ? undefined : operationProblem(request, clock);
+  return request.kind === 'get' || origin === 'self' ? undefined : operationProblem(request);
 }
 
 function isTransactionStep(request: GetRequest | MutateRequest): boolean {
@@ -57,17 +62,30 @@ export function isExemptFromShedding(request: GetRequest | MutateRequest): boole
   return slotNumber(request.key) !== undefined && !isTransaction(request);
 }
 
-function operationProblem(
-  { idempotencyKey, operation }: MutateRequest,
-  { id: node, now }: NodeClock,
-): Reply | undefined {
+function operationProblem({ idempotencyKey, operation }: MutateRequest): Reply | undefined {
   const { mutation, id, form } = operation;
   const problem =
     (idempotencyKey === null ? undefined : idempotencyKeyProblem(idempotencyKey)) ?? mutationProblem(mutation, form);
   if (problem !== undefined) return refusals.invalid(problem);
-  if (!isWellFormedBallot(id) || id.sub !== 0) return refusals.invalid('the operation id is malformed');
-  const ahead = id.time - now();
-  return ahead > CLOCK_BOUND_MS * 1_000 ? refusals.clockSkew(id.node, { replica: node, ahead }) : undefined;
+  return isWellFormedBallot(id) && id.sub === 0 ? undefined : refusals.invalid('the operation id is malformed');
+}
+
+/** Returns an error reply for a valid write whose operation time is wrong, or cannot be checked (docs/protocol.md rule 30c). */
+export function clockRefusalOf(
+  request: GetRequest | MutateRequest,
+  source: RequestSource,
+  clock: NodeClock,
+): Reply | undefined {
+  if (request.kind === 'get' || source.origin === 'self') return undefined;
+  const { id } = request.operation;
+  const time = clock.time();
+  const ahead = id.time - (time.latest ?? time.now);
+  if (ahead > CLOCK_BOUND_MS * 1_000) return refusals.clockSkew(id.node, { replica: clock.id, ahead });
+  // The node that forwards a write has checked the operation's time, unless this node is to choose it.
+  if (source.origin === 'peer' && !hasUnassignedId(request.operation)) return undefined;
+  const lag = lagOfWrite(request, time, source.keepsOperationIds !== true);
+  if (lag === undefined) return undefined;
+  return lag === 'unknown' ? refusals.unconfirmedClock(clock.id) : refusals.slowClock(clock.id, lag);
 }
 
 function mutationProblem(mutation: Mutation, form: ReplicationForm): string | undefined {

@@ -92,6 +92,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
       takesOwnership: isIdempotencyRecordKey(key),
       windowSize: OP_WINDOW_SIZE,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
+      postponesExpiry: () => !this.#context.links.clocks.isSupported,
       retainedAfter: (base) => this.#context.retention.carriedOver(key, base),
       clockBound: CLOCK_BOUND_MS * 1_000,
     });

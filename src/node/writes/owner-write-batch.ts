@@ -38,6 +38,7 @@ const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
 export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements ReplySink {
   readonly #context: OwnerWriteContext;
+  readonly #isTimeSupported = this.context.links.clocks.isSupported;
 
   constructor(context: CoordinatorContext, bulk: boolean) {
     super(context, bulk);
@@ -56,6 +57,8 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements 
     const { operation, above, idempotencyKey } = request;
     const feature = requiredWireFeature(request);
     if (feature !== undefined && !this.#allSupport(replicas, feature)) return false;
+    // Replicas expire values by the time in the frame (rule 30b).
+    if (!this.#isTimeSupported) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
     const write = replica.ownerPath.own(key, terms, this.#context);

@@ -12,7 +12,7 @@
  * because only then is the key's record loaded and no earlier round can change it. A write that fails on a fast path
  * falls back to the slow path, under the same operation ID.
  */
-import { CLOCK_BOUND_MS, PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
+import { PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import type { CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
@@ -126,8 +126,7 @@ export class WritePaths {
     if (isBusy && prepareQuorums.of(replicas) !== replicas) return true;
     if (!isIdempotencyRecordKey(key)) return false;
     // Busy peers answer late, and the slow path would make them busier.
-    const acceptsBallot = (id: string): boolean => links.clocks.offsetMs(id) > -CLOCK_BOUND_MS;
-    if (isBusy && !prepareQuorums.isAvoided(self.node) && replicas.every(acceptsBallot)) return true;
+    if (isBusy && !prepareQuorums.isAvoided(self.node)) return true;
     // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
     const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_FAN_OUT_AFTER_MS;
     return replicas.every((id) => id === self.node || isFar(id));

@@ -37,8 +37,7 @@ test('an older node gets the bytes of plain requests', (t) => {
 });
 
 test('only nodes may send a validation', (t) => {
-  const from = (origin: 'client' | 'peer') =>
-    refusalOf({ ...get, validation: 'wait' as const }, origin, { id: 'n1', now: () => 0 });
+  const from = (origin: 'client' | 'peer') => refusalOf({ ...get, validation: 'wait' as const }, origin);
   t.like(from('client'), { error: { code: 'INVALID_ARGUMENT' } });
   t.is(from('peer'), undefined);
 });

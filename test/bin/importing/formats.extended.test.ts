@@ -57,6 +57,10 @@ test('expiry is imported, and an expired record is counted but not stored', asyn
   t.deepEqual((await read('key,value,ttlMs\na,1,500\nb,2,\n')).ttls, [500, undefined]);
 });
 
+test("an expiry time is converted by the cluster's time", async (t) => {
+  t.deepEqual((await read('{"key":"a","value":1,"expiresAtMs":5000}', { nowMs: () => 1_000 })).ttls, [4_000]);
+});
+
 test('any input that is not imported causes a warning', async (t) => {
   const warnings = async (text: string): Promise<string> => (await read(text)).warnings;
   t.is(await warnings(NDJSON), '');

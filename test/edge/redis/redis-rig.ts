@@ -1,5 +1,6 @@
 /** Starts a Redis endpoint on an in-memory store. */
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
+import { SkewedClock } from '../../../src/adapters/system/skewed-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import type { Client } from '../../../src/client/client.js';
 import { FulcrumError } from '../../../src/core/errors.js';
@@ -45,7 +46,7 @@ interface Teardown {
 /** Starts an endpoint and connects to it. With `hasUsers`, it requires the token `ada:lovelace`. */
 export async function startTestEndpoint(
   t: Teardown,
-  { hasUsers = false, strictTransactions = false } = {},
+  { hasUsers = false, strictTransactions = false, clockErrorMs = 0 } = {},
 ): Promise<TestEndpoint> {
   const clock = new FrozenClock();
   const store = new MemoryStore(clock);
@@ -57,10 +58,12 @@ export async function startTestEndpoint(
       throw new FulcrumError({ code: 'UNAUTHENTICATED', message, definite: true, retryable: false });
     },
   };
+  const endpointClock = new SkewedClock(clock);
+  endpointClock.set({ offsetMs: clockErrorMs, driftPpm: 0 });
   const server = await startRedisServer({
     client: hasUsers ? undefined : store,
     users,
-    clock,
+    clock: endpointClock,
     random: systemRandom,
     version: '0.0.0',
     host: '127.0.0.1',

@@ -63,6 +63,7 @@ class Bench {
     const links = new PeerLinks({
       self: id,
       addresses: addressesOf(ids),
+      clockVoters: () => ids,
       transport,
       heard: new PeerWalPositions(id, {}, ignore),
       clock,

@@ -110,7 +110,7 @@ test('a hinted write is applied by consensus if its replica has promised a highe
 });
 
 test('a write that exists only as hints has an unknown outcome', (t) => {
-  const cluster = new TestCluster({ nodes: NODES, policy: 'PA/EC' });
+  const cluster = new TestCluster({ nodes: NODES, policy: 'PA/EC', trustsOwnClock: true });
   const key = cluster.key();
   const [coordinator, ...others] = cluster.replicasOf(key) as [string, ...string[]];
   const { store, clock } = cluster.of(coordinator);

@@ -21,7 +21,7 @@ function afterTheJump(cluster: TestCluster): readonly string[] {
 }
 
 test('keys written while a clock was an hour ahead stay available when another node dies (D26)', (t) => {
-  const cluster = new TestCluster({ forwardsWrites: false });
+  const cluster = new TestCluster({ forwardsWrites: false, trustsOwnClock: true });
   const keys = afterTheJump(cluster);
   cluster.network.isolate('n2');
   for (const [index, key] of keys.entries()) {
@@ -34,7 +34,7 @@ test('keys written while a clock was an hour ahead stay available when another n
 });
 
 test('the error names the node whose clock is ahead, even with the third node down', (t) => {
-  const cluster = new TestCluster({ forwardsWrites: false });
+  const cluster = new TestCluster({ forwardsWrites: false, trustsOwnClock: true });
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = HOUR_MS;
   cluster.network.isolate('n2');
@@ -44,7 +44,7 @@ test('the error names the node whose clock is ahead, even with the third node do
 });
 
 test('a last-writer-wins write that misses its level because of a slow clock names that node', (t) => {
-  const cluster = new TestCluster({ policy: 'PC/EL' });
+  const cluster = new TestCluster({ policy: 'PC/EL', trustsOwnClock: true });
   const key = cluster.key('n1');
   cluster.network.isolate('n2');
   cluster.of('n3').clock.skewMs = -HOUR_MS;
@@ -52,3 +52,17 @@ test('a last-writer-wins write that misses its level because of a slow clock nam
   t.is(error.code, 'LEVEL_NOT_MET');
   t.regex(error.message, /3600\.0 s ahead of the clock of n3/);
 });
+
+for (const skewMs of [HOUR_MS, -HOUR_MS])
+  test(`a node whose clock is ${skewMs} ms off serves writes with the majority's time, with the third node down`, (t) => {
+    const cluster = new TestCluster({ forwardsWrites: false });
+    cluster.timeline.advance(1_000);
+    cluster.network.isolate('n2');
+    cluster.of('n3').clock.skewMs = skewMs;
+    for (const coordinator of ['n1', 'n3']) {
+      const reply = cluster.reply(cluster.put(coordinator, cluster.key('n1'), 'v'));
+      const aheadMicros =
+        reply.kind === 'mutated' ? reply.accepted.time - cluster.of('n1').clock.physicalMicros() : NaN;
+      t.true(Math.abs(aheadMicros) < 500_000, JSON.stringify(reply));
+    }
+  });

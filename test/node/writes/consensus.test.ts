@@ -220,7 +220,7 @@ test('a read of a key that was never written returns a linearizable absence', (t
 });
 
 test('rejected ballots from a node whose clock is ahead do not block writes by other nodes', (t) => {
-  const cluster = new TestCluster({ forwardsWrites: false });
+  const cluster = new TestCluster({ forwardsWrites: false, trustsOwnClock: true });
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = 60_000;
   t.is(cluster.reply(cluster.put('n3', key, 'fast', { timeoutMs: 500 })).kind, 'error');
@@ -228,8 +228,8 @@ test('rejected ballots from a node whose clock is ahead do not block writes by o
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'right');
 });
 
-test('a node whose clock is far ahead reports clock skew and writes nothing', (t) => {
-  const cluster = new TestCluster();
+test('a node that uses a clock far ahead reports clock skew and writes nothing', (t) => {
+  const cluster = new TestCluster({ trustsOwnClock: true });
   const key = cluster.key('n1');
   cluster.of('n1').clock.skewMs = 60_000;
   t.like(cluster.error(cluster.put('n1', key, 'fast')), { code: 'CLOCK_SKEW', definite: true });

@@ -1,4 +1,4 @@
-/** Checks that each node's next ballot is within the skew bound of its own clock (docs/protocol.md invariant 12). */
+/** Checks that each node's next ballot is within the skew bound of its time (docs/protocol.md invariant 12). */
 import { CLOCK_BOUND_MS } from '../../../src/core/defaults.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { formatBallot } from './transcript.js';
@@ -6,7 +6,7 @@ import { Violation } from './violation.js';
 
 export function checkClocksBounded(nodes: readonly SimNode[]): void {
   for (const node of nodes) {
-    const physical = node.clock.physicalMicros();
+    const physical = node.now();
     const minted = node.mint('a key that nobody writes');
     if (minted === undefined || minted.time <= physical + CLOCK_BOUND_MS * 1_000) continue;
     throw new Violation(

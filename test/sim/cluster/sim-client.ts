@@ -118,7 +118,7 @@ export class SimClient {
     const { plan, cluster, seen } = this.#options;
     const expect = expectation(call.kind, seen.get(call.key), random);
     const expires = random.chance(plan.workload.expiring) && plan.scan?.lasting.includes(call.key) !== true;
-    const ttlMs = expires ? Math.ceil(random.around(150)) : 0;
+    const ttlMs = plan.lastingTtlMs ?? (expires ? Math.ceil(random.around(150)) : 0);
     const value = new TextEncoder().encode(label);
     const mutation: Mutation =
       call.kind === 'delete' ? { kind: 'delete', expect } : { kind: 'put', value, encoding: 'bytes', ttlMs, expect };

@@ -64,6 +64,7 @@ export class SimCluster {
           cacheBytesMax: plan.cacheBytesMax,
           forwardsWrites: plan.forwardsWrites ?? plan.seed % 3 === 0,
           firstWrites: plan.firstWrites ?? plan.seed % 2 === 0,
+          trustsOwnClock: plan.trustsOwnClock,
           createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
           counterfactualShare: plan.counterfactualShare,
           graceMs: plan.graceMs,

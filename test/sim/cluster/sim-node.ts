@@ -44,6 +44,7 @@ export interface SimNodeOptions {
   readonly createdKeysMax: number | undefined;
   readonly forwardsWrites: boolean;
   readonly firstWrites: boolean;
+  readonly trustsOwnClock?: boolean | undefined;
   readonly counterfactualShare?: number | undefined;
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
@@ -174,6 +175,7 @@ export class SimNode {
       createdKeysMax: this.#options.createdKeysMax,
       firstWriteLoadMin: this.#options.firstWrites ? 0 : undefined,
       forwardsWrites: this.#options.forwardsWrites,
+      trustsOwnClock: this.#options.trustsOwnClock,
       counterfactualShare: this.#options.counterfactualShare,
       tombstoneGraceMs: graceMs,
       metadataCodec,

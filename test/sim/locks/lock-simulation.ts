@@ -120,7 +120,7 @@ export class LockSimulation {
           if (!node.running) return respond(close);
           for (const { id, request } of batch)
             node.execute(request, (reply) => {
-              const time = node.clock.physicalMicros();
+              const time = node.now();
               respond(() => events.replied([{ id, reply }], time));
             });
         }),
@@ -138,6 +138,6 @@ function helloOf(node: SimNode): Hello {
     nodes: NODES.map((id) => ({ id, address: `${id}:7401` })),
     move: null,
     membersEpoch: 1,
-    clock: node.clock.physicalMicros(),
+    clock: node.now(),
   };
 }

@@ -3,6 +3,7 @@ import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 import { RETAINED_MUTANTS } from './retained-mutants.js';
+import { TIME_MUTANTS } from './time-mutants.js';
 
 /** The scenario that must catch each bug. The test suite checks every entry. */
 export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
@@ -39,7 +40,7 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a first write that ignores the floor': 'first write after a purge',
   'a first write accepted from another epoch': 'first write from an old epoch',
   'an operation id replaced although another attempt is listed': 'an outcome that an LWW write erased stays unknown',
-  ...Object.fromEntries(RETAINED_MUTANTS.map(({ name, scenario }) => [name, scenario])),
+  ...Object.fromEntries([...RETAINED_MUTANTS, ...TIME_MUTANTS].map(({ name, scenario }) => [name, scenario])),
   'repair state adopted below the ballot floor': 'D5',
   'one version for a combined batch': 'batch',
   'every operation of a batch applied to the initial state': 'batch',
@@ -100,7 +101,6 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'LWW write retried at or below its ballot': 'ballot above the write timestamp',
   'a far-future ballot exceeded immediately': 'D14d',
   'expiry by local clock': 'expiry',
-  'expiry by a clock that is far ahead of the others': 'fast expiry',
   'weak state labelled linearizable': 'D7',
   'deduplication window lost on delete': 'D9',
   'deduplication window lost on expiry': 'expiry',

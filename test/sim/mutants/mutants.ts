@@ -12,6 +12,7 @@ import { MAINTENANCE_MUTANTS } from './maintenance-mutants.js';
 import { ZONE_MUTANTS } from './zone-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 import { RETAINED_MUTANTS } from './retained-mutants.js';
+import { TIME_MUTANTS } from './time-mutants.js';
 
 const REPLICA_MUTANTS: readonly Mutant[] = [
   {
@@ -146,6 +147,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FIRST_WRITE_MUTANTS,
   ...ENABLING_MUTANTS,
   ...RETAINED_MUTANTS,
+  ...TIME_MUTANTS,
   ...LOG_MUTANTS,
   ...DAMAGE_MUTANTS,
   ...FULL_DISK_MUTANTS,

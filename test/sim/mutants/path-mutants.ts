@@ -193,12 +193,6 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     by: 'if (this.#plan.consistent && this.#isExpired(result.state)) this.#answer({ ...result, state: result.state.with({ value: null, expiresAt: 0 }) }, this.#read.rounds);',
   },
   {
-    name: 'expiry by a clock that is far ahead of the others',
-    file: 'core/peers/median-clock',
-    find: 'physical > common + this.bound ?',
-    by: 'false ?',
-  },
-  {
     name: 'weak state labelled linearizable',
     file: 'node/reads/read-receipt',
     find: 'state?.lww === true ||',

@@ -5,6 +5,7 @@ import { drawScans } from './draw-scans.js';
 import type { Plan, Workload } from './plan.js';
 import { Prng } from './prng.js';
 import { withFastClocks } from './fast-clocks.js';
+import { withWrongClocks } from './wrong-clocks.js';
 
 export type SchedulerKind = Plan['scheduler']['kind'];
 
@@ -21,6 +22,11 @@ export function drawMemberPlan(seed: number, scheduler?: SchedulerKind): Plan {
   return withScans(withTimeSource(withMembers({ ...plan, workload }, random, drawPossibleMembers)));
 }
 
+/** Generates a plan in which a minority of the clocks is always wrong. */
+export function drawClockPlan(seed: number, scheduler?: SchedulerKind): Plan {
+  return withScans(withWrongClocks(drawUsualPlan(seed, scheduler), new Prng(seed, 'wrong clocks')));
+}
+
 function withScans(plan: Plan): Plan {
   const random = new Prng(plan.seed, 'scans');
   return random.chance(0.25) ? { ...plan, scan: drawScans(['a', 'zz'], ['x'], random) } : plan;
@@ -28,7 +34,8 @@ function withScans(plan: Plan): Plan {
 
 function withTimeSource(plan: Plan): Plan {
   const random = new Prng(plan.seed, 'time source');
-  return random.chance(0.2) ? withFastClocks(plan, random) : plan;
+  if (random.chance(0.2)) return { ...withFastClocks(plan, random), trustsOwnClock: random.chance(0.5) };
+  return random.chance(0.2) ? withWrongClocks(plan, random) : { ...plan, trustsOwnClock: random.chance(0.25) };
 }
 
 /** Adds membership changes to a plan. Removes policy changes, because rebalancing blocks them. */

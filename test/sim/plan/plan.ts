@@ -149,6 +149,10 @@ export interface Plan {
   readonly createdKeysMax?: number;
   /** The fraction of requests that nodes sample for their statistics. Default: 0. */
   readonly counterfactualShare?: number;
+  /** Whether the nodes ignore each other's clocks, which leaves future ballots as older releases do. Default: false. */
+  readonly trustsOwnClock?: boolean;
+  /** Set if most clocks are correct throughout, no client deletes, and every put has this TTL. No value may expire. */
+  readonly lastingTtlMs?: number;
   /** The initial offset of each node's clock from true time. */
   readonly clockOffsetMs: Readonly<Record<string, number>>;
   readonly faults: readonly Fault[];

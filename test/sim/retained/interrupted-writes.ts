@@ -125,9 +125,9 @@ export class InterruptedWrites {
     return { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey, timeoutMs: TIMEOUT_MS };
   }
 
-  call(via: string, request: Request): Reply {
+  call(via: string, request: Request, method: 'execute' | 'executeInternal' = 'execute'): Reply {
     const replies: Reply[] = [];
-    this.cluster.node(via).execute(request, (reply) => replies.push(reply));
+    this.cluster.node(via)[method](request, (reply) => replies.push(reply));
     this.run(2 * TIMEOUT_MS, () => replies.length > 0);
     return replies[0]!;
   }

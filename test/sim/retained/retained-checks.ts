@@ -1,12 +1,16 @@
 /** Directed checks of retained outcomes (docs/protocol.md rule 20). Each throws if it fails. */
 import assert from 'node:assert/strict';
 import { makeIncrement } from '../../../src/core/register/counter.js';
-import { fingerprintOf, OUTCOME_LOOKUP, type Mutation } from '../../../src/core/register/operation.js';
+import { fingerprintOf, makeOperation, OUTCOME_LOOKUP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Version } from '../../../src/core/register/version.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { EARLY_REPLY_CHECKS } from './early-reply-checks.js';
 import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
-import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency/idempotency-record.js';
+import {
+  decodeIdempotencyRecord,
+  idempotencyRecordKey,
+  idempotencyRecordPut,
+} from '../../../src/core/idempotency/idempotency-record.js';
 
 const addTwo = (): Mutation => makeIncrement(2);
 const codeOf = (reply: Reply): string => (reply.kind === 'error' ? reply.error.code : reply.kind);
@@ -51,8 +55,37 @@ function retainedCount({ cluster, writes }: InterruptedWrites): number {
   return writes.flatMap(entriesOf).length;
 }
 
+const TTL_MS = 10_000;
+
+/** Repeats puts whose TTL would have passed, if it counted from their interrupted attempts (scenario D40). */
+function countsTtlFromRepeat(): void {
+  const run = new InterruptedWrites(() => ({ ...put('6'), ttlMs: TTL_MS }) as Mutation);
+  run.interrupt();
+  run.run(2 * TTL_MS);
+  const get = { kind: 'get', level: 'ALL', allowStale: false, timeoutMs: TTL_MS } as const;
+  assert.equal(new Set(run.writes.map(({ created }) => created === undefined)).size, 2);
+  for (const write of run.writes) {
+    const { key, created } = write;
+    const stored = run.call('n1', { ...get, key: idempotencyRecordKey(key) }, 'executeInternal');
+    const interrupted =
+      stored.kind === 'value' && stored.value !== null ? decodeIdempotencyRecord(stored.value) : undefined;
+    const reply = run.repeat(write);
+    assert(reply.kind === 'mutated');
+    assert.equal(reply.receipt.replayed, created !== undefined);
+    const read = run.call('n3', { ...get, key });
+    assert(read.kind === 'value');
+    assert.equal(read.value !== null, created === undefined);
+    if (interrupted === undefined) continue;
+    // The interrupted attempt arrives late, under its own operation ID.
+    const operation = makeOperation(interrupted.operation, 'consensus', write.mutation);
+    run.call('n1', { ...get, kind: 'mutate', key, operation, idempotencyKey: null }, 'executeInternal');
+    assert.deepEqual(run.versionOf(key), read.version);
+  }
+}
+
 export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
   ...EARLY_REPLY_CHECKS,
+  'a TTL counts from the repeat that applies the put': countsTtlFromRepeat,
   'an interrupted put gets its answer': () => answersAfterCrash(() => put('6')),
   'an interrupted delete gets its answer': () => answersAfterCrash(() => ({ kind: 'delete', expect: null })),
   'an interrupted increment gets its sum': () => answersAfterCrash(addTwo),

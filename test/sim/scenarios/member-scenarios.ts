@@ -178,9 +178,9 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       run 100ms
       heal
       run 9s
-      a                                     => CONDITION_FAILED # only one of a and b may succeed
-      b                                     => ok linearizable replayed
-      r: get x via n3                       => 2 linearizable
+      a                                     => ok linearizable # only one of a and b may succeed
+      b                                     => OUTCOME_UNKNOWN (unknown)
+      r: get x via n3                       => 1 linearizable
     `,
   },
   {

@@ -22,12 +22,16 @@ export function replicasOf(lines: readonly string[]): number {
   return Number(settingOf('replicas', lines) ?? 3);
 }
 
-export type Features = Pick<Plan, 'forwardsWrites' | 'firstWrites' | 'disk'>;
+export type Features = Pick<Plan, 'forwardsWrites' | 'firstWrites' | 'trustsOwnClock' | 'disk'> &
+  Partial<Pick<Plan, 'graceMs'>>;
 
 export function featuresOf(lines: readonly string[]): Features {
+  const grace = settingOf('grace', lines);
   return {
+    ...(grace !== undefined && { graceMs: milliseconds(grace) }),
     forwardsWrites: settingOf('forwarding', lines) === 'on',
     disk: settingOf('segments', lines) === 'large' ? { ...SCENARIO_DISK, segmentBytes: 1e6 } : SCENARIO_DISK,
+    trustsOwnClock: settingOf('own-clocks', lines) === 'on',
     firstWrites: settingOf('first-writes', lines) === 'on',
   };
 }

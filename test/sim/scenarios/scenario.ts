@@ -5,6 +5,8 @@
  *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
  *     forwarding on                          replicas forward writes (default: the `via` node coordinates them)
  *     first-writes on                        idle nodes create keys in one round too
+ *     own-clocks on                          nodes ignore each other's clocks, as older releases do for ballots
+ *     grace 60s                              the tombstone grace period
  *     segments large                         checkpoints follow their timer (default: every second WAL entry)
  *     a: put x 1 via n1 => ok linearizable   send operation `a` at QUORUM; also `get x` and `delete x`
  *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
@@ -180,7 +182,20 @@ class Scenario {
     if (first === 'locked') return this.#transactions.describeLocks();
     if (first === 'marked') return this.#transactions.describeMark(rest[0]!);
     if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
-    if (!['policy', 'nodes', 'replicas', 'forwarding', 'first-writes', 'segments', 'checks', ''].includes(first))
+    if (
+      ![
+        'policy',
+        'nodes',
+        'replicas',
+        'forwarding',
+        'first-writes',
+        'own-clocks',
+        'grace',
+        'segments',
+        'checks',
+        '',
+      ].includes(first)
+    )
       this.#disturb(first, rest);
     return '';
   }

@@ -22,6 +22,7 @@ import { COMMIT_SCENARIOS } from './commit-scenarios.js';
 import { INTENT_SCENARIOS } from './intent-scenarios.js';
 import { ISOLATION_SCENARIOS } from './isolation-scenarios.js';
 import { PROGRESS_SCENARIOS } from './progress-scenarios.js';
+import { MAJORITY_TIME_SCENARIOS } from './majority-time-scenarios.js';
 import { VALIDATION_SCENARIOS } from './validation-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
@@ -279,6 +280,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
 export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...REGISTER_SCENARIOS,
   ...CLOCK_SCENARIOS,
+  ...MAJORITY_TIME_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...REBALANCE_SCENARIOS,
   ...ZONE_SCENARIOS,

@@ -48,12 +48,21 @@ export class WatchedCluster {
   }
 
   /** @param blocked - nodes that this client cannot reach; the caller may change the set later */
-  connect(blocked: ReadonlySet<string> = new Set(), options: ClientOptions = {}): Promise<Client> {
-    const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
+  connect(
+    blocked: ReadonlySet<string> = new Set(),
+    options: ClientOptions = {},
+    seed = 'n1',
+    clockOffsetMs = 0,
+  ): Promise<Client> {
+    const clock = clockOf(new MachineClock(this.sim.scheduler, clockOffsetMs), {
+      dead: false,
+      paused: false,
+      keep: ignore,
+    });
     const transports = { transport: this.#pipes(blocked), changes: this.wrapChanges(this.#changes(blocked)) };
     const deps = { ...transports, clock, random: this.random, codec: this.codec, seal: hmacCursorSigner };
     const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
-    return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), { ...deps, warn }));
+    return this.settle(Client.open(settingsOf(options, [{ address: `${seed}:1` }]), { ...deps, warn }));
   }
 
   partitionAll(): void {

@@ -199,7 +199,11 @@ export class UnaryServer {
     const inTurn = (call: UnaryCall, answer: sendUnaryData<object>): void => {
       const who = this.#guard.identify(call);
       if ('details' in who) return answer(who);
-      const caller = { ...callerOf(call.metadata.get(CLIENT_HEADER)[0]?.toString(), call.getPeer()), who };
+      const caller = {
+        ...callerOf(call.metadata.get(CLIENT_HEADER)[0]?.toString(), call.getPeer()),
+        who,
+        keepsOperationIds: true,
+      };
       this.#scheduler.run(caller.connection, () => {
         this.#scheduler.countCall(caller.connection);
         handle(call, caller, this.#withReplyMemoryLimit(call, caller, answer));

@@ -77,12 +77,17 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   const since = performance.now();
   const warnings = new Warnings((message) => output.warning(message));
   const sample: string[] = [];
-  const run = (store: PairWriter): Promise<ImportOutcome> => load(file, bytes, store, options, warnings);
+  const run = (store: PairWriter, nowMs?: () => number): Promise<ImportOutcome> =>
+    load(file, bytes, store, { ...options, nowMs }, warnings);
   const done = await (options.dryRun === true
     ? run(createDryRunWriter(sample))
     : withClient(
         options,
-        (client) => run(({ key, value }, ttlMs) => client.put(key, value, { level: options.level, ttlMs })),
+        (client) =>
+          run(
+            ({ key, value }, ttlMs) => client.put(key, value, { level: options.level, ttlMs }),
+            () => client.clusterTimeMs(),
+          ),
         BULK_TIMEOUTS,
       ));
   const rate = rateOf(done.imported, since);

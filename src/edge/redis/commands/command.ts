@@ -75,7 +75,7 @@ export function writeCommand(
   edit: EditParser,
   run?: Command['run'],
 ): Command {
-  const applyEdit = (call: CommandCall): Promise<RespReply> => modifyKey(call, edit(call.words, call.endpoint.nowMs()));
+  const applyEdit = (call: CommandCall): Promise<RespReply> => modifyKey(call, edit(call.words, call.session.nowMs()));
   return { ...readCommand(name, arity, summary, edit, run ?? applyEdit), isWrite: true };
 }
 
@@ -86,11 +86,11 @@ export async function modifyKey(call: CommandCall, how: Edit, guess?: KnownValue
 }
 
 async function runReadCommand(call: CommandCall, parse: EditParser): Promise<RespReply> {
-  const { words, session, endpoint } = call;
-  const edit = parse(words, endpoint.nowMs());
+  const { words, session } = call;
+  const edit = parse(words, session.nowMs());
   const read = await session.turns.read(session.storedKey(words, 1), session.level);
   const { found, value, expiresAtMs } = recordReceipt(call, read);
-  return edit(found ? { value, expiresAtMs } : null, endpoint.nowMs()).reply;
+  return edit(found ? { value, expiresAtMs } : null, session.nowMs()).reply;
 }
 
 /** The argument positions of a command's keys. */

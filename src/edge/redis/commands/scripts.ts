@@ -33,7 +33,7 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
 async function evaluate(call: CommandCall): Promise<RespReply> {
   const { words, session, endpoint } = call;
   const edit = scriptEdit(words, endpoint, session.user);
-  if (keyCount(words) === 0) return (await edit(null, endpoint.nowMs())).reply;
+  if (keyCount(words) === 0) return (await edit(null, session.nowMs())).reply;
   const key = session.storedKey(words, FIRST_KEY_INDEX);
   session.tracking?.reads(key);
   return recordReceipt(call, await session.turns.change(key, edit, session.level)).reply;

@@ -74,7 +74,7 @@ function config({ words }: CommandCall): RespReply {
   );
 }
 
-function time({ endpoint }: CommandCall): RespReply {
-  const micros = endpoint.clock.physicalMicros();
+function time({ session }: CommandCall): RespReply {
+  const micros = Math.floor(session.store.clusterTimeMs() * 1_000);
   return [String(Math.floor(micros / 1e6)), String(micros % 1e6)];
 }

@@ -35,7 +35,7 @@ export const STRING_COMMANDS: readonly Command[] = [
   writeCommand('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
   writeCommand('DELIFEQ', 3, 'Deletes a key only if its value equals the argument.', delifeq),
   writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex, (call) =>
-    call.words.count === 2 ? get(call) : modifyKey(call, getex(call.words, call.endpoint.nowMs())),
+    call.words.count === 2 ? get(call) : modifyKey(call, getex(call.words, call.session.nowMs())),
   ),
   {
     name: 'MGET',
@@ -83,17 +83,17 @@ function setCommand(name: string, arity: number, summary: string, valueAt: numbe
     arity,
     summary,
     (words, nowMs) => buildSetEdit(words.bytes(valueAt), optionsOf(words, nowMs)),
-    (call) => runSet(call, call.words.bytes(valueAt), optionsOf(call.words, call.endpoint.nowMs())),
+    (call) => runSet(call, call.words.bytes(valueAt), optionsOf(call.words, call.session.nowMs())),
   );
 }
 
 function runSet(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
-  const { words, session, endpoint } = call;
+  const { words, session } = call;
   const { condition, get: isAsked, expiry } = options;
   if (condition !== undefined || isAsked || expiry === 'keep')
     return modifyKey(call, buildSetEdit(value, options), condition === 'absent' ? ABSENT : undefined);
   const key = session.storedKey(words, 1);
-  const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - endpoint.nowMs());
+  const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - session.nowMs());
   const done =
     ttlMs !== undefined && ttlMs <= 0
       ? session.turns.delete(key, session.level)

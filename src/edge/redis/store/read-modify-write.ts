@@ -53,7 +53,7 @@ export interface KnownValue {
 }
 
 interface EditDeps {
-  readonly store: Pick<Client, 'get' | 'delete' | 'compareAndSet' | 'increment' | 'resolve'>;
+  readonly store: Pick<Client, 'get' | 'delete' | 'compareAndSet' | 'increment' | 'resolve' | 'clusterTimeMs'>;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -188,7 +188,7 @@ class ReadModifyWrite {
   }
 
   #nowMs(): number {
-    return Math.floor(this.deps.clock.physicalMicros() / 1_000);
+    return Math.floor(this.deps.store.clusterTimeMs());
   }
 }
 

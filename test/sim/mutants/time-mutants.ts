@@ -1,0 +1,96 @@
+/** Planted bugs in the use of time (docs/protocol.md rules 30 and 20k), each with the scenario that catches it. */
+import type { Mutant } from './mutant.js';
+
+export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
+  {
+    name: 'expiry by a clock that is far ahead of the others',
+    scenario: 'fast expiry',
+    file: 'core/peers/majority-clock',
+    find: 'Math.abs(own - earliest) > MAX_SKEW',
+    by: 'earliest - own > MAX_SKEW',
+  },
+  {
+    name: 'a slow clock not corrected',
+    scenario: 'D36',
+    file: 'core/peers/majority-clock',
+    find: 'Math.abs(own - earliest) > MAX_SKEW',
+    by: 'own - earliest > MAX_SKEW',
+  },
+  {
+    name: "an LWW write with a slow clock's time",
+    scenario: 'D36',
+    file: 'core/peers/time-rules',
+    find: "operation.form !== 'consensus' &&",
+    by: 'false &&',
+  },
+  {
+    name: "a peer's slow clock forgotten",
+    scenario: 'D36 seconds',
+    file: 'core/peers/majority-clock',
+    find: 'offsets[0] ?? own',
+    by: 'own',
+  },
+  {
+    name: "an expiry dated by a client's old time",
+    scenario: 'D36 client',
+    file: 'core/peers/time-rules',
+    find: 'isTooOld ||',
+    by: '',
+  },
+  {
+    name: 'an expiry dated by the earlier of two clocks',
+    scenario: 'D37',
+    file: 'core/peers/majority-clock',
+    find: 'offsets[majority(voters.length) - 1]',
+    by: 'offsets.at(-majority(voters.length))',
+  },
+  {
+    name: 'expiry by the later of two clocks',
+    scenario: 'D37 fast',
+    file: 'core/peers/majority-clock',
+    find: 'offsets.at(-majority(voters.length))',
+    by: 'offsets[majority(voters.length) - 1]',
+  },
+  {
+    name: "a read that expires a value by a minority's time",
+    scenario: 'D38',
+    file: 'node/peers/peer-clocks',
+    find: 'this.isSupported ? now : 0',
+    by: 'now',
+  },
+  {
+    name: "a write that expires a value by a minority's time",
+    scenario: 'D38',
+    file: 'core/register/mutation',
+    find: '|| postponesExpiry === true',
+    by: '',
+  },
+  {
+    name: "an owner that expires a value by a minority's time",
+    scenario: 'D38',
+    file: 'node/writes/owner-write-batch',
+    find: 'if (!this.#isTimeSupported)',
+    by: 'if (false)',
+  },
+  {
+    name: "an expiry dated by a minority's time",
+    scenario: 'D38',
+    file: 'core/peers/time-rules',
+    find: "return 'unknown';",
+    by: 'return undefined;',
+  },
+  {
+    name: 'a tombstone of a slow clock purged at once',
+    scenario: 'D39',
+    file: 'core/peers/time-rules',
+    find: 'slowestSeenMsAgo < ageMs',
+    by: 'false',
+  },
+  {
+    name: 'a TTL counted from an interrupted attempt',
+    scenario: 'a TTL counts from the repeat that applies the put',
+    file: 'core/register/mutation',
+    find: 'op.prefersNewId === true',
+    by: 'false',
+  },
+];

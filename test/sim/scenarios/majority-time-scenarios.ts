@@ -1,0 +1,119 @@
+/** Scenarios for the time that a majority of the clocks supports (docs/protocol.md rule 30). */
+import type { DirectedScenario } from './directed-scenario.js';
+
+export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
+  {
+    name: 'fast expiry',
+    title: 'a brief forward clock jump does not expire a value early',
+    text: `
+      a: put x 1 ttl 600s at ALL via n1     => ok linearizable
+      clock n1 +3600s
+      run 2s                                                  # n1 owns x and runs the first expiry sweep
+      r: get x via n1                       => 1 linearizable
+      b: put x 2 if a via n1                => ok linearizable
+      clock n1 -3600s
+      s: get x via n2                       => 2 linearizable
+    `,
+  },
+  {
+    name: 'D36',
+    title: "a node with a slow clock uses the majority's time, and refuses the writes that its own clock has dated",
+    text: `
+      crash n1
+      clock n1 -3600s
+      start n1
+      a: put x 1 ttl 600s minted -3600s via n1 => CLOCK_SKEW
+      b: put x 2 at ONE minted -3600s via n1 => CLOCK_SKEW   # would lose to every write of the last hour
+      c: put x 3 ttl 600s at ALL via n1     => ok linearizable
+      run 3s
+      r: get x via n2                       => 3 linearizable
+    `,
+  },
+  {
+    name: 'D36 seconds',
+    title: 'a clock that is a few seconds behind dates no expiry, at any node',
+    text: `
+      clock n1 -5s
+      run 1s
+      a: put x 1 ttl 3s minted -5s via n2   => CLOCK_SKEW
+      b: put x 2 minted -5s via n2          => ok linearizable
+    `,
+  },
+  {
+    name: 'D36 client',
+    title: 'a write with a TTL is refused if it is older than any attempt may be',
+    text: `
+      a: put x 1 ttl 600s minted -3600s via n1 => CLOCK_SKEW
+      b: put x 2 ttl 600s minted -20s via n1 => ok linearizable
+    `,
+  },
+  {
+    name: 'D37',
+    title: 'two nodes whose clocks disagree create no early expiry, and keep serving other writes',
+    text: `
+      crash n1 n2 n3
+      clock n1 -3600s
+      start n1 n2
+      run 3s
+      a: put x 1 ttl 600s minted -3600s via n1 => CLOCK_SKEW
+      b: put x 1 ttl 600s minted -3600s via n2 => CLOCK_SKEW
+      c: put x 1 op-id c minted -3600s via n1 => CLOCK_SKEW
+      d: put x 2 minted -3600s via n1       => ok linearizable
+      e: put x 3 ttl 600s via n1            => ok linearizable # dated by the later of the two clocks
+      start n3
+      run 3s
+      r: get x via n3                       => 3 linearizable
+    `,
+  },
+  {
+    name: 'D37 fast',
+    title: 'two nodes whose clocks disagree expire nothing by the later clock',
+    text: `
+      a: put x 1 ttl 600s at ALL via n1     => ok linearizable
+      crash n1 n2 n3
+      clock n1 +3600s
+      start n1 n2
+      run 5s
+      r: get x via n1                       => 1 linearizable
+      b: put x 2 if a via n1                => ok linearizable
+    `,
+  },
+  {
+    name: 'D38',
+    title: "two nodes of five are a key's majority, but their clocks expire nothing and date no expiry",
+    text: `
+      nodes 5
+      a: put x 1 ttl 600s at ALL via n1     => ok linearizable
+      crash n1 n2 n3 n4 n5
+      clock n1 +3600s
+      clock n2 +3600s
+      start n1 n2
+      run 5s
+      r: get x via n1                       => 1 linearizable
+      b: put x 2 if absent via n1           => CONDITION_FAILED
+      c: put x 2 if absent via n1           => CONDITION_FAILED # n1 now owns x
+      d: put x 3 ttl 600s via n1            => CLOCK_SKEW
+      start n3 n4 n5
+      run 3s
+      s: get x via n3                       => 1 linearizable
+    `,
+  },
+  {
+    name: 'D39',
+    title: 'a tombstone that a slow clock has dated is kept for the whole grace period',
+    text: `
+      grace 14400s
+      crash n1 n2 n3
+      clock n1 -18000s
+      start n1 n2
+      run 3s
+      a: put x 1 minted -18000s via n1      => ok linearizable
+      b: delete x minted -18000s via n1     => ok linearizable
+      start n3
+      clock n1 +18000s
+      run 3s
+      r: get x at ALL via n1                => absent linearizable
+      k: collect x via n1                   => kept
+    `,
+  },
+];
