@@ -5,7 +5,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 14;
+export const WIRE_VERSION_MAX = 13;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
