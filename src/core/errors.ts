@@ -39,7 +39,7 @@ export const ERROR_CODES = [
  * | OVERLOADED | The node or client is shedding load. Definite. | Wait `retryAfterMs`; reduce concurrency. |
  * | OVERLOADED, not `retryable` | The replicas' disks are full. Definite. | Delete data, or free disk space. |
  * | CIRCUIT_OPEN | Open breakers leave too few replicas. Definite. | Wait `retryAfterMs`, or lower the level. |
- * | CLOCK_SKEW | A clock is over 0.5 s ahead of a replica's. Definite. | Check NTP on the nodes. |
+ * | CLOCK_SKEW | Clocks differ by over 0.5 s, or cannot be checked. Definite. | Check NTP on the nodes. |
  * | STALE_EPOCH | The policy or membership is changing. Definite. | Retry. |
  * | UNAUTHENTICATED | The token is missing or wrong. | Pass a valid token. |
  * | PERMISSION_DENIED | The user lacks the permission named in the message. Definite. | Ask an administrator. |
