@@ -51,7 +51,7 @@ export interface CompactionOptions {
   readonly periodMs?: number;
   /** Returns the free space of the store's file system, after trying to make `wantedBytes` free. */
   readonly freeBytes?: (wantedBytes: number) => Promise<number>;
-  /** Returns the size of the node's files, which limits the space that a compaction needs. */
+  /** Returns the size of the node's files, which limits that of LevelDB's memtable and level 0. */
   readonly storedBytes?: () => number;
   /** Returns whether the node refuses writes for lack of space. */
   readonly isFull?: () => boolean;
@@ -227,7 +227,7 @@ export class LevelCompactor {
     if (diskBytes - liveBytes < Math.max(this.#garbageBytesMin, GARBAGE_SHARE_MIN[this.#diskSpaceMode] * diskBytes))
       return 0;
     const { writeBufferBytes, storedBytes = () => Infinity } = this.#deps;
-    await this.#requireSpace(Math.min(liveBytes + SPARE_WRITE_BUFFERS * writeBufferBytes, storedBytes()));
+    await this.#requireSpace(liveBytes + Math.min(SPARE_WRITE_BUFFERS * writeBufferBytes, storedBytes()));
     // LevelDB rewrites a table of the deepest level only if newer data overlaps it. Deleting an unused key in each
     // table creates that overlap.
     const markers = [range.from, ...range.tableStarts].map(keyAfter);

@@ -50,7 +50,8 @@ export class NodeDisk {
       compaction: {
         listener: this.monitor,
         freeBytes: (wanted) => space.makeRoom(wanted),
-        storedBytes: () => this.monitor.storedBytes,
+        // The size is 0 until the store has opened and is measured.
+        storedBytes: () => this.monitor.storedBytes || Infinity,
         isFull: () => isFull(space.level),
       },
     };
