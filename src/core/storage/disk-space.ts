@@ -28,7 +28,7 @@ export function reserveBytesMaxOf(capacityBytes: number): number {
   return Math.floor(Math.min(capacityBytes / 4, BASE_BYTES + capacityBytes / 16, GIBIBYTE));
 }
 
-export interface DiskUse {
+interface DiskUse {
   readonly capacityBytes: number;
   /** The size of the node's files. A compaction rewrites at most this much. */
   readonly storedBytes: number;
