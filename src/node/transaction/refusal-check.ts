@@ -16,7 +16,7 @@ import type { SlotOperation } from './slots.js';
 
 export type FailedItemState = refusals.ObservedKeyState & { readonly counter?: ErrorReply['counter'] };
 
-export interface RefusedIncrement {
+interface RefusedIncrement {
   /** The transaction's checks and the incremented key, in key order and without writes. */
   readonly items: readonly LockItem[];
   /** The element of `items` that has the incremented key. */
