@@ -12,9 +12,10 @@ export function residentMiB(pid: number): number {
   return Number(kiB) / 1_024;
 }
 
-/** Returns a folder's total size, ignoring files that are deleted during the scan. */
+/** Returns a folder's total size, counting hard links once and ignoring files that are deleted during the scan. */
 export function folderMiB(folder: string): number {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  const sizeOf = (name: string): number => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0;
-  return names.reduce((sum, name) => sum + sizeOf(name), 0) / 2 ** 20;
+  const files = names.flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
+  const sizes = new Map(files.map(({ ino, size }) => [ino, size]));
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0) / 2 ** 20;
 }

@@ -1,5 +1,5 @@
 /** Damage to a table of an open store reaches no caller, even after LevelDB has compacted the table. */
-import { cpSync, existsSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
@@ -46,6 +46,38 @@ for (const [title, [name, call]] of Object.entries(READS))
     await t.throwsAsync(read(store, ['other']), MISMATCH);
     await t.throwsAsync(write(store, records), MISMATCH);
   });
+
+test('a bit that flips just before LevelDB reads the block is found', async (t) => {
+  const folder = newFolder(t);
+  await writeTables(folder, false);
+  const opened = await openDatabase(folder);
+  t.teardown(() => opened.close());
+  const keys = [`r${KEYS[1]!}`];
+  const flipAndRead = (): Promise<(Uint8Array | undefined)[]> => {
+    flipBitIn(tablesIn(folder)[0]!, '1é');
+    return opened.database.getMany(keys);
+  };
+  await t.throwsAsync(readValues(opened.database, keys, flipAndRead), MISMATCH);
+});
+
+test('a damaged key far beyond the start of a page is found if only deleted keys precede it', async (t) => {
+  const keys = Array.from({ length: 40 }, (_, id) => `r${id + 10}-${id + 10}`);
+  for (const reverse of [false, true]) {
+    const folder = newFolder(t);
+    const purged = reverse ? keys.slice(1) : keys.slice(0, -1);
+    // Each value fills a block.
+    const puts = keys.map((key) => ({ type: 'put' as const, key, value: Buffer.alloc(4_096) }));
+    for (const changes of [puts, purged.map((key) => ({ type: 'del' as const, key }))]) {
+      const earlier = await openDatabase(folder);
+      await earlier.database.batch(changes);
+      await earlier.close();
+    }
+    const opened = await openDatabase(folder);
+    t.teardown(() => opened.close());
+    flipBitIn(tablesIn(folder)[0]!, keys.at(reverse ? 0 : -1)!.slice(3));
+    await t.throwsAsync(readEntries(opened.database, { ...RECORDS, reverse }, 1), { instanceOf: DamagedStore });
+  }
+});
 
 /** Returns an open database in whose oldest table the name of the second key has a flipped bit. */
 async function withRenamedKey(t: ExecutionContext) {
@@ -105,7 +137,8 @@ test('a compaction of intact tables changes no answer and leaves no links', asyn
 });
 
 test('reads stay right while many compactions run and the manifest grows beyond one block', async (t) => {
-  const opened = await openLevelDatabase(newFolder(t), { writeBufferBytes: 65_536 });
+  const folder = newFolder(t);
+  const opened = await openLevelDatabase(folder, { writeBufferBytes: 65_536 });
   t.teardown(() => opened.close());
   await opened.confirm();
   const { database } = opened;
@@ -120,4 +153,6 @@ test('reads stay right while many compactions run and the manifest grows beyond 
     t.deepEqual(entries.map(([, value]) => value).reverse(), values);
     await compacting;
   }
+  const manifest = readdirSync(folder).find((name) => name.startsWith('MANIFEST'))!;
+  t.true(statSync(join(folder, manifest)).size > 32 * 1024);
 });

@@ -75,6 +75,7 @@ for (const compression of [true, false])
       await disableCompaction(opened.database, folder, tables.at(-1)!);
       // The first damage normally fails all later reads. Here each read must find the damage for itself.
       opened.database.tables.throwIfDamaged = () => undefined;
+      opened.database.tables.slowReads.prefersPool = () => flip % 10 === 9;
       const records = new LevelRecords(opened.database, new ValueReader(new ValueFiles(folder)));
       if (flip % 2 === 0) t.is((await records.scan({ gt: 'r', lt: 's' }, KEYS.length)).entries.length, texts.size);
       const table = tables[below(tables.length)]!;
