@@ -8,9 +8,8 @@ import { Level } from 'level';
 import { rollbackDisk } from '../../../chaos/index.js';
 import { type LocalCluster } from '../../../cluster/index.js';
 import { FulcrumError, type Client } from '../../../src/index.js';
-import { putAll, refusal, connectToNode, untilAnswered } from '../calls/client-helpers.js';
+import { putAll, connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { until } from '../../until.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
 const CLI = fileURLToPath(new URL('../../../src/bin/cli.js', import.meta.url));
@@ -100,7 +99,7 @@ test.serial('a node moves a corrupt store aside and recovers from its peers', as
   t.true((await readdir(join(folder, aside, 'store'))).includes(manifest));
 });
 
-test.serial('a node that finds a corrupt record logs its key, exits, and recovers on the next start', async (t) => {
+test.serial('a node that finds a corrupt record logs its key, and recovers without exiting', async (t) => {
   const started = await start(t);
   const { cluster, client, folder } = started;
   // A graceful restart flushes the whole write-ahead log to LevelDB.
@@ -113,11 +112,9 @@ test.serial('a node that finds a corrupt record logs its key, exits, and recover
   await database.close();
   // LevelDB's own checksums are valid, so the node finds the damage only when it reads the record.
   await cluster.restart('n3');
-  await refusal(client.get('key/7', { level: 'ALL' }));
-  await until(() => !cluster.nodes.find(({ id }) => id === 'n3')!.running);
+  t.is((await untilAnswered(() => client.get('key/7', { level: 'ALL' }))).value, 7);
   t.regex(await readNodeLog(folder), /The record of key \\"key\/7\\" .* is damaged/);
   await othersServe(t, client);
-  await cluster.restart('n3');
   await assertRecovered(t, started);
 });
 
