@@ -11,7 +11,7 @@ import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
-import { COUNTER_PREFIX, WORKLOADS } from '../workloads.js';
+import { COUNTER_PREFIX, WORKLOADS, type Workload } from '../workloads.js';
 import { Callers } from './callers.js';
 import {
   supportedPolicies,
@@ -137,7 +137,7 @@ async function runOnCluster(
   const any = await cluster.connect({ name: 'any' });
   const clients = new Map([...pinned, ['any', any]]);
   for (const client of scenario.clients ?? []) clients.set(client.name, await cluster.connect(client));
-  const observers = await Promise.all(workloads.flatMap((workload) => workload.observe?.(any) ?? []));
+  const endObserving = await observe(workloads, any);
   watcher?.phase('running', history);
   const startMs = historyTimeMs();
   const callers = new Callers({ clients, workloads, seed, pauseMs, into: history });
@@ -161,13 +161,10 @@ async function runOnCluster(
   const admin = await cluster.admin?.();
   const converged = await awaitConvergence({ clients: present, admin, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
   await recordFinalReads(keys, any, history);
-  const observed = (await Promise.all(observers.map((end) => end()))).flat();
   watcher?.phase('checking', history);
   const operations = pairOperations(history);
-  const judged = undecidedIf(
-    observed.reduce(withVerdict, runAllCheckers(history, replicas, converged)),
-    inconclusiveRunReason(player.spans, operations),
-  );
+  const checked = (await endObserving()).reduce(withVerdict, runAllCheckers(history, replicas, converged));
+  const judged = undecidedIf(checked, inconclusiveRunReason(player.spans, operations));
   return {
     scenario,
     engine,
@@ -181,6 +178,12 @@ async function runOnCluster(
     settledMs: converged.tookMs,
     result: locks === undefined ? judged : withBankVerdicts(judged, locks, operations),
   };
+}
+
+/** Starts the workloads' own checks. Returns a function that ends them. */
+async function observe(workloads: readonly Workload[], client: Client): Promise<() => Promise<Verdict[]>> {
+  const ends = await Promise.all(workloads.flatMap((workload) => workload.observe?.(client) ?? []));
+  return async () => (await Promise.all(ends.map((end) => end()))).flat();
 }
 
 /** Runs all checkers on a history and, if `converged` is provided, on the replicas' final records. */
