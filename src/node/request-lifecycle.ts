@@ -1,7 +1,7 @@
 /** Validates and admits each request, passes it to the router, and releases its capacity when it is answered. */
 import type { Level } from '../core/level.js';
 import type { MemberStatus } from '../core/members/member-status.js';
-import { defaultLevel, type PolicyState } from '../core/policy.js';
+import { defaultLevel, servesWithoutMajority, type PolicyState } from '../core/policy.js';
 import {
   isRangeRequest,
   sizeOf,
@@ -25,12 +25,13 @@ import {
   type NodeClock,
   type RequestSource,
 } from './requests/request-check.js';
-import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { reachesMajority, type CoordinatorContext } from './requests/coordinator-context.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';
 import type { ScanService } from './scan/scan-service.js';
 import * as refusals from '../core/requests/refusals.js';
 import type { NodeOptions } from './node-options.js';
+import { shortfallOf } from './writes/consensus-reply.js';
 import { visibleReply } from './requests/increment-support.js';
 
 type Done = (reply: Reply) => void;
@@ -75,7 +76,7 @@ export class RequestLifecycle implements RequestOwner {
 
   #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource): void {
     const { origin, connection } = source;
-    const problem = refusalOf(request, origin) ?? clockRefusalOf(request, source, this.deps.node);
+    const problem = refusalOf(request, origin) ?? this.#clockRefusal(request, source);
     if (problem !== undefined) return this.#refuse(request, problem, source, done);
     const bytes = sizeOf(request);
     const full = this.deps.admission.take(bytes, connection);
@@ -89,6 +90,18 @@ export class RequestLifecycle implements RequestOwner {
     pending.source = source;
     pending.heldBytes = bytes;
     this.deps.router.route(pending);
+  }
+
+  /** A write that also lacks the majority that it needs gets that error, which tells the client to use another node. */
+  #clockRefusal(request: GetRequest | MutateRequest, source: RequestSource): Reply | undefined {
+    if (request.kind === 'get') return undefined;
+    const { node, context, ring } = this.deps;
+    const refusal = clockRefusalOf(request, source, node);
+    if (refusal === undefined) return undefined;
+    const [replicas, { policy }] = [ring.replicasOf(request.key), node.policyState];
+    const isDecided = request.operation.form === 'consensus';
+    if (reachesMajority(context, replicas) || (!isDecided && servesWithoutMajority(policy))) return refusal;
+    return refusals.noMajority(policy, isDecided, shortfallOf(context, { replicas, level: this.#levelOf(request) }, 0));
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: RequestSource, done: Done): void {

@@ -71,12 +71,8 @@ function operationProblem({ idempotencyKey, operation }: MutateRequest): Reply |
 }
 
 /** Returns an error reply for a valid write whose operation time is wrong, or cannot be checked (docs/protocol.md rule 30c). */
-export function clockRefusalOf(
-  request: GetRequest | MutateRequest,
-  source: RequestSource,
-  clock: NodeClock,
-): Reply | undefined {
-  if (request.kind === 'get' || source.origin === 'self') return undefined;
+export function clockRefusalOf(request: MutateRequest, source: RequestSource, clock: NodeClock): Reply | undefined {
+  if (source.origin === 'self') return undefined;
   const { id } = request.operation;
   const time = clock.time();
   const ahead = id.time - (time.latest ?? time.now);

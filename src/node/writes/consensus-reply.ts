@@ -89,7 +89,7 @@ export function recordedReply(
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(
   context: CoordinatorContext,
-  { replicas, level }: PendingRequest,
+  { replicas, level }: Pick<PendingRequest, 'replicas' | 'level'>,
   acknowledged: number,
 ): ReplicaShortfall {
   const required = requiredReplicas(level, replicas.length);

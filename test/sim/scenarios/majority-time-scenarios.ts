@@ -99,6 +99,19 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'D38 alone',
+    title: 'a node that starts without its peers dates no expiry, and reports a missing majority first',
+    text: `
+      policy PA/EC
+      crash n1 n2 n3
+      start n1
+      run 5s
+      a: put x 1 ttl 600s at ONE via n1     => CLOCK_SKEW
+      b: put x 1 if absent ttl 600s via n1  => UNAVAILABLE
+      c: put x 1 at ONE via n1              => ok eventual
+    `,
+  },
+  {
     name: 'D39',
     title: 'a tombstone that a slow clock has dated is kept for the whole grace period',
     text: `
