@@ -24,6 +24,7 @@ export function drawScanPlan(seed: number, scheduler?: SchedulerKind, hasMembers
   return {
     ...plan,
     policy: 'PC/EC',
+    lastingTtlMs: undefined,
     keys: [...STABLE_KEYS, ...CHURNING_KEYS].sort(),
     scan: drawScans(STABLE_KEYS, ['a', 'e'], random),
     workload: {

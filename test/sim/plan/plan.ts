@@ -152,7 +152,7 @@ export interface Plan {
   /** Whether the nodes ignore each other's clocks, which leaves future ballots as older releases do. Default: false. */
   readonly trustsOwnClock?: boolean;
   /** Set if most clocks are correct throughout, no client deletes, and every put has this TTL. No value may expire. */
-  readonly lastingTtlMs?: number;
+  readonly lastingTtlMs?: number | undefined;
   /** The initial offset of each node's clock from true time. */
   readonly clockOffsetMs: Readonly<Record<string, number>>;
   readonly faults: readonly Fault[];

@@ -123,6 +123,21 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'catch-up below the floor',
+    title: 'a restarted node keeps and updates a record whose ballot is below its floor',
+    text: `
+      z: put x 1 at ALL via n1              => ok linearizable
+      a: put y 1 at ALL via n1              => ok linearizable
+      d: delete y at ALL via n1             => ok linearizable
+      run 300ms
+      k: collect y via n1                   => collected
+      crash n3
+      b: put x 2 via n1                     => ok linearizable # a successor of the ballot of z
+      start n3
+      disks                                 => n1 2, n2 2, n3 2, one ballot
+    `,
+  },
+  {
     name: 'D24',
     title: 'reducing five replicas to three synchronizes the remaining replicas first',
     text: `
