@@ -117,6 +117,7 @@ covers(
     ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
     // These members are internal to the SDK.
     ...['dispatch', 'updater', 'incrementer', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
+    'clusterTimeMs',
     'transactionRunner',
     // These members are deprecated aliases of internal ones.
     ...['own', 'atHand', 'followKeys', 'tapped'],
