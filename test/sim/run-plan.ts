@@ -181,7 +181,7 @@ class PlanRun {
     const lasting = valuesOn(disks);
     for (const key of this.#plan.keys) {
       const last = cluster.node(this.#ring.primary(key)).disk.synced(key);
-      this.#watch.lineage.judge(key, last, disks);
+      this.#watch.checkNoLostWrite(key, last, disks);
     }
     const discarded = disks.flatMap(conflictsOn).map((conflict) => ({
       key: conflict.key,

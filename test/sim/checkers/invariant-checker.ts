@@ -124,6 +124,13 @@ export class InvariantChecker implements Observer {
     for (const node of membersIn(after)) this.#unreached.delete(node);
   }
 
+  /** Throws if an acknowledged write was silently lost. `last` is the record that the replicas converged on. */
+  checkNoLostWrite(key: string, last: ReplicaRecord | undefined, disks: readonly Durable[]): void {
+    // A node that was removed while unreachable may exit before it deletes its records.
+    for (const node of this.#unreached) this.lineage.leftUnreached(node, key);
+    this.lineage.judge(key, last, disks);
+  }
+
   /** Whether any disk was wiped or restored from a snapshot. */
   hasLost = false;
 
