@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../src/client/client.js';
 import type { Lease } from '../src/client/lock/lease.js';
 import { verdictOf, type Verdict, type Violation } from './checkers/verdict.js';
-import type { Caller, Workload } from './workloads.js';
+import type { Caller, Workload } from './workload.js';
 
 const PREFIX = 'expiring-';
 const LOCK_KEY = 'lease';

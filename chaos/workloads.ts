@@ -2,37 +2,17 @@
 import type { SeededRandom } from './measure/seeded-random.js';
 import type { CallOptions } from '../src/client/calls/options.js';
 import type { Level } from '../src/core/level.js';
-import type { RecordedClient } from './record-history.js';
 import type { Session } from '../src/client/session/session.js';
 import { ACCOUNTS } from './bank/accounts.js';
 import { BankCalls } from './bank/calls.js';
-import type { Verdict } from './checkers/verdict.js';
-import type { Client } from '../src/client/client.js';
+import type { Caller, Workload } from './workload.js';
 import { ExpiryWorkload } from './expiry-workload.js';
-
-/** A sequential caller, with one call in flight at a time. */
-export interface Caller {
-  readonly client: RecordedClient;
-  readonly random: SeededRandom;
-  /** Returns a value that is unique within the run, so that checkers can tell writes apart. */
-  readonly label: () => string;
-}
 
 interface WorkloadOptions {
   /** Consistency levels to choose from uniformly. An undefined entry means the policy's default. */
   readonly levels: readonly (Level | undefined)[];
   /** Total timeout of each call, in milliseconds. */
   readonly timeoutMs: number;
-}
-
-export interface Workload {
-  readonly name: string;
-  /** All keys that the workload uses. The run reads each of them at the end. */
-  readonly keys: readonly string[];
-  /** Makes one call or a short sequence of calls. It may reject; failures are recorded in the history. */
-  step(caller: Caller): Promise<unknown>;
-  /** Starts checks that the history cannot show. The returned function ends them, once the cluster has healed. */
-  observe?(client: Client): Promise<() => Promise<Verdict[]>>;
 }
 
 export function makeWorkloadKeys(prefix: string, count: number): string[] {

@@ -4,7 +4,7 @@ import { SeededRandom } from '../measure/seeded-random.js';
 import type { Client } from '../../src/client/client.js';
 import type { HistoryEvent } from '../history.js';
 import { recordHistory } from '../record-history.js';
-import type { Workload } from '../workloads.js';
+import type { Workload } from '../workload.js';
 
 interface CallersOptions {
   /** Clients by group name: a node id for one pinned to that node, and `any` or a scenario's name for the others. */

@@ -11,7 +11,8 @@ import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
-import { COUNTER_PREFIX, WORKLOADS, type Workload } from '../workloads.js';
+import { COUNTER_PREFIX, WORKLOADS } from '../workloads.js';
+import type { Workload } from '../workload.js';
 import { Callers } from './callers.js';
 import {
   supportedPolicies,
