@@ -12,6 +12,7 @@ import {
 } from './load/compared-workloads.js';
 import { isStepName, STEP_NAMES, type StepName } from './load/capacity-step.js';
 import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
+import { isOverloadName, OVERLOAD_NAMES, type OverloadName } from './load/overload-workloads.js';
 import { MODE_DEFAULTS, modeError } from './modes.js';
 import type { Selection } from './plan.js';
 import { isWorkloadName, usesDistribution, WORKLOAD_NAMES, type WorkloadName } from './load/workloads.js';
@@ -57,6 +58,17 @@ export interface BenchOptions {
   readonly peers?: boolean;
   /** The stores and workloads that `peers` measures. */
   readonly compared?: PeerSelection;
+  readonly overload?: boolean;
+  /** The stores and workloads that `overload` measures. */
+  readonly overloaded?: {
+    readonly stores?: readonly string[] | undefined;
+    readonly workloads?: readonly OverloadName[] | undefined;
+  };
+  /** The multiples of the capacity that `overload` offers. */
+  readonly multiples?: readonly number[];
+  readonly clients?: readonly number[];
+  /** The number of generator processes of `overload`. */
+  readonly processes?: number;
   readonly capacity?: boolean;
   /** The key counts at which `capacity` measures. */
   readonly sizes?: readonly number[];
@@ -78,7 +90,7 @@ export interface BenchOptions {
 
 interface Parsed extends Omit<BenchOptions, 'selection'> {
   readonly full: boolean;
-  readonly only?: readonly (WorkloadName | PeerWorkload | StepName)[];
+  readonly only?: readonly (WorkloadName | PeerWorkload | OverloadName | StepName)[];
   readonly stores?: readonly string[];
   readonly distribution?: Distribution;
   readonly valueBytes?: readonly number[];
@@ -93,6 +105,7 @@ const ROUNDS_MAX = 100;
 const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
 Workloads of --peers: ${PEER_WORKLOADS.join(', ')}.
+Workloads of --overload: ${OVERLOAD_NAMES.join(', ')}.
 Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
 Each flag from --paging to --baseline (except --chart, --deleted, --puts and --stores) selects a benchmark mode, as does --profile.
@@ -121,6 +134,8 @@ Examples:
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
   npm run bench -- --peers --only open-loop --rate 1000 --seconds 10
+  npm run bench -- --overload --markdown overload.md
+  npm run bench -- --overload --stores fulcrum --only put-new,page --multiples 2 --clients 8 --seconds 5
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
   npm run bench -- --capacity --sizes 320000 --value-bytes 32768 --only copy,count,lost-disk
   npm run bench -- --scans --keys 100000 --deleted 5000
@@ -140,7 +155,11 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   const { full, only: named, stores, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
   const error =
     modeError(flags, rest.keys) ??
-    (rest.capacity === true ? stepError(named) : workloadError(named, rest.peers === true));
+    (rest.overload === true
+      ? overloadError(named, stores)
+      : rest.capacity === true
+        ? stepError(named)
+        : workloadError(named, rest.peers === true));
   if (error !== undefined) command.error(`error: ${error}`);
   const only = named?.filter(isWorkloadName);
   if (distribution !== undefined && only !== undefined && !only.some(usesDistribution)) {
@@ -149,6 +168,7 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   return {
     ...rest,
     ...(rest.peers === true ? { compared: { stores, workloads: named?.filter(isPeerWorkload), concurrency } } : {}),
+    ...(rest.overload === true ? { overloaded: { stores, workloads: named?.filter(isOverloadName) } } : {}),
     ...(rest.capacity === true ? { steps: named?.filter(isStepName) } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
   };
@@ -166,11 +186,19 @@ function stepError(names: readonly string[] | undefined): string | undefined {
   return other === undefined ? undefined : `--capacity has no step ${other}. It has ${STEP_NAMES.join(', ')}.`;
 }
 
+function overloadError(names: readonly string[] = [], stores: readonly string[] = []): string | undefined {
+  const store = stores.find((name) => name !== 'Fulcrum' && name !== 'etcd');
+  if (store !== undefined) return `--overload cannot measure ${store}. It measures Fulcrum and etcd.`;
+  const other = names.find((name) => !isOverloadName(name));
+  return other === undefined ? undefined : `--overload has no workload ${other}. It has ${OVERLOAD_NAMES.join(', ')}.`;
+}
+
 function workloadError(names: readonly string[] | undefined, isPeers: boolean): string | undefined {
   const known: readonly string[] = isPeers ? PEER_WORKLOADS : WORKLOAD_NAMES;
   const other = names?.find((name) => !known.includes(name));
   if (other === undefined) return undefined;
   if (isStepName(other)) return `The step ${other} needs --capacity.`;
+  if (!isPeerWorkload(other) && isOverloadName(other)) return `The workload ${other} needs --overload.`;
   return isPeers
     ? `--peers has no workload ${other}. It has ${known.join(', ')}.`
     : `The workload ${other} needs --peers.`;
@@ -211,7 +239,7 @@ function bench(): Command {
     .option('--check-marks', 'exit with 1 unless every performance target is met', false)
     .option('--json', 'print one JSON document on standard output', false)
     .option('--markdown <file>', 'also write the result as Markdown');
-  return withModes(command)
+  return withOverloadOptions(withModes(command))
     .helpOption('--help', 'print this help')
     .addHelpText('after', EXAMPLES)
     .allowExcessArguments(false)
@@ -249,7 +277,12 @@ function withModes(command: Command): Command {
     .option('--scans', 'measure range reads with --keys keys and a tenth of them, and behind --deleted keys')
     .option('--deleted <number>', 'with --scans: deleted keys before the first live one', integer(1, KEYS_MAX), 30_000)
     .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')
-    .option('--stores <names>', `with --peers: comma-separated stores (${STORE_NAMES.join(', ')})`, listOf(storeName))
+    .option(
+      '--stores <names>',
+      `with --peers or --overload: comma-separated stores (${STORE_NAMES.join(', ')})`,
+      listOf(storeName),
+    )
+    .option('--overload', 'offer multiples of the capacity to Fulcrum and etcd (about 12 minutes for each store)')
     .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
     .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
@@ -263,6 +296,21 @@ function withModes(command: Command): Command {
     .option('--rounds <number>', 'repetitions of each measurement in a comparison', integer(1, ROUNDS_MAX), 5)
     .option('--warmup <seconds>', 'warm-up time for each cluster', number(0, SECONDS_MAX), 30)
     .option('--profile <folder>', 'write a CPU profile of each process to this folder');
+}
+
+function withOverloadOptions(command: Command): Command {
+  return command
+    .option(
+      '--multiples <numbers>',
+      'with --overload: multiples of the capacity (default: 2,5)',
+      listOf(number(0.1, 100)),
+    )
+    .option('--clients <numbers>', 'with --overload: client counts (default: 1,8,32)', listOf(integer(1, 1_000)))
+    .option(
+      '--processes <number>',
+      "with --overload: generator processes for Fulcrum's clients (default: as needed, up to 4)",
+      integer(1, 64),
+    );
 }
 
 function number(min: number, max: number): (text: string) => number {
@@ -285,9 +333,9 @@ function listOf<T>(parse: (text: string) => T): (text: string) => readonly T[] {
   return (text) => [...new Set(text.split(',').map((part) => parse(part.trim())))];
 }
 
-function workloadName(text: string): WorkloadName | PeerWorkload | StepName {
-  if (isWorkloadName(text) || isPeerWorkload(text) || isStepName(text)) return text;
-  const names = new Set([...WORKLOAD_NAMES, ...PEER_WORKLOADS, ...STEP_NAMES]);
+function workloadName(text: string): WorkloadName | PeerWorkload | OverloadName | StepName {
+  if (isWorkloadName(text) || isPeerWorkload(text) || isOverloadName(text) || isStepName(text)) return text;
+  const names = new Set([...WORKLOAD_NAMES, ...PEER_WORKLOADS, ...OVERLOAD_NAMES, ...STEP_NAMES]);
   throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${[...names].join(', ')}.`);
 }
 

@@ -1,7 +1,7 @@
 /** Runs one measurement, and reports throughput, latency and CPU time. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClosedLoop, type Operations, type Tally } from './load/closed-loop.js';
-import { runOpenLoop, type OpenLoopPlan } from './load/open-loop.js';
+import { ClosedLoop, emptyTally, type Operations, type Tally } from '../chaos/measure/closed-loop.js';
+import { runOpenLoop, type OpenLoopStep } from '../chaos/measure/open-loop.js';
 import { cpuMicrosOf } from './process-cpu.js';
 
 /** A process whose CPU time is measured. */
@@ -62,12 +62,18 @@ export async function measure(operations: Operations, plan: MeasurePlan): Promis
 
 export async function measureOpenLoop(
   operations: Operations,
-  plan: OpenLoopPlan,
+  plan: OpenLoopStep,
   processes: readonly MeasuredProcess[],
 ): Promise<Measurement> {
   const before = reading(processes);
-  const tally = await runOpenLoop(operations, plan);
-  return summary([tally], before, reading(processes), processes);
+  const { latency, errors } = emptyTally();
+  await runOpenLoop(operations, [plan], {
+    ended: (dueMs, endMs, errorCode) => {
+      if (errorCode === undefined) latency.record(endMs - dueMs);
+      else errors.set(errorCode, (errors.get(errorCode) ?? 0) + 1);
+    },
+  });
+  return summary([{ latency, errors }], before, reading(processes), processes);
 }
 
 interface Reading {

@@ -40,6 +40,9 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--hot-key': { flags: ['--seconds', '--puts', '--policy'] },
   '--scans': { flags: [...LOAD, '--deleted', '--warmup', '--markdown'] },
   '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency', '--rate'] },
+  '--overload': {
+    flags: [...LOAD, '--warmup', '--stores', '--only', '--multiples', '--clients', '--processes', '--markdown'],
+  },
   // --capacity accepts --baseline as an option, so its entry must come first.
   '--capacity': {
     flags: [
@@ -65,6 +68,7 @@ export const MODE_DEFAULTS = {
   '--capacity': { seconds: 10 },
   '--growth': { nodes: 9 },
   '--hot-key': { seconds: 4 },
+  '--overload': { seconds: 10, warmup: 10 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
   '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
 } as const;

@@ -15,6 +15,8 @@ import { growthLines, measureGrowth } from './measures/scaling.js';
 import { lostDiskLines, measureLostDisk } from './measures/lost-disk.js';
 import { bareLines, measureBare } from './measures/bare.js';
 import { liveCostLines, measureLiveCost } from './measures/monitoring-overhead.js';
+import { measureOverload } from './overload/overload.js';
+import { overloadLines } from './overload/overload-table.js';
 import { pagingSvg } from './report/paging-chart.js';
 import { profileCases } from './measures/profile-cases.js';
 import { hotKeyLines, measureHotKey } from './hot-key/hot-key.js';
@@ -65,6 +67,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['balancing', balancing],
   ['scans', scans],
   ['peers', peers],
+  ['overload', overload],
   ['capacity', capacity],
 ];
 
@@ -103,6 +106,14 @@ async function scans(options: BenchOptions): Promise<number> {
 async function peers(options: BenchOptions): Promise<number> {
   const measured = await measurePeers(options);
   return reportComparison(options, measured, peersLines(measured), 'Fulcrum compared with other stores');
+}
+
+async function overload(options: BenchOptions): Promise<number> {
+  const measured = await measureOverload(options);
+  const lines = overloadLines(measured);
+  printResult(options, measured, lines);
+  if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
+  return measured.failures.length > 0 ? EXIT.failed : EXIT.done;
 }
 
 async function capacity(options: BenchOptions): Promise<number> {

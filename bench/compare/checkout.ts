@@ -6,8 +6,9 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as ClusterLibrary from '../../cluster/index.js';
+import type { Client } from '../../src/index.js';
 import type { Guarantees } from '../load/compared-workloads.js';
-import type { Read, Store } from './store.js';
+import type { Read, Store, StoreCalls } from './store.js';
 
 export const THIS_CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -31,10 +32,6 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
   const { startCluster } = await clusterLibraryOf(folder);
   const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC', ...(zones && { zones }) });
   const client = await cluster.connect();
-  const get = (level: 'ONE' | 'QUORUM'): Read => ({
-    start: (key) => client.get(key, { level }),
-    valueOf: (result) => (result as { value?: Uint8Array }).value,
-  });
   return {
     get servers(): Store['servers'] {
       return cluster.nodes.map(({ id, pid }) => ({ name: id, pid }));
@@ -42,12 +39,24 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
     restart: async () => {
       for (const { id } of cluster.nodes) await cluster.restart(id);
     },
-    put: (key, value) => client.put(key, value, { level: 'QUORUM' }),
-    putOnce: (key, value, opId) => client.put(key, value, { level: 'QUORUM', opId }),
-    putBoth: (first, second, value) => client.atomic().put(first, value).put(second, value).commit(),
+    ...sdkCalls(() => client),
+    [Symbol.asyncDispose]: () => cluster.stop(),
+  };
+}
+
+/** Makes each call with the client that `client` returns. */
+export function sdkCalls(client: () => Client): StoreCalls {
+  const get = (level: 'ONE' | 'QUORUM'): Read => ({
+    start: (key) => client().get(key, { level }),
+    valueOf: (result) => (result as { value?: Uint8Array }).value,
+  });
+  return {
+    put: (key, value) => client().put(key, value, { level: 'QUORUM' }),
+    putOnce: (key, value, opId) => client().put(key, value, { level: 'QUORUM', opId }),
+    putBoth: (first, second, value) => client().atomic().put(first, value).put(second, value).commit(),
     putIfUnchanged: async (checked) => {
-      const { version } = await client.put(checked, '1');
-      return (key, value) => client.atomic().check(checked, version).put(key, value).commit();
+      const { version } = await client().put(checked, '1');
+      return (key, value) => client().atomic().check(checked, version).put(key, value).commit();
     },
     get: get('ONE'),
     getLinearizable: get('QUORUM'),
@@ -56,7 +65,7 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
       let cursor: string | undefined;
       // A page may end early, and then the rest is part of the same operation.
       do {
-        const { items, pagination } = await client.page({
+        const { items, pagination } = await client().page({
           ...range,
           level: 'QUORUM',
           limit: limit - values.length,
@@ -69,9 +78,8 @@ export async function openCheckout(folder: string, nodes = 3, zones?: readonly s
     },
     scan: async (range) => {
       let count = 0;
-      for await (const _ of client.scan({ ...range, level: 'QUORUM' })) count += 1;
+      for await (const _ of client().scan({ ...range, level: 'QUORUM' })) count += 1;
       return count;
     },
-    [Symbol.asyncDispose]: () => cluster.stop(),
   };
 }

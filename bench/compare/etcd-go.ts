@@ -1,9 +1,10 @@
 /** Builds bench/etcd-go, and runs its etcd servers and its load generator. */
 import { spawn, spawnSync } from 'node:child_process';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
+import type { SpikePlan } from '../../chaos/measure/spike.js';
 import { LARGE_VALUE_BYTES, OPEN_LOOP, type PeerWorkload } from '../load/compared-workloads.js';
 import { ScrambledZipfian } from '../load/zipfian.js';
 import { cpuCosts, reading, type MeasuredProcess, type Measurement } from '../measure.js';
@@ -17,12 +18,16 @@ import type { LoadDriver, MeasureRequest } from './side.js';
 
 export const ETCD_GO = 'etcd (Go client)';
 
-const PROGRAM = join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', 'etcd-go');
+/** The path of a program that was already built from bench/etcd-go. */
+const PREBUILT = process.env['FULCRUM_BENCH_ETCD_GO'] || undefined;
+const PROGRAM = resolve(PREBUILT ?? join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', 'etcd-go'));
 const ZIPFIAN_SAMPLES = 2 ** 17;
 
 /** The `request` of bench/etcd-go/main.go. */
 interface Request {
-  readonly call: PeerWorkload | 'append' | 'put-batch' | 'create-checked';
+  readonly call: PeerWorkload | 'append' | 'put-batch' | 'create-checked' | 'light';
+  readonly clients?: number;
+  readonly spike?: SpikePlan;
   readonly concurrency?: number;
   readonly rate?: number;
   readonly valueBytes: number;
@@ -33,6 +38,12 @@ interface Request {
 
 /** Builds the program unless it is up to date. Returns etcd's version, or the reason why there is no program. */
 export function buildEtcdGo(): { readonly version: string } | { readonly reason: string } {
+  if (PREBUILT !== undefined) {
+    const version = versionOf({ program: PROGRAM });
+    return version === undefined
+      ? { reason: `FULCRUM_BENCH_ETCD_GO names ${PROGRAM}, which does not run` }
+      : { version };
+  }
   if (spawnSync('go', ['version']).status !== 0) return { reason: 'Go is not installed' };
   process.stderr.write('building etcd with Go; the first build takes a few minutes\n');
   const cwd = join(THIS_CHECKOUT, 'bench', 'etcd-go');
@@ -42,19 +53,35 @@ export function buildEtcdGo(): { readonly version: string } | { readonly reason:
   return { reason: `Go could not build etcd (${built.stderr.trim().split('\n').at(-1)})` };
 }
 
-export class EtcdGo implements LoadDriver {
-  readonly #clientPid: number;
+/** A load generator process, which is killed with its servers. */
+export class GoGenerator {
+  readonly pid: number;
   readonly #requests: Writable;
   readonly #replies: AsyncIterator<string>;
 
-  private constructor(private readonly servers: PeerServers) {
+  constructor(servers: PeerServers) {
     const endpoints = servers.configs.map(({ port }) => urlOf(port));
     const child = spawn(PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
     servers.cleanup.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
-    this.#clientPid = child.pid!;
+    this.pid = child.pid!;
     // The end of the replies already reports that the process has exited.
     this.#requests = child.stdin.on('error', () => undefined);
     this.#replies = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  }
+
+  async ask<Reply>(request: Request): Promise<Reply> {
+    this.#requests.write(`${JSON.stringify(request)}\n`);
+    const reply = await this.#replies.next();
+    if (reply.done === true) throw new Error("etcd's load generator exited unexpectedly");
+    return JSON.parse(reply.value) as Reply;
+  }
+}
+
+export class EtcdGo implements LoadDriver {
+  readonly #generator: GoGenerator;
+
+  private constructor(private readonly servers: PeerServers) {
+    this.#generator = this.startGenerator();
   }
 
   /** Starts three empty servers. Call {@link buildEtcdGo} first. */
@@ -65,7 +92,11 @@ export class EtcdGo implements LoadDriver {
   }
 
   get processes(): MeasuredProcess[] {
-    return [{ name: 'client', pid: this.#clientPid }, ...this.servers.processes];
+    return [{ name: 'client', pid: this.#generator.pid }, ...this.servers.processes];
+  }
+
+  startGenerator(): GoGenerator {
+    return new GoGenerator(this.servers);
   }
 
   restart(): Promise<void> {
@@ -95,10 +126,7 @@ export class EtcdGo implements LoadDriver {
 
   async run(request: Request): Promise<Measurement> {
     const before = reading(this.processes);
-    this.#requests.write(`${JSON.stringify(request)}\n`);
-    const reply = await this.#replies.next();
-    if (reply.done === true) throw new Error("etcd's load generator exited unexpectedly");
-    const result = JSON.parse(reply.value) as Omit<Measurement, 'cpu' | 'opsPerSecond'>;
+    const result = await this.#generator.ask<Omit<Measurement, 'cpu' | 'opsPerSecond'>>(request);
     const cpu = cpuCosts(this.processes, before, reading(this.processes), result.operations);
     return { ...result, opsPerSecond: result.operations / result.seconds, cpu };
   }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Measurement, MeasuredProcess, MeasurePlan } from '../measure.js';
 import type { ComparedName } from '../load/compared-workloads.js';
-import type { OpenLoopPlan } from '../load/open-loop.js';
+import type { OpenLoopStep } from '../../chaos/measure/open-loop.js';
 
 const PROGRAM = fileURLToPath(new URL('./side-program.js', import.meta.url));
 
@@ -23,7 +23,7 @@ export interface SideOptions {
   readonly restart?: boolean;
 }
 
-export type MeasureRequest = ClosedLoopRequest | OpenLoopPlan;
+export type MeasureRequest = ClosedLoopRequest | OpenLoopStep;
 
 interface ClosedLoopRequest extends Pick<MeasurePlan, 'concurrency' | 'warmupMs' | 'measureMs'> {
   readonly call: ComparedName;

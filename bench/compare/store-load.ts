@@ -1,6 +1,6 @@
 /** Builds each compared workload from a store's calls, so that all stores get the same keys, values and checks. */
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { KeySequence } from '../load/key-sequence.js';
 import { KeySpace } from '../load/key-space.js';
 import { SCANNED_ITEMS_MAX } from '../load/operations.js';
@@ -9,14 +9,21 @@ import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
 import { workloadNamed } from '../load/workloads.js';
 import { DEFAULT_VALUE_BYTES } from '../plan.js';
 import { LARGE_VALUE_BYTES, PAGE_ITEMS, type ComparedName } from '../load/compared-workloads.js';
-import type { Range, Read, Store, Write } from './store.js';
+import type { Range, Read, StoreCalls, Write } from './store.js';
 
 const SCAN_PAGE_ITEMS = 1_000;
 const LARGE_KEYS = 2_000;
+const LIGHT_KEYS = 50;
 const CHECKED_KEY = 'settings';
 
 const anyResult = (): boolean => true;
 const isTrue = (result: unknown): boolean => result === true;
+
+interface StoreLoadOptions {
+  readonly largeValueBytes?: number | undefined;
+  /** The numbers that this load uses for new keys and operation IDs. Default: all, from 0. */
+  readonly serials?: { readonly first: number; readonly stride: number };
+}
 
 export class StoreLoad {
   readonly #space: KeySpace;
@@ -26,18 +33,22 @@ export class StoreLoad {
   readonly #uniform: KeySequence;
   readonly #zipfian: KeySequence;
   /** Makes new keys and operation IDs unique across rounds. */
-  #serial = 0;
+  #serial: number;
+  readonly #stride: number;
   #putChecked: Write | undefined;
 
   /** @param keys - The number of preloaded keys. */
   constructor(
-    private readonly store: Store,
+    private readonly store: StoreCalls,
     private readonly keys: number,
     seed: number,
+    { largeValueBytes = LARGE_VALUE_BYTES, serials = { first: 0, stride: 1 } }: StoreLoadOptions = {},
   ) {
+    this.#serial = serials.first;
+    this.#stride = serials.stride;
     this.#space = new KeySpace(keys, DEFAULT_VALUE_BYTES);
     this.#values = new IncompressibleValues(DEFAULT_VALUE_BYTES, seed);
-    this.#largeValues = new IncompressibleValues(LARGE_VALUE_BYTES, seed);
+    this.#largeValues = new IncompressibleValues(largeValueBytes, seed);
     this.#random = new SeededRandom(seed);
     this.#uniform = new KeySequence(this.#space, 'uniform', seed);
     this.#zipfian = new KeySequence(this.#space, 'zipfian', seed);
@@ -55,11 +66,11 @@ export class StoreLoad {
     const checked = (start: () => Promise<boolean>): Operations => ({ start, isRight: isTrue });
     const workloads: Record<ComparedName, () => Operations> = {
       'put-quorum': () => writes(() => put(keys.next(), values.next())),
-      'put-new': () => writes(() => put(scatteredKey(this.#serial++), values.next())),
-      'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), scatteredKey(this.#serial++))),
+      'put-new': () => writes(() => put(scatteredKey(this.#nextSerial()), values.next())),
+      'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), scatteredKey(this.#nextSerial()))),
       'commit-two': () => writes(() => this.#putBoth()),
       'commit-checked': () =>
-        writes(() => this.#putChecked!(this.#space.name(this.#serial++ % this.keys), values.next())),
+        writes(() => this.#putChecked!(this.#space.name(this.#nextSerial() % this.keys), values.next())),
       'put-16k': () => writes(() => put(`large-${this.#random.below(LARGE_KEYS)}`, this.#largeValues.next())),
       'get-quorum': () => this.#reads(getLinearizable!),
       'get-one': () => this.#reads(get),
@@ -87,10 +98,25 @@ export class StoreLoad {
     return { start, isRight: isTrue };
   }
 
+  /** Returns an even mix of puts and linearizable gets, on keys that no other workload uses. */
+  lightMix(): Operations {
+    const { put, getLinearizable } = this.store;
+    const start = (): Promise<unknown> => {
+      const key = `light-${this.#random.below(LIGHT_KEYS)}`;
+      return this.#random.unit() < 0.5 ? put(key, this.#values.next()) : getLinearizable!.start(key);
+    };
+    return { start, isRight: anyResult };
+  }
+
+  #nextSerial(): number {
+    this.#serial += this.#stride;
+    return this.#serial - this.#stride;
+  }
+
   /** Takes the keys in turn, so that the transactions in flight share none. */
   #putBoth(): Promise<unknown> {
     const half = Math.floor(this.keys / 2);
-    const first = this.#serial++ % half;
+    const first = this.#nextSerial() % half;
     return this.store.putBoth!(this.#space.name(first), this.#space.name(half + first), this.#values.next());
   }
 

@@ -1,10 +1,13 @@
 /** The interface of a compared store: its server processes and its client calls. */
 import type { MeasuredProcess } from '../measure.js';
 
-export interface Store extends AsyncDisposable {
+export interface Store extends StoreCalls, AsyncDisposable {
   readonly servers: readonly MeasuredProcess[];
   /** Restarts the servers one at a time, which changes `servers`. */
   readonly restart?: () => Promise<void>;
+}
+
+export interface StoreCalls {
   readonly put: Write;
   /** Writes a new key that range reads must find. Needed only if `put` does not ensure that. */
   readonly putIndexed?: Write;

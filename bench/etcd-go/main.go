@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdmain"
+	"go.uber.org/zap"
 )
 
 const callTimeout = 30 * time.Second
@@ -35,6 +36,10 @@ type request struct {
 	Rate float64
 	// Data replaces the data set for this and all later requests.
 	Data *dataSet
+	// Clients replaces the clients with this many new ones, and runs no workload.
+	Clients int
+	// Spike selects an open loop with a spike, which is answered with spikeCounts.
+	Spike *spikePlan
 }
 
 type result struct {
@@ -61,12 +66,10 @@ func main() {
 }
 
 func serve(endpoints []string) error {
-	client, err := etcd.New(etcd.Config{Endpoints: endpoints})
-	if err != nil {
+	var load workloads
+	if err := load.connect(endpoints, 1); err != nil {
 		return err
 	}
-	defer client.Close()
-	load := workloads{client: client}
 	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
 		var next request
@@ -77,10 +80,37 @@ func serve(endpoints []string) error {
 			load.dataSet = *next.Data
 		}
 		load.valueBytes = next.ValueBytes
-		if err := output.Encode(measure(&load, next)); err != nil {
+		var reply any
+		switch {
+		case next.Clients > 0:
+			if err := load.connect(endpoints, next.Clients); err != nil {
+				return err
+			}
+		case next.Spike != nil:
+			reply = runSpike(&load, next.Call, *next.Spike)
+		default:
+			reply = measure(&load, next)
+		}
+		if err := output.Encode(reply); err != nil {
 			return err
 		}
 	}
+}
+
+func (w *workloads) connect(endpoints []string, count int) error {
+	for _, client := range w.clients {
+		client.Close()
+	}
+	w.clients = nil
+	for range count {
+		// The default logger writes a line for each failed call, which would slow an overloaded client.
+		client, err := etcd.New(etcd.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+		if err != nil {
+			return err
+		}
+		w.clients = append(w.clients, client)
+	}
+	return nil
 }
 
 func measure(load *workloads, plan request) result {
@@ -104,7 +134,9 @@ func measure(load *workloads, plan request) result {
 	}
 	began := time.Now()
 	if plan.Rate > 0 {
-		openLoop(plan, call)
+		var calls sync.WaitGroup
+		openLoop(&calls, began, plan.Rate, plan.Count, call)
+		calls.Wait()
 	} else {
 		closedLoop(plan, call)
 	}
@@ -113,15 +145,12 @@ func measure(load *workloads, plan request) result {
 }
 
 // openLoop starts each call when it is due, whether or not earlier calls have finished.
-func openLoop(plan request, call func(due time.Time)) {
-	var calls sync.WaitGroup
-	began := time.Now()
-	for index := range plan.Count {
-		due := began.Add(time.Duration(float64(index) / plan.Rate * float64(time.Second)))
+func openLoop(calls *sync.WaitGroup, began time.Time, rate float64, count int64, call func(due time.Time)) {
+	for index := range count {
+		due := began.Add(time.Duration(float64(index) / rate * float64(time.Second)))
 		time.Sleep(time.Until(due))
 		calls.Go(func() { call(due) })
 	}
-	calls.Wait()
 }
 
 func closedLoop(plan request, call func(due time.Time)) {

@@ -17,6 +17,7 @@ const (
 	scannedItemsMax = 100
 	scanPageItems   = 1000
 	largeKeys       = 2000
+	lightKeys       = 50
 	checkedKey      = "settings"
 )
 
@@ -33,13 +34,17 @@ type dataSet struct {
 
 type workloads struct {
 	dataSet
-	client     *etcd.Client
+	clients    []*etcd.Client
+	turn       atomic.Int64
 	valueBytes int
 	appended   atomic.Int64
 	commits    atomic.Int64
 	// checkedRevision is the revision that wrote checkedKey.
 	checkedRevision int64
 }
+
+// client returns the clients in turn.
+func (w *workloads) client() *etcd.Client { return w.clients[int(w.turn.Add(1))%len(w.clients)] }
 
 func key(index int) string { return fmt.Sprintf("user-100-%08d", index) }
 
@@ -81,6 +86,13 @@ func (w *workloads) run(ctx context.Context, call string) error {
 			return w.run(ctx, "put-quorum")
 		}
 		return w.run(ctx, "put-new")
+	case "light":
+		name := fmt.Sprint("light-", rand.IntN(lightKeys))
+		if rand.IntN(2) == 0 {
+			return w.put(ctx, name)
+		}
+		_, err := w.client().Get(ctx, name)
+		return err
 	case "ycsb-a":
 		return w.readOrUpdate(ctx, 0.5)
 	case "ycsb-b":
@@ -103,7 +115,7 @@ func (w *workloads) value() string {
 }
 
 func (w *workloads) put(ctx context.Context, name string) error {
-	_, err := w.client.Put(ctx, name, w.value())
+	_, err := w.client().Put(ctx, name, w.value())
 	return err
 }
 
@@ -112,13 +124,13 @@ func (w *workloads) putBatch(ctx context.Context) error {
 	for i := range puts {
 		puts[i] = etcd.OpPut(newKey(), w.value())
 	}
-	_, err := w.client.Txn(ctx).Then(puts...).Commit()
+	_, err := w.client().Txn(ctx).Then(puts...).Commit()
 	return err
 }
 
 func (w *workloads) putOnce(ctx context.Context) error {
 	marker := newKey()
-	_, err := w.client.Txn(ctx).If(etcd.Compare(etcd.CreateRevision(marker), "=", 0)).
+	_, err := w.client().Txn(ctx).If(etcd.Compare(etcd.CreateRevision(marker), "=", 0)).
 		Then(etcd.OpPut(marker, "1"), etcd.OpPut(key(rand.IntN(w.Keys)), w.value())).Commit()
 	return err
 }
@@ -126,12 +138,12 @@ func (w *workloads) putOnce(ctx context.Context) error {
 func (w *workloads) putBoth(ctx context.Context) error {
 	half, value := w.Keys/2, w.value()
 	first := int(w.commits.Add(1)) % half
-	_, err := w.client.Txn(ctx).Then(etcd.OpPut(key(first), value), etcd.OpPut(key(half+first), value)).Commit()
+	_, err := w.client().Txn(ctx).Then(etcd.OpPut(key(first), value), etcd.OpPut(key(half+first), value)).Commit()
 	return err
 }
 
 func (w *workloads) createChecked(ctx context.Context) error {
-	reply, err := w.client.Put(ctx, checkedKey, "1")
+	reply, err := w.client().Put(ctx, checkedKey, "1")
 	if err == nil {
 		w.checkedRevision = reply.Header.Revision
 	}
@@ -139,7 +151,7 @@ func (w *workloads) createChecked(ctx context.Context) error {
 }
 
 func (w *workloads) putIfUnchanged(ctx context.Context) error {
-	reply, err := w.client.Txn(ctx).If(etcd.Compare(etcd.ModRevision(checkedKey), "=", w.checkedRevision)).
+	reply, err := w.client().Txn(ctx).If(etcd.Compare(etcd.ModRevision(checkedKey), "=", w.checkedRevision)).
 		Then(etcd.OpPut(key(int(w.commits.Add(1))%w.Keys), w.value())).Commit()
 	if err == nil && !reply.Succeeded {
 		return errWrongAnswer
@@ -170,7 +182,7 @@ func (w *workloads) scan(ctx context.Context) error {
 
 // read gets a key or a range, and checks the number and size of the values.
 func (w *workloads) read(ctx context.Context, first, limit int, options ...etcd.OpOption) error {
-	reply, err := w.client.Get(ctx, key(first), options...)
+	reply, err := w.client().Get(ctx, key(first), options...)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@
  */
 import { FulcrumError } from '../../src/core/errors.js';
 import type { Client } from '../../src/index.js';
-import type { Operations } from './closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 
 /** Error code for an acknowledged increment that is missing from the counters. */

@@ -1,7 +1,7 @@
 /** Spreads a workload evenly over several clients. Records the calls per node and the longest gap between responses. */
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Client } from '../../src/index.js';
-import type { Operations } from './closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import type { WorkloadData } from './operations.js';
 
 export interface LoadCounts {

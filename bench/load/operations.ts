@@ -1,7 +1,7 @@
 /** Builds the operations for the load generator: SDK calls, echo requests and no-ops. */
 import type { EchoClient } from '../echo.js';
 import type { Client } from '../../src/index.js';
-import type { Operations } from './closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import type { KeySequence } from './key-sequence.js';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Workload } from './workloads.js';

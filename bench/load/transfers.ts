@@ -1,7 +1,7 @@
 /** Moves money between random accounts with transactions, and verifies that the total does not change. */
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Client } from '../../src/index.js';
-import type { Operations } from './closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 
 const PREFIX = 'account-';
 

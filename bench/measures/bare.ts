@@ -11,7 +11,7 @@ import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { clientOperations, echoOperations } from '../load/operations.js';
 import { BareCluster } from '../bare/bare-cluster.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { KeySequence } from '../load/key-sequence.js';
 import { preload } from '../load/preload.js';
 import { TARGET_CASE, TARGETS } from '../targets.js';

@@ -1,6 +1,6 @@
 /** Builds the operations and the final correctness check for a benchmark case. */
 import type { BenchCluster } from '../bench-cluster.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { Counters } from '../load/counters.js';
 import { clientOperations, type WorkloadData } from '../load/operations.js';
 import type { Case } from '../plan.js';

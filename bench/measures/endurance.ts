@@ -16,7 +16,7 @@ import { alignedTable } from '../text/aligned-table.js';
 import { errorCounts, milliseconds, thousands } from '../text/number-format.js';
 import { Progress } from '../text/progress.js';
 import { Transfers } from '../load/transfers.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 
 const CALLERS = 256;
 /** End times of the first reporting intervals, in seconds. These intervals are short, to show the JIT warm-up. */

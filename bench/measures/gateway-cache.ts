@@ -7,7 +7,7 @@ import type { BenchOptions } from '../arguments.js';
 import { GATEWAY_KEYS_MAX } from '../modes.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { CommandProcess } from '../command-process.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { KeySequence } from '../load/key-sequence.js';
 import { totalCpuMicros, measure, type Measurement } from '../measure.js';
 import { Progress } from '../text/progress.js';

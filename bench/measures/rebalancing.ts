@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalCluster } from '../../cluster/index.js';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
-import { ClosedLoop, type Operations } from '../load/closed-loop.js';
+import { ClosedLoop, type Operations } from '../../chaos/measure/closed-loop.js';
 import { KeySequence } from '../load/key-sequence.js';
 import { clientOperations } from '../load/operations.js';
 import { workloadNamed } from '../load/workloads.js';

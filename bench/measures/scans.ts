@@ -9,7 +9,7 @@ import type { Client } from '../../src/index.js';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { PAGE_ITEMS } from '../load/compared-workloads.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { Values } from '../load/operations.js';
 import { measure, totalCpuMicros } from '../measure.js';
 import { median } from '../median.js';

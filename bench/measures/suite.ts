@@ -3,7 +3,7 @@ import type { ProgressListener } from '../text/progress.js';
 import type { BenchCluster } from '../bench-cluster.js';
 import type { BenchOptions } from '../arguments.js';
 import { caseOperations } from './case-operations.js';
-import type { Operations } from '../load/closed-loop.js';
+import type { Operations } from '../../chaos/measure/closed-loop.js';
 import { KeySequence } from '../load/key-sequence.js';
 import { KeySpace } from '../load/key-space.js';
 import { measure, type Measurement } from '../measure.js';

@@ -8,6 +8,7 @@ const WITH_MARKDOWN = [
   '--growth',
   '--balancing',
   '--peers',
+  '--overload',
   '--scans',
   '--baseline ../other',
 ];
@@ -77,6 +78,19 @@ test('--peers accepts only its own workloads and known stores', (t) => {
   t.regex(exitMessage('--only full-scan'), /full-scan needs --peers/);
   t.regex(exitMessage('--peers --stores mongo'), /"mongo" is not one of Fulcrum, etcd, Redis, NATS/);
   t.regex(exitMessage('--stores etcd'), /does not use --stores/);
+});
+
+test('--overload accepts only its own workloads and stores', (t) => {
+  t.like(parseArguments('--overload --stores etcd --only put-8k,page --multiples 1.5,3 --clients 4'.split(' ')), {
+    overloaded: { stores: ['etcd'], workloads: ['put-8k', 'page'] },
+    multiples: [1.5, 3],
+    clients: [4],
+    seconds: 10,
+  });
+  t.regex(exitMessage('--overload --only get-one'), /--overload has no workload get-one\. It has put-new, /);
+  t.regex(exitMessage('--overload --stores redis'), /--overload cannot measure Redis/);
+  t.regex(exitMessage('--only put-8k'), /put-8k needs --overload/);
+  t.regex(exitMessage('--peers --clients 8'), /does not use --clients/);
 });
 
 test('--capacity accepts only its own steps', (t) => {

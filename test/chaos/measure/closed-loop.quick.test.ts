@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ClosedLoop, WRONG_ANSWER, type Operations } from '../../../bench/load/closed-loop.js';
+import { ClosedLoop, WRONG_ANSWER, type Operations } from '../../../chaos/measure/closed-loop.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 

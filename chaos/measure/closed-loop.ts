@@ -1,5 +1,5 @@
 /** Closed-loop load generator: keeps a fixed number of operations in flight. */
-import { Histogram } from '../../chaos/measure/histogram.js';
+import { Histogram } from './histogram.js';
 
 /** The operation that the load generator repeats. */
 export interface Operations {
