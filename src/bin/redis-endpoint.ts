@@ -1,7 +1,9 @@
 /** Assembles a Redis endpoint: its server, an anonymous client and one client per user. */
+import { memoryScale } from '../adapters/system/machine-memory.js';
 import { systemClock } from '../adapters/system/system-clock.js';
 import { systemRandom } from '../adapters/system/system-random.js';
 import type { Client } from '../client/client.js';
+import { UploadBudget } from '../core/limits/upload-budget.js';
 import { connectAnonymously, UserClients } from '../edge/gateway/user-clients.js';
 import { startRedisServer, type RedisServer } from '../edge/redis/redis-server.js';
 import type { Log } from '../ports/log.js';
@@ -41,7 +43,8 @@ export async function openRedisEndpoint(
   try {
     await check(nobody);
     const deps = { client: nobody, users, clock: systemClock, random: systemRandom, version: packageVersion() };
-    const server = await startRedisServer({ ...deps, ...where });
+    const uploads = new UploadBudget(systemClock, memoryScale());
+    const server = await startRedisServer({ ...deps, ...where, uploads });
     const close = async (): Promise<void> => {
       await server.close();
       await leave();

@@ -4,8 +4,10 @@ import type { Tls } from '../ports/tls.js';
 import { buildHostAllowlist } from '../edge/host-allowlist.js';
 import { startHttpListener, connectionSecurityOf } from '../edge/http-listener.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
+import { RequestBody } from '../edge/request-body.js';
 import { VALUE_BYTES_MAX } from '../core/defaults.js';
 import type { ErrorCode } from '../core/errors.js';
+import type { UploadBudget } from '../core/limits/upload-budget.js';
 import { parseJson } from '../core/values/json-value.js';
 import { isLoopback } from '../core/access/insecure-bind.js';
 import {
@@ -42,6 +44,8 @@ interface ConsoleServerOptions extends ServedConsole {
   readonly port: number;
   /** TLS certificates for HTTPS. If omitted, only plain HTTP is served. */
   readonly tls?: Tls | undefined;
+  /** Bounds the requests that are still arriving. */
+  readonly uploads: UploadBudget;
 }
 
 interface ConsoleServer {
@@ -84,7 +88,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const isOpen = !isLoopback(host);
   const isSecured = options.tls !== undefined;
   const rules: AccessRules = { token, hosts: buildHostAllowlist(host, options.allowedHosts ?? []), isOpen, isSecured };
-  const site: ConsoleHandler = new ConsoleHandler(options, rules, files, watchers);
+  const site: ConsoleHandler = new ConsoleHandler(options, rules, files, watchers, options.uploads);
   answer = (request, response) => void site.answer(request, response);
   return {
     url: `${isSecured ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/#token=${token}`,
@@ -109,6 +113,7 @@ class ConsoleHandler {
     private readonly rules: AccessRules,
     private readonly files: ReadonlyMap<string, StaticFile>,
     private readonly watchers: EventStreams,
+    private readonly uploads: UploadBudget,
   ) {}
 
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -119,8 +124,10 @@ class ConsoleHandler {
         if (request.method !== 'POST') return sendMethodNotAllowed(response, 'POST');
         const refusal = checkControlAccess(this.rules, requester);
         if (refusal !== undefined) return refuse(response, refusal);
-        if (path === '/api/control') return await answerPost(response, BODY_BYTES_MAX, (body) => this.#control(body));
-        return await answerPost(response, KEY_BODY_BYTES_MAX, (body) =>
+        const buffer = new RequestBody(this.uploads, request.socket);
+        if (path === '/api/control')
+          return await answerPost(response, buffer, BODY_BYTES_MAX, (body) => this.#control(body));
+        return await answerPost(response, buffer, KEY_BODY_BYTES_MAX, (body) =>
           answerKeyRequest(this.shown.keys, parseKeyRequest(body)),
         );
       }
@@ -158,37 +165,24 @@ class ConsoleHandler {
 /** Answers a POST request with the result of `run` for its JSON body. */
 async function answerPost(
   response: ServerResponse,
+  buffer: RequestBody,
   bytesMax: number,
   run: (body: unknown) => Promise<unknown>,
 ): Promise<void> {
-  const text = await readBody(response.req, bytesMax);
-  if (text === undefined) {
-    const message = `The body may have at most ${bytesMax} bytes. Nothing was done.`;
-    return sendJson(response, 413, { error: { code: 'too_large', message } });
-  }
   try {
-    sendJson(response, 200, await run(parseBody(text)));
+    const declaredBytes = Number(response.req.headers['content-length']);
+    const body = declaredBytes > bytesMax ? undefined : await buffer.read(response.req, bytesMax, declaredBytes);
+    if (body === undefined) {
+      const message = `The body may have at most ${bytesMax} bytes. Nothing was done.`;
+      return sendJson(response, 413, { error: { code: 'too_large', message } });
+    }
+    sendJson(response, 200, await run(parseBody(body.toString('utf8'))));
   } catch (error) {
     const { code, message } = failureOf(error);
     sendJson(response, HTTP_STATUS_BY_ERROR_CODE[code] ?? 503, { error: { code, message } });
+  } finally {
+    buffer.release();
   }
-}
-
-/**
- * Reads the request body. Resolves with undefined as soon as it is known to exceed the limit, and discards the rest.
- */
-function readBody(request: IncomingMessage, bytesMax: number): Promise<string | undefined> {
-  return new Promise((resolve, reject) => {
-    if (Number(request.headers['content-length']) > bytesMax) return resolve(undefined);
-    const parts: Buffer[] = [];
-    let bytes = 0;
-    request.on('data', (part: Buffer) => {
-      bytes += part.length;
-      if (bytes > bytesMax) resolve(undefined);
-      else parts.push(part);
-    });
-    request.on('end', () => resolve(Buffer.concat(parts).toString('utf8'))).on('error', reject);
-  });
 }
 
 function parseBody(text: string): unknown {

@@ -7,6 +7,9 @@ import type { ConsoleView } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
 import { startConsoleServer } from '../../src/console/console-server.js';
 import { EVENT_STREAMS_MAX } from '../../src/console/event-streams.js';
+import { UploadBudget } from '../../src/core/limits/upload-budget.js';
+import { FakeClock } from '../client/fake-clock.js';
+import { startUpload } from '../edge/http-upload.js';
 import { until } from '../until.js';
 import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
@@ -22,7 +25,9 @@ async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
   const console = new Console(depsFor(cluster));
   // No test in this file gets as far as reading a key.
   const keys = keyStoreOf(new AdminPool({}), [], {});
-  const server = await startConsoleServer({ console, keys, nodes: NODES, token: TOKEN, port: 0 });
+  const clock = new FakeClock();
+  const uploads = new UploadBudget(clock, 1 / 32);
+  const server = await startConsoleServer({ console, keys, uploads, nodes: NODES, token: TOKEN, port: 0 });
   t.teardown(() => server.close());
   const { port } = server;
   const ask = (path: string, headers: Readonly<Record<string, string>> = {}, method = 'GET', body?: string) =>
@@ -34,7 +39,7 @@ async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
       'POST',
       JSON.stringify(body),
     );
-  return { server, port, cluster, ask, control };
+  return { server, port, cluster, ask, control, clock, uploads };
 }
 
 /** Sends a request with arbitrary headers. `fetch` does not allow setting Host. */
@@ -249,4 +254,24 @@ test('key requests need the token and a valid body', async (t) => {
     { ttlMs: -1 },
   ];
   for (const mistake of mistakes) t.is(await status({ ...save, ...mistake }), 400, JSON.stringify(mistake));
+});
+
+test('a body is buffered only with the token, and within the upload budget', async (t) => {
+  const { port, clock, uploads } = await serve(t);
+  const upload = (token: string) =>
+    startUpload(t, `http://127.0.0.1:${port}/api/keys`, 'POST', 5_000_000, {
+      'content-type': 'application/json',
+      [TOKEN_HEADER]: token,
+    });
+  t.is((await upload('wrong').response).statusCode, 401);
+  t.is(uploads.reservedBytes, 0);
+  const stalled = upload(TOKEN);
+  await until(() => uploads.reservedBytes === 5_000_000);
+  const waiting = upload(TOKEN);
+  await until(() => uploads.waitingCount === 1);
+  await clock.pass(2_000);
+  t.is((await stalled.response).statusCode, 503);
+  waiting.finish();
+  t.is((await waiting.response).statusCode, 400);
+  t.is(uploads.reservedBytes, 0);
 });

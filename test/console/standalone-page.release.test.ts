@@ -6,9 +6,11 @@ import { writeChaosFile } from '../../chaos/chaos-file.js';
 import { startChaosCluster, type ChaosCluster } from '../../chaos/index.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { AdminPool } from '../../src/adapters/grpc/admin/admin-pool.js';
+import { systemClock } from '../../src/adapters/system/system-clock.js';
 import { keyStoreOf } from '../../src/bin/console/key-store.js';
 import { startConsoleServer } from '../../src/console/console-server.js';
 import type { Console } from '../../src/console/console.js';
+import { UploadBudget } from '../../src/core/limits/upload-budget.js';
 import { connect, FulcrumError, type Client } from '../../src/index.js';
 import { untilAnswered } from '../integration/calls/client-helpers.js';
 import { RunningCli } from '../integration/cli/run-cli.js';
@@ -209,6 +211,7 @@ withBrowser('the table shows exactly the figures that the server sends', async (
     console,
     keys: keyStoreOf(new AdminPool({}), [], {}),
     nodes: [],
+    uploads: new UploadBudget(systemClock),
     token: 'unused',
     port: 0,
   });

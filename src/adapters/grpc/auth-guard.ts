@@ -28,10 +28,15 @@ export const UNRESTRICTED_ACCESS: Access = {
 export class AuthGuard {
   /** Maps each open stream to the callback that closes it if its user has lost access. */
   readonly #rechecksByStream = new Map<object, () => void>();
+  /** The callers that were identified on their headers, so that their handlers need not repeat the work. */
+  readonly #identities = new WeakMap<Metadata, Identity>();
 
   constructor(private readonly access: Access) {}
 
   identify(call: Pick<Call, 'metadata' | 'getAuthContext'>): Identity | CallStatus {
+    const known = this.#identities.get(call.metadata);
+    // A user can lose access, or the list of users can load, while the request arrives.
+    if (known?.grants !== undefined) return known;
     const header = call.metadata.get('authorization')[0]?.toString();
     const { CN } = call.getAuthContext().sslPeerCertificate?.subject ?? {};
     const who = this.access.identify({
@@ -40,7 +45,9 @@ export class AuthGuard {
       token: header === undefined || BEARER.test(header) ? header?.replace(BEARER, '') : '',
       certificate: typeof CN === 'string' ? CN : undefined,
     });
-    return 'code' in who ? refusal(who.code, who.message) : who;
+    if ('code' in who) return refusal(who.code, who.message);
+    this.#identities.set(call.metadata, who);
+    return who;
   }
 
   /** Returns the refusal for a caller who lacks a permission that this use of the key needs. */

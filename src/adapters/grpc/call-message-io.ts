@@ -6,47 +6,77 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
+import { FulcrumError } from '../../core/errors.js';
+import type { Upload, UploadBudget } from '../../core/limits/upload-budget.js';
 import type { CallMessageEvents, CallMessageIo, DuplexFrameStream } from './frame-stream.js';
 import { MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { MessageReader, writeMessage } from './message-framing.js';
 import { GrpcJsMessageIo } from './grpc-js-message-io.js';
 
-/** Call this synchronously in the call handler, before grpc-js reads any data. */
-export function createCallMessageIo(call: DuplexFrameStream, events: CallMessageEvents): CallMessageIo {
-  const stream = underlyingHttp2Stream(call);
-  return stream === undefined ? new GrpcJsMessageIo(call, events) : new Http2MessageIo(call, stream, events);
+/** A message up to HTTP/2's default window needs no reservation, because a paused stream would buffer it anyway. */
+const UNRESERVED_BYTES_MAX = 64 * 1024;
+
+/**
+ * Call this synchronously in the call handler, before grpc-js reads any data. Large messages count against `uploads`,
+ * if given.
+ */
+export function createCallMessageIo(
+  call: DuplexFrameStream,
+  events: CallMessageEvents,
+  uploads?: UploadBudget,
+): CallMessageIo {
+  const stream = takeHttp2Stream(Reflect.get(call, 'call'));
+  return stream === undefined ? new GrpcJsMessageIo(call, events) : new Http2MessageIo(call, stream, events, uploads);
 }
 
 class Http2MessageIo implements CallMessageIo {
   readonly #call: DuplexFrameStream;
   readonly #stream: ServerHttp2Stream;
+  readonly #upload: Upload | undefined;
+  /** Undefined once the input is being discarded. */
+  #reader: MessageReader | undefined;
   /** Events that arrived while reading was paused. */
   readonly #bufferedEvents: (() => void)[] = [];
   #isPaused = false;
-  #isDiscarding = false;
+  /** Whether the reservation is for a message that has arrived. It lasts while the receiver keeps the stream paused. */
+  #hasArrived = false;
 
-  constructor(call: DuplexFrameStream, stream: ServerHttp2Stream, events: CallMessageEvents) {
+  constructor(call: DuplexFrameStream, stream: ServerHttp2Stream, events: CallMessageEvents, uploads?: UploadBudget) {
     this.#call = call;
     this.#stream = stream;
+    const fail = (error: unknown): void => {
+      this.discard();
+      events.broken(error);
+    };
+    this.#upload = uploads?.open(call.getPeer(), {
+      granted: this.#resume,
+      refused: (error) => fail(new FulcrumError(error)),
+    });
     const received = (message: Buffer): void => {
+      if (this.#reader === undefined) return;
+      this.#hasArrived ||= message.length > UNRESERVED_BYTES_MAX;
       if (this.#isPaused || this.#bufferedEvents.length > 0) this.#bufferedEvents.push(() => events.received(message));
       else events.received(message);
     };
-    const messages = new MessageReader(MESSAGE_BYTES_MAX, received, () => events.progressed());
-    this.#stream.removeAllListeners('data');
+    this.#reader = new MessageReader(MESSAGE_BYTES_MAX, { received, progressed: () => events.progressed() });
     this.#stream.on('data', (chunk: Buffer) => {
       try {
-        if (!this.#isDiscarding) messages.take(chunk);
+        this.#reader?.take(chunk);
       } catch (error) {
-        this.discard();
-        events.broken(error);
+        return fail(error);
       }
+      this.#upload?.received(chunk.length);
+      if (!this.#isPaused && !this.#reserve()) this.#stream.pause();
     });
     this.#stream.on('end', () => {
       this.#bufferedEvents.push(() => events.ended());
       this.#resume();
     });
     this.#stream.resume();
+  }
+
+  limitMessages(bytesMax: number): void {
+    if (this.#reader !== undefined) this.#reader.maxBytes = bytesMax;
   }
 
   write(message: Buffer, taken: () => void): void {
@@ -57,28 +87,40 @@ class Http2MessageIo implements CallMessageIo {
   }
 
   pause(isPaused: boolean): void {
-    if (isPaused === this.#isPaused || this.#isDiscarding) return;
+    if (isPaused === this.#isPaused || this.#reader === undefined) return;
     this.#isPaused = isPaused;
     if (isPaused) this.#stream.pause();
     else process.nextTick(this.#resume);
   }
 
   discard(): void {
-    this.pause(false);
-    this.#isDiscarding = true;
+    this.#reader = undefined;
     this.#bufferedEvents.length = 0;
+    this.#upload?.release();
+    this.#isPaused = false;
+    process.nextTick(this.#resume);
   }
 
   readonly #resume = (): void => {
     while (!this.#isPaused && this.#bufferedEvents.length > 0) this.#bufferedEvents.shift()!();
-    if (!this.#isPaused) this.#stream.resume();
+    if (!this.#isPaused && this.#reserve()) this.#stream.resume();
   };
+
+  /** Reserves the memory of the message that is arriving. Returns false if the stream must wait for it. */
+  #reserve(): boolean {
+    if (this.#hasArrived) this.#upload?.release();
+    this.#hasArrived = false;
+    const bytes = this.#reader?.incompleteBytes ?? 0;
+    return bytes <= UNRESERVED_BYTES_MAX || (this.#upload?.reserve(bytes) ?? true);
+  }
 }
 
-/** Returns the call's HTTP/2 stream from a private field of grpc-js, or undefined if it is not as expected. */
-function underlyingHttp2Stream(call: DuplexFrameStream): ServerHttp2Stream | undefined {
-  const stream = (call as { readonly call?: { readonly stream?: unknown } }).call?.stream;
-  // The one `data` listener is the message decoder of grpc-js, which Http2MessageIo replaces.
+/**
+ * Returns the HTTP/2 stream from a private field of a grpc-js call, without the message decoder of grpc-js. Returns
+ * undefined if the field is not as expected.
+ */
+export function takeHttp2Stream(call: unknown): ServerHttp2Stream | undefined {
+  const stream = (call as { readonly stream?: unknown } | undefined)?.stream;
   const isExpected = stream instanceof Duplex && 'respond' in stream && stream.listenerCount('data') === 1;
-  return isExpected ? (stream as ServerHttp2Stream) : undefined;
+  return isExpected ? (stream.removeAllListeners('data') as ServerHttp2Stream) : undefined;
 }

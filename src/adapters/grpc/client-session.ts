@@ -148,7 +148,7 @@ class GrpcClientStream {
   constructor(stream: ClientHttp2Stream, events: GrpcClientStreamEvents, lost: (reason: string) => GrpcStatusError) {
     this.#stream = stream;
     this.#events = events;
-    const messages = new MessageReader(MESSAGE_BYTES_MAX, events.received, events.progressed);
+    const messages = new MessageReader(MESSAGE_BYTES_MAX, events);
     stream.on('data', (chunk: Buffer) => {
       try {
         messages.take(chunk);

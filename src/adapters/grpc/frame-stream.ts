@@ -59,7 +59,7 @@ export interface CallMessageEvents {
   received(message: Buffer): void;
   /** Called repeatedly while the bytes of a slow message arrive. */
   progressed(): void;
-  /** Called if the input is not a valid gRPC message. No further messages are delivered. */
+  /** Called if the input is not a valid gRPC message, or the upload budget refuses it. No message follows. */
   broken(why: unknown): void;
   /** Called when the client has finished sending. */
   ended(): void;
@@ -71,6 +71,8 @@ export interface CallMessageIo {
   write(message: Buffer, taken: () => void): void;
   /** Pauses or resumes reading. A pause applies backpressure to the sender. */
   pause(isPaused: boolean): void;
+  /** Sets the size limit of the following messages. */
+  limitMessages?(bytesMax: number): void;
   /** Discards all further input so that it does not block other calls on the connection. */
   discard(): void;
 }

@@ -1,5 +1,6 @@
 /** A node's gRPC server: SDK streams, peer links, unary calls, administration, health checks and reflection. */
-import { logVerbosity, setLogVerbosity, type UntypedHandleCall } from '@grpc/grpc-js';
+import { logVerbosity, setLogVerbosity, type Server, type UntypedHandleCall } from '@grpc/grpc-js';
+import { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { ChooseSlot } from '../../core/transaction/slot-choice.js';
 import type { ChangeSource } from '../../ports/changes.js';
@@ -19,11 +20,12 @@ import { ADMIN_SERVICE, CHAOS_SERVICE, KV_SERVICE, KV_SERVICE_NAME, PEER_SERVICE
 import type { DuplexFrameStream } from './frame-stream.js';
 import { AuthGuard, UNRESTRICTED_ACCESS } from './auth-guard.js';
 import { PipeServer } from './pipe-server.js';
-import { Health } from './unary/health.js';
-import { addReflection } from './unary/reflection.js';
+import { Health, HEALTH_REQUEST_LIMITS } from './unary/health.js';
+import { addReflection, REFLECTION_REQUEST_LIMITS } from './unary/reflection.js';
 import { serverCredentialsWith } from './server-credentials.js';
 import { FairScheduler } from './fair-scheduler.js';
 import { UnreadReplies } from './reply-queue.js';
+import { requestInterceptor } from './request-interceptor.js';
 import { withDeferredParsing } from './request-parsing.js';
 import { UnaryServer } from './unary/unary-server.js';
 import { watchHandler } from './watch/watch-server.js';
@@ -34,8 +36,10 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   /** Enables mutual TLS, which requires a client certificate signed by the CA. Undefined for plaintext. */
   readonly tls?: Tls | undefined;
   readonly kv: Kv;
-  /** Shrinks the limit on unread replies, for a small container. Default: 1. */
+  /** Shrinks the limits on uploads and unread replies, for a small container. Default: 1. */
   readonly memoryScale?: number | undefined;
+  /** Bounds the requests that are still arriving. Default: a budget for `memoryScale`. */
+  readonly uploads?: UploadBudget | undefined;
   /** The node's change feed, which serves watches. */
   readonly changes: ChangeSource;
   /** Access control. If undefined, every caller has full access. */
@@ -83,7 +87,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 
 class RunningServer implements GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #server = createServer();
+  readonly #server: Server;
   readonly #health = new Health(['', KV_SERVICE_NAME]);
   readonly #pipes: PipeServer;
   readonly #guard: AuthGuard;
@@ -96,7 +100,15 @@ class RunningServer implements GrpcServer {
     this.#address = options.address;
     const guard = new AuthGuard(options.access ?? UNRESTRICTED_ACCESS);
     this.#guard = guard;
-    const shared = { turns: new FairScheduler(options.clock), unread: new UnreadReplies(options.memoryScale), guard };
+    const uploads = options.uploads ?? new UploadBudget(options.clock, options.memoryScale);
+    const publicMethods = new Map([...HEALTH_REQUEST_LIMITS, ...REFLECTION_REQUEST_LIMITS]);
+    this.#server = createServer(requestInterceptor({ guard, uploads, publicMethods }));
+    const shared = {
+      turns: new FairScheduler(options.clock),
+      unread: new UnreadReplies(options.memoryScale),
+      guard,
+      uploads,
+    };
     this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
     const { kv, hello, mint, chooseSlot } = options;
     const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, chooseSlot, ...shared });

@@ -7,12 +7,16 @@ import type { Epochs, Heartbeat, LinkReceiver, ReplyFrame, RequestFrame } from '
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
 import { refusal } from './grpc-errors.js';
+import { MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { negotiateWireVersion, type DuplexFrameStream } from './frame-stream.js';
 import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
 import { encodeReplyFrame, splitReplyFrame, UPLOAD_PROGRESS } from '../wire/link-replies.js';
 import { ServerProof, wrongSecretMessage } from './peer-auth.js';
 import { ServerStream } from './server-stream.js';
 import { usesZones } from '../../core/members/rebalance-plan.js';
+
+/** The size limit of a frame until the caller has proved that it knows the cluster secret. */
+const PROOF_FRAME_BYTES_MAX = 1_024;
 
 interface InboundLinksOptions {
   readonly cluster: string;
@@ -45,7 +49,10 @@ export class InboundLinks {
     this.#receiver = receiver;
   }
 
-  /** Handles a stream opened by a peer. Rejects it if this node has not started. */
+  /**
+   * Handles a stream opened by a peer. Rejects it if this node has not started. Peers are exempt from the upload
+   * budget, so that clients cannot delay replication or heartbeats.
+   */
   accept(call: DuplexFrameStream): void {
     let link: InboundLink | undefined;
     const { secret, certificateProblem } = this.options;
@@ -58,10 +65,8 @@ export class InboundLinks {
           if (!step.isProven)
             return this.#refuse(served, { code: 'PERMISSION_DENIED', reason: wrongSecretMessage('the caller') });
           proof = undefined;
-          return;
+          return served.limitFrames(MESSAGE_BYTES_MAX);
         }
-        const notNode = link === undefined ? certificateProblem(undefined, call) : undefined;
-        if (notNode !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason: notNode });
         const frame = decodeLinkRequest(bytes);
         if ((frame.kind === 'hello') !== (link === undefined))
           throw new CodecError('the handshake must come first on a stream, and only once');
@@ -82,6 +87,9 @@ export class InboundLinks {
       },
     });
     this.#calls.add(served);
+    if (proof !== undefined) served.limitFrames(PROOF_FRAME_BYTES_MAX);
+    const notNode = certificateProblem(undefined, call);
+    if (notNode !== undefined) this.#refuse(served, { code: 'PERMISSION_DENIED', reason: notNode });
   }
 
   stop(): void {

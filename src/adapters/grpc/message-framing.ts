@@ -31,63 +31,87 @@ export function writeMessage(stream: Writable, message: Buffer, taken: () => voi
   stream.uncork();
 }
 
+interface MessageEvents {
+  /** A message that arrived in one chunk is a view of that chunk. */
+  received(message: Buffer): void;
+  /** Handles a message with the compression flag. If omitted, such a message is an error. */
+  receivedCompressed?(message: Buffer): void;
+  /** Called repeatedly while the bytes of a slow message arrive. */
+  progressed?: (() => void) | undefined;
+}
+
 /** Reassembles gRPC messages from arbitrarily split stream chunks. */
 export class MessageReader {
-  #chunks: Buffer[] = [];
-  #bufferedBytes = 0;
-  /** Bytes required to complete the next header or message. */
-  #neededBytes = HEAD_BYTES;
+  /** The received bytes of an incomplete header or message, at the start of this buffer. */
+  #partial: Buffer | undefined;
+  #partialBytes = 0;
+  /** The length of the current message. Undefined until its header is complete. */
+  #length: number | undefined;
+  #isCompressed = false;
   /** When progress is next reported. Undefined if the last chunk ended with a complete message. */
   #progressDueMs: number | undefined;
 
-  /**
-   * @param received - gets views of the input, not copies
-   * @param progressed - called repeatedly while the bytes of a slow message arrive
-   */
   constructor(
-    private readonly maxBytes: number,
-    private readonly received: (message: Buffer) => void,
-    private readonly progressed?: () => void,
+    public maxBytes: number,
+    private readonly events: MessageEvents,
   ) {}
 
+  /** The declared length of the message that is arriving, or 0. Only the next `take` allocates that much. */
+  get incompleteBytes(): number {
+    return this.#length ?? 0;
+  }
+
   take(chunk: Buffer): void {
-    this.#chunks.push(chunk);
-    this.#bufferedBytes += chunk.length;
-    if (this.#bufferedBytes >= this.#neededBytes) this.#deliver(chunk);
-    if (this.#bufferedBytes === 0) this.#progressDueMs = undefined;
+    let at = 0;
+    while (at < chunk.length || this.#length === 0) {
+      const neededBytes = this.#length ?? HEAD_BYTES;
+      const end = Math.min(chunk.length, at + neededBytes - this.#partialBytes);
+      if (end - at === neededBytes) this.#consume(chunk, at, end);
+      else this.#append(chunk.subarray(at, end), neededBytes);
+      at = end;
+    }
+    if (this.#length === undefined && this.#partial === undefined) this.#progressDueMs = undefined;
     else this.#reportProgress();
   }
 
+  /** Copies the parts into one buffer. A list of them could be far larger, because each retains a whole socket read. */
+  #append(part: Buffer, neededBytes: number): void {
+    const start = this.#partial;
+    if (start === undefined) this.#partial = part;
+    else {
+      if (start.length < neededBytes) start.copy((this.#partial = Buffer.allocUnsafe(neededBytes)));
+      part.copy(this.#partial!, this.#partialBytes);
+    }
+    this.#partialBytes += part.length;
+    if (this.#partialBytes === neededBytes) this.#consume(this.#partial!, 0, neededBytes);
+  }
+
+  /** Handles a complete header or message. */
+  #consume(bytes: Buffer, from: number, to: number): void {
+    this.#partial = undefined;
+    this.#partialBytes = 0;
+    if (this.#length === undefined) return this.#readHeader(bytes, from);
+    this.#length = undefined;
+    if (this.#isCompressed) this.events.receivedCompressed?.(bytes.subarray(from, to));
+    else this.events.received(bytes.subarray(from, to));
+  }
+
+  #readHeader(bytes: Buffer, at: number): void {
+    this.#isCompressed = bytes[at] !== 0;
+    if (this.#isCompressed && this.events.receivedCompressed === undefined)
+      throw new CodecError('compressed messages are not supported');
+    const length = bytes.readUInt32BE(at + 1);
+    if (length > this.maxBytes)
+      throw new OversizedMessage(`a message of ${length} bytes is larger than the maximum of ${this.maxBytes} bytes`);
+    this.#length = length;
+  }
+
   #reportProgress(): void {
+    if (this.events.progressed === undefined) return;
     const nowMs = performance.now();
     this.#progressDueMs ??= nowMs + PROGRESS_INTERVAL_MS;
     if (nowMs < this.#progressDueMs) return;
     this.#progressDueMs = nowMs + PROGRESS_INTERVAL_MS;
-    this.progressed?.();
-  }
-
-  #deliver(chunk: Buffer): void {
-    const all = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks, this.#bufferedBytes);
-    let at = 0;
-    while (this.#isMessageComplete(all, at)) {
-      const end = at + this.#neededBytes;
-      const message = all.subarray(at + HEAD_BYTES, end);
-      at = end;
-      this.received(message);
-    }
-    this.#chunks = at === all.length ? [] : [all.subarray(at)];
-    this.#bufferedBytes = all.length - at;
-  }
-
-  /** Returns whether the message at `at` is complete, and sets `#neededBytes` to the bytes it requires. */
-  #isMessageComplete(all: Buffer, at: number): boolean {
-    this.#neededBytes = HEAD_BYTES;
-    if (all.length - at < HEAD_BYTES) return false;
-    if (all[at] !== 0) throw new CodecError('compressed messages are not supported');
-    const length = all.readUInt32BE(at + 1);
-    if (length > this.maxBytes)
-      throw new OversizedMessage(`a message of ${length} bytes is larger than the maximum of ${this.maxBytes} bytes`);
-    this.#neededBytes += length;
-    return all.length - at >= this.#neededBytes;
+    this.events.progressed();
   }
 }

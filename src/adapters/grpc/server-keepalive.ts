@@ -1,17 +1,18 @@
 /** Replaces the keepalive of a grpc-js server, which closes a connection after a late ping even while data moves. */
 import type { Http2Server } from 'node:http2';
-import { Server } from '@grpc/grpc-js';
+import { Server, type ServerInterceptor } from '@grpc/grpc-js';
 import { SERVER_KEEPALIVE, SERVER_OPTIONS } from './grpc-options.js';
 import { keepAlive } from './keepalive.js';
 
 /**
  * Creates a server for {@link keepSessionsAlive}. It uses the keepalive of grpc-js if its sessions are inaccessible.
  */
-export function createServer(): Server {
-  const server = new Server(SERVER_OPTIONS);
+export function createServer(interceptor: ServerInterceptor): Server {
+  const options = { ...SERVER_OPTIONS, interceptors: [interceptor] };
+  const server = new Server(options);
   if (listenersOf(server) !== undefined) return server;
   return new Server({
-    ...SERVER_OPTIONS,
+    ...options,
     'grpc.keepalive_time_ms': SERVER_KEEPALIVE.intervalMs,
     'grpc.keepalive_timeout_ms': SERVER_KEEPALIVE.timeoutMs,
   });

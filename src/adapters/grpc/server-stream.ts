@@ -1,9 +1,11 @@
 /** The server's end of a bidirectional gRPC stream that carries frames (batches of messages). */
+import { FulcrumError } from '../../core/errors.js';
+import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import { createCallMessageIo } from './call-message-io.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
-import { FrameSender, type CallMessageIo, type DuplexFrameStream } from './frame-stream.js';
-import { refusal, frameRefusal, type CallStatus } from './grpc-errors.js';
+import { FrameSender, type CallMessageEvents, type CallMessageIo, type DuplexFrameStream } from './frame-stream.js';
+import { failure, refusal, frameRefusal, type CallStatus } from './grpc-errors.js';
 import type { FairScheduler } from './fair-scheduler.js';
 
 export interface ServerStreamEvents {
@@ -42,24 +44,31 @@ export class ServerStream {
   #isPaused = false;
   #isClosed = false;
 
-  constructor(call: DuplexFrameStream, log: RateLimitedLog, events: ServerStreamEvents, turns = IMMEDIATE_SCHEDULER) {
+  constructor(
+    call: DuplexFrameStream,
+    log: RateLimitedLog,
+    events: ServerStreamEvents,
+    turns = IMMEDIATE_SCHEDULER,
+    uploads?: UploadBudget,
+  ) {
     this.remote = call.getPeer();
     this.#call = call;
     this.#log = log;
     this.#events = events;
     this.#scheduler = turns;
-    this.#messages = createCallMessageIo(call, {
+    const messageEvents: CallMessageEvents = {
       received: (frame) => this.#schedule((sinceMs) => this.#onFrame(frame, sinceMs)),
       progressed: () => {
         if (!this.#isClosed && !this.isBackedUp) events.progressed();
       },
-      broken: (why) => this.#closeWithError(why),
+      broken: (why) => (why instanceof FulcrumError ? this.refuse(failure(why)) : this.#closeWithError(why)),
       ended: () =>
         this.#schedule(() => {
           this.#markClosed('the caller ended the stream');
           call.end();
         }),
-    });
+    };
+    this.#messages = createCallMessageIo(call, messageEvents, uploads);
     this.#stream = new FrameSender(this.#messages, () => {
       if (!this.#isClosed) this.#events.drained();
     });
@@ -82,6 +91,11 @@ export class ServerStream {
   /** Sends a frame, or does nothing if the stream is closed. */
   send(frame: Buffer): void {
     if (!this.#isClosed) this.#stream.send(frame);
+  }
+
+  /** Sets the size limit of the following frames. */
+  limitFrames(bytesMax: number): void {
+    this.#messages.limitMessages?.(bytesMax);
   }
 
   pauseReading(): void {

@@ -3,8 +3,10 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
 import { certificateHostNames } from '../../adapters/cluster-file/certificate-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
+import { memoryScale } from '../../adapters/system/machine-memory.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
+import { UploadBudget } from '../../core/limits/upload-budget.js';
 import {
   ATTEMPT_TIMEOUT_MS,
   GATEWAY_PORT_FIRST,
@@ -183,6 +185,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
         allowedHosts: [...(options.allowHost ?? []), ...(tls === undefined ? [] : certificateHostNames(tls.cert))],
         allowedOrigins: options.allowOrigin,
         graceMs: options.timeout,
+        uploads: new UploadBudget(systemClock, memoryScale()),
         clock: systemClock,
         log: createLogger({ fields: { gateway: address } }),
         metrics: createMetrics,

@@ -6,7 +6,10 @@ import { nextFreePort } from '../../../cluster/processes/ports.js';
 import { certificateHostNames } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
+import { memoryScale } from '../../adapters/system/machine-memory.js';
+import { systemClock } from '../../adapters/system/system-clock.js';
 import { startConsoleServer } from '../../console/console-server.js';
+import { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 import { connectConsole } from './connect-console.js';
 import { localTarget, type ConsoleTarget, type TargetSource } from './console-target.js';
@@ -57,7 +60,8 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
   const token = randomBytes(TOKEN_BYTES).toString('base64url');
   const port = options.port ?? (await nextFreePort(CONSOLE_PORT_FIRST, new Set()));
   const listen = { host, port, tls, allowedHosts: tls && certificateHostNames(tls.cert) };
-  const server = await startConsoleServer({ ...shown, ...listen, token }).catch(async (error: unknown) => {
+  const uploads = new UploadBudget(systemClock, memoryScale());
+  const server = await startConsoleServer({ ...shown, ...listen, token, uploads }).catch(async (error: unknown) => {
     await shown.console.close();
     await shown.disconnect();
     throw error;

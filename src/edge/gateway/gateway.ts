@@ -12,6 +12,7 @@ import type { Client } from '../../client/client.js';
 import type { NearCache } from '../../client/cache/near-cache.js';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
+import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Tls } from '../../ports/tls.js';
 import type { Log } from '../../ports/log.js';
@@ -32,6 +33,7 @@ import { tokenIn } from '../http-authorization.js';
 import { buildHostAllowlist, type HostAllowlist } from '../host-allowlist.js';
 import { startHttpListener, connectionSecurityOf } from '../http-listener.js';
 import { JSON_TYPE, send, sendStream } from '../http-server.js';
+import { RequestBody } from '../request-body.js';
 import { listPrefix } from './kv-listing.js';
 import { readKey } from './kv-read.js';
 import { watchPrefix } from './kv-watch.js';
@@ -39,7 +41,7 @@ import { deleteKey, createUnderPrefix, putKey } from './kv-write.js';
 import { conditionalRead, preconditionsOf } from './preconditions.js';
 import { AUTH_CHALLENGE, problem, errorToResponse } from './problem-details.js';
 import type { UserClients } from './user-clients.js';
-import { RequestBodyReader } from './request-bodies.js';
+import { readBody } from './request-bodies.js';
 
 interface GatewayOptions extends FreshnessOptions {
   /**
@@ -66,6 +68,8 @@ interface GatewayOptions extends FreshnessOptions {
   readonly allowedOrigins?: readonly string[] | undefined;
   /** Shutdown grace period, long enough for a call of `client` to finish. Default: the SDK's default timeout. */
   readonly graceMs?: number | undefined;
+  /** Bounds the requests that are still arriving. */
+  readonly uploads: UploadBudget;
   readonly clock: Clock;
   readonly log: Log;
   /** Creates the /metrics page from a collector function. */
@@ -113,7 +117,6 @@ class GatewayHandler {
   readonly #cors: Cors;
   readonly #analytics = new CacheAnalytics();
   readonly #metrics: MetricsPage;
-  readonly #bodies = new RequestBodyReader();
   /** Response counts by HTTP status. */
   readonly #responsesByStatus = new Map<number, number>();
 
@@ -139,12 +142,14 @@ class GatewayHandler {
       // costly, because it captures a stack trace.
       if (!response.writableFinished) gone.abort();
     });
-    const exchange = toGatewayRequest(request, this.#bodies, gone.signal);
+    const requestBody = new RequestBody(this.#options.uploads, request.socket);
+    const exchange = toGatewayRequest(request, requestBody, gone.signal);
     const answer = this.#isTransportAllowed(request)
       ? await this.#routeRequest(exchange)
       : problem(403, 'Remote access to this gateway requires HTTPS. Nothing was done.', {
           definite: true,
         });
+    requestBody.release();
     const checked = this.#applyPreconditions(exchange, answer);
     const { status, headers, body, pieces } = exchange.path.startsWith(KV_PATH_PREFIX)
       ? this.#cors.share(request.headers, checked)
@@ -288,7 +293,7 @@ function keyOf(encoded: string): string {
   }
 }
 
-function toGatewayRequest(request: IncomingMessage, bodies: RequestBodyReader, signal: AbortSignal): GatewayRequest {
+function toGatewayRequest(request: IncomingMessage, body: RequestBody, signal: AbortSignal): GatewayRequest {
   const { url = '/', method = 'GET', headers } = request;
   const queryAt = url.indexOf('?');
   return {
@@ -296,7 +301,7 @@ function toGatewayRequest(request: IncomingMessage, bodies: RequestBodyReader, s
     path: queryAt < 0 ? url : url.slice(0, queryAt),
     query: new URLSearchParams(queryAt < 0 ? '' : url.slice(queryAt)),
     headers,
-    body: () => bodies.read(request, headers),
+    body: () => readBody(body, request, headers),
     signal,
   };
 }

@@ -1,8 +1,10 @@
-/** Buffers and decompresses request bodies, with a size limit per request and a total limit for load shedding. */
+/** Buffers and decompresses request bodies, with a size limit. */
 import type { IncomingHttpHeaders } from 'node:http';
+import type { Readable } from 'node:stream';
 import { createGunzip, createInflate } from 'node:zlib';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
+import type { RequestBody } from '../request-body.js';
 import { BodyTooLargeError, UnsupportedEncodingError } from './http-messages.js';
 
 /**
@@ -10,65 +12,37 @@ import { BodyTooLargeError, UnsupportedEncodingError } from './http-messages.js'
  * form.
  */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
-const BUFFERED_BYTES_MAX = 128 * 1024 * 1024;
 const DECODERS = new Map([
   ['gzip', createGunzip],
   ['x-gzip', createGunzip],
   ['deflate', createInflate],
 ]);
 
-export class RequestBodyReader {
-  #bufferedBytes = 0;
-
-  /** `allBytesMax` limits the total size of the bodies being read concurrently. */
-  constructor(private readonly allBytesMax = BUFFERED_BYTES_MAX) {}
-
-  /**
-   * Rejects with {@link BodyTooLargeError} if this body is too large before or after decompression, or with OVERLOADED
-   * if the total limit is exceeded.
-   */
-  async read(request: AsyncIterable<Buffer>, headers: IncomingHttpHeaders = {}): Promise<Buffer> {
-    const transfer = headers['transfer-encoding']?.toLowerCase() ?? 'chunked';
-    if (transfer !== 'chunked') throw new UnsupportedEncodingError('Transfer-Encoding', transfer);
-    const coding = headers['content-encoding']?.toLowerCase() ?? '';
-    if (coding === '' || coding === 'identity') return this.#collect(request, false);
-    const createDecoder = DECODERS.get(coding);
-    if (createDecoder === undefined) throw new UnsupportedEncodingError('Content-Encoding', coding);
-    const compressed = await this.#collect(request, false);
-    this.#bufferedBytes += compressed.length;
-    try {
-      const decoder = createDecoder().end(compressed);
-      const body = await this.#collect(decoder, true);
-      if (decoder.bytesWritten < compressed.length) throw new Error('other data follows its end');
-      return body;
-    } catch (cause) {
-      if (cause instanceof BodyTooLargeError || cause instanceof FulcrumError) throw cause;
-      const problem = `The body is not valid ${coding} data: ${(cause as Error).message}.`;
-      throw invalidArgument(`${problem} Nothing was stored. Check the Content-Encoding header.`, cause);
-    } finally {
-      this.#bufferedBytes -= compressed.length;
-    }
+/**
+ * Rejects with {@link BodyTooLargeError} if the body is too large before or after decompression, or with OVERLOADED if
+ * the upload budget refuses it.
+ */
+export async function readBody(body: RequestBody, request: Readable, headers: IncomingHttpHeaders): Promise<Buffer> {
+  const transfer = headers['transfer-encoding']?.toLowerCase() ?? 'chunked';
+  if (transfer !== 'chunked') throw new UnsupportedEncodingError('Transfer-Encoding', transfer);
+  const coding = headers['content-encoding']?.toLowerCase() ?? '';
+  const createDecoder = DECODERS.get(coding);
+  if (createDecoder === undefined && coding !== '' && coding !== 'identity')
+    throw new UnsupportedEncodingError('Content-Encoding', coding);
+  const sent = await body.read(request, BODY_BYTES_MAX, Number(headers['content-length']));
+  if (sent === undefined) throw new BodyTooLargeError(BODY_BYTES_MAX);
+  if (createDecoder === undefined) return sent;
+  const decoder = createDecoder().end(sent);
+  try {
+    const decoded = await body.read(decoder, BODY_BYTES_MAX);
+    if (decoded === undefined) throw new BodyTooLargeError(BODY_BYTES_MAX, true);
+    if (decoder.bytesWritten < sent.length) throw new Error('other data follows its end');
+    return decoded;
+  } catch (cause) {
+    if (cause instanceof BodyTooLargeError || cause instanceof FulcrumError) throw cause;
+    const problem = `The body is not valid ${coding} data: ${(cause as Error).message}.`;
+    throw invalidArgument(`${problem} Nothing was stored. Check the Content-Encoding header.`, cause);
+  } finally {
+    decoder.destroy();
   }
-
-  async #collect(source: AsyncIterable<Buffer>, isDecompressed: boolean): Promise<Buffer> {
-    const parts: Buffer[] = [];
-    let bytes = 0;
-    try {
-      for await (const part of source) {
-        bytes += part.length;
-        this.#bufferedBytes += part.length;
-        if (bytes > BODY_BYTES_MAX) throw new BodyTooLargeError(BODY_BYTES_MAX, isDecompressed);
-        if (this.#bufferedBytes > this.allBytesMax) throw overloaded();
-        parts.push(part);
-      }
-      return Buffer.concat(parts);
-    } finally {
-      this.#bufferedBytes -= bytes;
-    }
-  }
-}
-
-function overloaded(): FulcrumError {
-  const message = 'The gateway is receiving too much data from concurrent requests. Nothing was done. Retry later.';
-  return new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs: 1_000 });
 }

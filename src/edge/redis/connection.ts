@@ -3,6 +3,8 @@
  * backpressure, reading pauses while too many commands are in flight or the client is not reading its replies.
  */
 import type { Socket } from 'node:net';
+import { FulcrumError } from '../../core/errors.js';
+import type { Upload, UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Receipt } from '../../core/receipt.js';
 import { arityError, type CommandCall, type Command } from './commands/command.js';
 import { unsupportedCommand } from './commands/unsupported.js';
@@ -24,6 +26,10 @@ const MEBIBYTE = 1024 * 1024;
 const LIMITS: ReaderLimits = { words: 262_144, wordBytes: 4 * MEBIBYTE, commandBytes: 64 * MEBIBYTE };
 /** Limits for unauthenticated clients, as in Redis. */
 const UNAUTHENTICATED_LIMITS: ReaderLimits = { words: 10, wordBytes: 16_384, commandBytes: 65_536 };
+/** The most that Node.js reads from a socket at once. */
+const READ_BYTES_MAX = 64 * 1024;
+/** A buffer up to this size needs no reservation. Commands up to {@link READ_BYTES_MAX} never need a larger one. */
+const UNRESERVED_BYTES_MAX = 4 * READ_BYTES_MAX;
 /** Limits on the commands in flight: their number, and their total reply size as estimated from recent replies. */
 const IN_FLIGHT_MAX = 4_096;
 const IN_FLIGHT_BYTES = 16 * MEBIBYTE;
@@ -76,7 +82,8 @@ export class Connection {
   readonly #session: RedisSession;
   readonly #context: ServerContext;
   readonly #flushQueue: FlushQueue;
-  readonly #reader = new CommandReader(LIMITS);
+  readonly #upload: Upload;
+  #reader = new CommandReader(LIMITS);
   /** Linked list of pending commands, in request order. */
   #firstPending: PendingCommand | undefined;
   #lastPending: PendingCommand | undefined;
@@ -91,13 +98,26 @@ export class Connection {
   /** Whether a flush is already scheduled for this connection. */
   isDue = false;
 
-  constructor(socket: Socket, session: RedisSession, endpoint: ServerContext, outbox: FlushQueue) {
+  constructor(
+    socket: Socket,
+    session: RedisSession,
+    endpoint: ServerContext,
+    outbox: FlushQueue,
+    uploads: UploadBudget,
+  ) {
     this.#socket = socket;
     this.#session = session;
     this.#context = endpoint;
     this.#flushQueue = outbox;
     session.push = (reply) => this.#push(reply);
+    this.#upload = uploads.open(session.address, {
+      granted: () => this.#runBufferedCommands(),
+      refused: (error) => this.#closeWithError(toErrorReply(new FulcrumError(error))),
+    });
+    socket.once('close', () => this.#upload.release());
     socket.on('data', (chunk: Buffer) => {
+      if (session.isEnding) return;
+      this.#upload.received(chunk.length);
       this.#reader.feed(chunk);
       this.#runBufferedCommands();
     });
@@ -133,7 +153,8 @@ export class Connection {
     }
     if (writer.length > 0) this.#socket.write(writer.take());
     if (last !== undefined) this.#session.receipt = last.receipt;
-    if (this.#session.isEnding && this.#firstPending === undefined) this.#socket.end();
+    // The rest of the input is discarded, because a client may not read the last reply before its write has finished.
+    if (this.#session.isEnding && this.#firstPending === undefined) this.#socket.end().resume();
     else this.#runBufferedCommands();
   }
 
@@ -146,16 +167,25 @@ export class Connection {
         const words = this.#waitingBarrier ?? this.#reader.next();
         this.#waitingBarrier = undefined;
         if (words === undefined) {
-          if (this.#socket.isPaused()) this.#socket.resume();
+          if (!this.#reserveBuffer()) this.#socket.pause();
+          else if (this.#socket.isPaused()) this.#socket.resume();
           return;
         }
+        // Each large command queues for the budget again, so that a pipeline cannot keep its reservation forever.
+        if (words.bytesInAll > READ_BYTES_MAX) this.#upload.release();
         this.#startCommand(words);
       }
       this.#socket.pause();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#closeOnProtocolError(error);
+      this.#closeWithError(new ErrorReply(`ERR Protocol error: ${error.message}`));
     }
+  }
+
+  /** Reserves the memory that the next read needs. Returns false if the connection must wait for it. */
+  #reserveBuffer(): boolean {
+    const bytes = this.#reader.capacityAfter(READ_BYTES_MAX);
+    return this.#upload.reserve(bytes > UNRESERVED_BYTES_MAX && this.#session.isIn ? bytes : 0);
   }
 
   get #mustPauseReading(): boolean {
@@ -262,13 +292,15 @@ export class Connection {
     else if (session.replies === 'skipNext') session.replies = 'on';
   }
 
-  /** Reports a protocol error and closes the connection, because the next command's start is unknown. */
-  #closeOnProtocolError({ message }: ProtocolError): void {
+  /** Fails the command that is arriving and closes the connection, because the next command's start is unknown. */
+  #closeWithError(reply: ErrorReply): void {
+    this.#reader = new CommandReader(LIMITS);
+    this.#upload.release();
     const pending = new PendingCommand(EMPTY_ARGS, this.#session, this.#context, undefined);
     this.#append(pending);
     this.#session.isEnding = true;
     this.#socket.pause();
-    this.#setReply(pending, new ErrorReply(`ERR Protocol error: ${message}`));
+    this.#setReply(pending, reply);
   }
 }
 

@@ -3,6 +3,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
+import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Tls } from '../../ports/tls.js';
 import { listen } from '../http-server.js';
 import { certificateOf, routeByFirstByte, startCertificateReload } from '../tls-detection.js';
@@ -18,6 +19,8 @@ interface RedisServerOptions extends ServerDeps {
   readonly host: string;
   /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
+  /** Bounds the requests that are still arriving. */
+  readonly uploads: UploadBudget;
 }
 
 export interface RedisServer {
@@ -93,7 +96,7 @@ class ConnectionManager implements FlushQueue {
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     const session = new RedisSession((this.#lastId += 1), address, endpoint.clock.monotonicMs());
     session.enter(endpoint.anonymousUser);
-    const connection = new Connection(socket, session, endpoint, this);
+    const connection = new Connection(socket, session, endpoint, this, this.#options.uploads);
     endpoint.sessions.set(session.id, session);
     endpoint.connections += 1;
     this.#connections.set(connection, socket);

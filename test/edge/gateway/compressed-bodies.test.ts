@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { deflateSync, gzipSync } from 'node:zlib';
 import test from 'ava';
-import { RequestBodyReader } from '../../../src/edge/gateway/request-bodies.js';
+import { readBody } from '../../../src/edge/gateway/request-bodies.js';
+import { RequestBody } from '../../../src/edge/request-body.js';
 import { served } from './gateway-rig.js';
 
 function put(coding: string, body: Uint8Array): RequestInit {
@@ -18,7 +19,7 @@ test('a compressed body is stored decompressed', async (t) => {
 });
 
 test('damaged, oversized and unknown codings are refused by name and store nothing', async (t) => {
-  const { ask, registers } = await served(t);
+  const { ask, registers, uploads } = await served(t);
   const good = gzipSync('[1]');
   for (const body of [Buffer.from('[1]'), good.subarray(0, -4), Buffer.concat([good, Buffer.from('\0more')])]) {
     const answer = await ask('/kv/k', put('gzip', body));
@@ -31,7 +32,10 @@ test('damaged, oversized and unknown codings are refused by name and store nothi
   const unknown = await ask('/kv/k', put('zstd', good));
   t.deepEqual([unknown.status, unknown.headers.get('accept-encoding')], [415, 'gzip, deflate']);
   t.deepEqual(registers.of('k'), []);
-  await t.throwsAsync(new RequestBodyReader().read(Readable.from([good]), { 'transfer-encoding': 'gzip, chunked' }), {
-    message: /Transfer-Encoding: gzip, chunked is not supported/,
-  });
+  await t.throwsAsync(
+    readBody(new RequestBody(uploads, {}), Readable.from([good]), { 'transfer-encoding': 'gzip, chunked' }),
+    {
+      message: /Transfer-Encoding: gzip, chunked is not supported/,
+    },
+  );
 });

@@ -1,6 +1,7 @@
 /** Starts a real HTTP gateway in front of a scripted cluster with a fake clock. */
 import { setImmediate as turnOfTheLoop } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
+import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
 import type { FreshnessOptions } from '../../../src/edge/gateway/cache-directives.js';
 import { startGateway, type Gateway } from '../../../src/edge/gateway/gateway.js';
 import type { Log } from '../../../src/ports/log.js';
@@ -14,6 +15,7 @@ const log: Log = { debug: silent, info: silent, warn: silent, error: silent };
 export interface Served extends Connected {
   readonly registers: CorrectRegisters;
   readonly gateway: Gateway;
+  readonly uploads: UploadBudget;
   readonly url: string;
   readonly collected: () => readonly MetricFamily[];
   readonly ask: (path: string, init?: RequestInit) => Promise<Response>;
@@ -38,12 +40,14 @@ export async function served(
   const registers = new CorrectRegisters(here.clock);
   here.cluster.script = (_, request) => registers.answer(request);
   let collect: () => readonly MetricFamily[] = () => [];
+  const uploads = new UploadBudget(here.clock, 1 / 32);
   const gateway = await startGateway({
     ...ages,
     client: here.client,
     host: '127.0.0.1',
     port: 0,
     allowedOrigins,
+    uploads,
     clock: here.clock,
     log,
     metrics: (families) => {
@@ -57,6 +61,7 @@ export async function served(
     ...here,
     registers,
     gateway,
+    uploads,
     url,
     collected: () => collect(),
     ask: (path, init) => pumped(here, fetch(`${url}${path}`, init)),

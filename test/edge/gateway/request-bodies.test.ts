@@ -1,39 +1,53 @@
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
 import test from 'ava';
-import { FulcrumError } from '../../../src/core/errors.js';
+import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
 import { BodyTooLargeError } from '../../../src/edge/gateway/http-messages.js';
-import { RequestBodyReader } from '../../../src/edge/gateway/request-bodies.js';
+import { readBody } from '../../../src/edge/gateway/request-bodies.js';
+import { RequestBody } from '../../../src/edge/request-body.js';
+import { FakeClock } from '../../client/fake-clock.js';
+import { until } from '../../until.js';
+import { startUpload } from '../http-upload.js';
+import { pumped, served } from './gateway-rig.js';
 
 const MEBIBYTE = 1024 * 1024;
 
-test('a body is read completely, and an oversized body is rejected', async (t) => {
-  const bodies = new RequestBodyReader();
-  const good = new PassThrough();
-  const read = bodies.read(good);
-  good.write('ab');
-  good.end('c');
-  t.is((await read).toString(), 'abc');
-  const long = new PassThrough();
-  long.end(Buffer.alloc(2 * MEBIBYTE + 1));
-  await t.throwsAsync(bodies.read(long), { instanceOf: BodyTooLargeError });
-});
+function read(source: Readable, headers = {}, uploads = new UploadBudget(new FakeClock())): Promise<Buffer> {
+  return readBody(new RequestBody(uploads, {}), source, headers);
+}
 
-test('concurrent request bodies share a memory limit, and release their memory on both success and failure', async (t) => {
-  const bodies = new RequestBodyReader(3 * MEBIBYTE);
-  const [held, refused, broken] = [new PassThrough(), new PassThrough(), new PassThrough()];
-  const holding = bodies.read(held);
-  held.write(Buffer.alloc(2 * MEBIBYTE));
-  await new Promise((resolve) => held.once('drain', resolve));
-  refused.end(Buffer.alloc(2 * MEBIBYTE));
-  const error = await t.throwsAsync(bodies.read(refused), { instanceOf: FulcrumError });
-  t.like(error, { code: 'OVERLOADED', definite: true, retryAfterMs: 1_000 });
-  const breaking = bodies.read(broken);
-  broken.write('part');
+test('a body is read completely, and an oversized or broken body is rejected', async (t) => {
+  const parts = [Buffer.from('ab'), Buffer.alloc(50_000, 'c'), Buffer.from('d')];
+  t.deepEqual(await read(Readable.from(parts)), Buffer.concat(parts));
+  await t.throwsAsync(read(Readable.from([Buffer.alloc(2 * MEBIBYTE + 1)])), { instanceOf: BodyTooLargeError });
+  const broken = new PassThrough();
+  const breaking = read(broken);
   broken.destroy(new Error('gone'));
   await t.throwsAsync(breaking, { message: 'gone' });
-  held.end();
-  t.is((await holding).length, 2 * MEBIBYTE);
-  const again = new PassThrough();
-  again.end(Buffer.alloc(2 * MEBIBYTE));
-  t.is((await bodies.read(again)).length, 2 * MEBIBYTE);
+});
+
+test('a compressed body counts with its decompressed size', async (t) => {
+  const uploads = new UploadBudget(new FakeClock());
+  await read(Readable.from([gzipSync(Buffer.alloc(MEBIBYTE))]), { 'content-encoding': 'gzip' }, uploads);
+  t.is(uploads.reservedBytes, MEBIBYTE);
+});
+
+test('stalled uploads delay no small write, and lose their memory to a large one', async (t) => {
+  const here = await served(t);
+  const { uploads, url, clock } = here;
+  const stalled = ['a', 'b'].map((key) => startUpload(t, `${url}/kv/${key}`, 'PUT', 2 * MEBIBYTE));
+  await until(() => uploads.reservedBytes === 4 * MEBIBYTE);
+  t.is((await here.ask('/kv/small', { method: 'PUT', body: 'v' })).status, 200);
+
+  const large = startUpload(t, `${url}/kv/large`, 'PUT', MEBIBYTE);
+  large.finish();
+  await until(() => uploads.waitingCount === 1);
+  await clock.pass(2_000);
+  const refused = await Promise.race(stalled.map(({ response }) => response));
+  t.deepEqual([refused.statusCode, refused.headers['retry-after']], [503, '1']);
+  t.is((await pumped(here, large.response)).statusCode, 200);
+
+  t.is(uploads.reservedBytes, 2 * MEBIBYTE);
+  for (const { abort } of stalled) abort();
+  await until(() => uploads.reservedBytes === 0);
 });

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import type { Client } from '../../../src/client/client.js';
+import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
 import { UserClients } from '../../../src/edge/gateway/user-clients.js';
 import { startRedisServer } from '../../../src/edge/redis/redis-server.js';
 import { until } from '../../until.js';
@@ -74,7 +75,8 @@ async function redisOn(t: ExecutionContext, users: UserClients): Promise<() => P
   const silent = (): void => undefined;
   const log = { debug: silent, info: silent, warn: silent, error: silent };
   const deps = { client: new MemoryStore(systemClock), users, clock: systemClock, random: systemRandom, log };
-  const server = await startRedisServer({ ...deps, version: '0.0.0', host: '127.0.0.1', port: 0 });
+  const uploads = new UploadBudget(systemClock);
+  const server = await startRedisServer({ ...deps, uploads, version: '0.0.0', host: '127.0.0.1', port: 0 });
   t.teardown(() => server.close());
   return () => RawRedis.connect(t, server.port);
 }

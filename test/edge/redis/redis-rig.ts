@@ -4,6 +4,7 @@ import { SkewedClock } from '../../../src/adapters/system/skewed-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import type { Client } from '../../../src/client/client.js';
 import { FulcrumError } from '../../../src/core/errors.js';
+import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
 import { startRedisServer, type RedisServer } from '../../../src/edge/redis/redis-server.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { Log } from '../../../src/ports/log.js';
@@ -46,7 +47,7 @@ interface Teardown {
 /** Starts an endpoint and connects to it. With `hasUsers`, it requires the token `ada:lovelace`. */
 export async function startTestEndpoint(
   t: Teardown,
-  { hasUsers = false, strictTransactions = false, clockErrorMs = 0 } = {},
+  { hasUsers = false, strictTransactions = false, clockErrorMs = 0, uploads = new UploadBudget(systemClock) } = {},
 ): Promise<TestEndpoint> {
   const clock = new FrozenClock();
   const store = new MemoryStore(clock);
@@ -70,6 +71,7 @@ export async function startTestEndpoint(
     port: 0,
     log: { ...log, warn: (_, message) => void warnings.push(message) },
     strictTransactions,
+    uploads,
   });
   const another = (): Promise<RawRedis> => RawRedis.connect(t, server.port);
   const redis = await another();

@@ -13,6 +13,7 @@ const METHODS = ['Check', 'Watch', 'List'] as const;
  * the name is retained by watches and echoed in errors.
  */
 const REQUEST_BYTES_MAX = 1_024;
+export const HEALTH_REQUEST_LIMITS = METHODS.map((name) => [`/${SERVICE}/${name}`, REQUEST_BYTES_MAX] as const);
 
 /** The service definition and handlers captured from the health library. Handler names are lowercase. */
 interface LoadedHealth {
@@ -62,12 +63,6 @@ export class Health {
 
   #handler(name: string): UntypedHandleCall {
     const handle = async (call: Call, answer?: ResponseCallback): Promise<void> => {
-      const refuse = (code: status, details: string): void => {
-        if (answer === undefined) call.emit('error', { code, details });
-        else answer({ code, details });
-      };
-      if ((call.request as Buffer).length > REQUEST_BYTES_MAX)
-        return refuse(status.RESOURCE_EXHAUSTED, `a health request is at most ${REQUEST_BYTES_MAX} bytes`);
       try {
         const { service, handlers } = await (this.#serviceLoading ??= this.#loadService());
         call.request = service[name]!.requestDeserialize(call.request as Buffer);
@@ -75,7 +70,9 @@ export class Health {
       } catch (error) {
         // Loading can fail for lack of file descriptors, so the next request tries again.
         if (this.#loadedService === undefined) this.#serviceLoading = undefined;
-        refuse(status.INTERNAL, String(error));
+        const why = { code: status.INTERNAL, details: String(error) };
+        if (answer === undefined) call.emit('error', why);
+        else answer(why);
       }
     };
     return (call: Call, answer?: ResponseCallback) => void handle(call, answer);

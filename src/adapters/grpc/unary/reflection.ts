@@ -7,16 +7,16 @@ import { passBytesThrough, type DuplexFrameStream } from '../frame-stream.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { frameRefusal } from '../grpc-errors.js';
 import { PROTO_OPTIONS } from '../grpc-services.js';
-import { OversizedMessage } from '../message-framing.js';
 import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 
-const VERSIONS = ['v1', 'v1alpha'] as const;
 const METHOD = 'ServerReflectionInfo';
+const PATHS = ['v1', 'v1alpha'].map((version) => `/grpc.reflection.${version}.ServerReflection/${METHOD}`);
 /**
  * Size limit of a reflection request, which holds only a few names. It is low because callers are unauthenticated and
  * each reply echoes the request.
  */
 const REQUEST_BYTES_MAX = 16 * 1024;
+export const REFLECTION_REQUEST_LIMITS = PATHS.map((path) => [path, REQUEST_BYTES_MAX] as const);
 
 type ServiceRegistry = Pick<Server, 'addService'>;
 type ReflectionMethod = MethodDefinition<unknown, unknown>;
@@ -36,8 +36,7 @@ interface Stream {
 
 export function addReflection(server: ServiceRegistry): void {
   let made: Promise<ReadonlyMap<string, Reflection>> | undefined;
-  for (const version of VERSIONS) {
-    const path = `/grpc.reflection.${version}.ServerReflection/${METHOD}`;
+  for (const path of PATHS) {
     const serve = (call: DuplexFrameStream): void => {
       made ??= makeReflection();
       made.then(
@@ -111,8 +110,6 @@ function serveReflectionStream(call: ServerDuplexStream<Buffer, Buffer>, { info,
 }
 
 function parseReflectionRequest(info: ReflectionMethod, bytes: Buffer): unknown {
-  if (bytes.length > REQUEST_BYTES_MAX)
-    return new OversizedMessage(`a reflection request is at most ${REQUEST_BYTES_MAX} bytes`);
   try {
     return info.requestDeserialize(bytes);
   } catch (cause) {

@@ -54,6 +54,13 @@ export class CommandReader {
     return this.#endOffset - this.#commandStart;
   }
 
+  /** Returns the size of the buffer once `more` bytes have been fed, or 0 if they will not be copied. */
+  capacityAfter(more: number): number {
+    if (this.held === 0) return 0;
+    const fits = this.#ownsBuffer && this.#endOffset + more <= this.#buffer.length;
+    return fits ? this.#buffer.length : Math.max((this.held + more) * 2, BUFFER_BYTES_MIN);
+  }
+
   /** Adds input. The reader may retain `chunk`, so the caller must not modify it afterwards. */
   feed(chunk: Buffer): void {
     if (this.held === 0) {
@@ -83,6 +90,8 @@ export class CommandReader {
     const words = new CommandArgs(this.#buffer, this.#offsets);
     this.#offsets = [];
     this.#commandStart = this.#readOffset;
+    // An idle connection must not retain the buffer of its last command.
+    if (this.held === 0) this.feed(EMPTY_BUFFER);
     return words;
   }
 
@@ -143,7 +152,7 @@ export class CommandReader {
   /** Copies the remaining input to a new buffer. The old one stays intact, because returned commands refer to it. */
   #growBuffer(more: number): void {
     const { held } = this;
-    const room = Buffer.allocUnsafeSlow(Math.max((held + more) * 2, BUFFER_BYTES_MIN));
+    const room = Buffer.allocUnsafeSlow(this.capacityAfter(more));
     this.#buffer.copy(room, 0, this.#commandStart, this.#endOffset);
     this.#buffer = room;
     this.#endOffset = held;

@@ -1,0 +1,28 @@
+/** An HTTP request whose body stalls until the test finishes it. */
+import { once } from 'node:events';
+import { request, type IncomingMessage } from 'node:http';
+import type { ExecutionContext } from 'ava';
+
+const FIRST_BYTES = 20_000;
+
+interface StalledUpload {
+  readonly response: Promise<IncomingMessage>;
+  readonly finish: () => void;
+  readonly abort: () => void;
+}
+
+export function startUpload(
+  t: ExecutionContext,
+  url: string,
+  method: string,
+  bytes: number,
+  headers: Readonly<Record<string, string>> = {},
+): StalledUpload {
+  const sent = request(url, { method, agent: false, headers: { 'content-length': bytes, ...headers } });
+  const response = once(sent, 'response').then(([answer]) => (answer as IncomingMessage).resume());
+  response.catch(() => undefined);
+  sent.on('error', () => undefined).write(Buffer.alloc(FIRST_BYTES));
+  const abort = (): void => void sent.destroy();
+  t.teardown(abort);
+  return { response, abort, finish: () => void sent.end(Buffer.alloc(bytes - FIRST_BYTES)) };
+}
