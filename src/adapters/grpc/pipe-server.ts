@@ -3,6 +3,7 @@
  * iteration and applies backpressure.
  */
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
+import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/requests/request.js';
 import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
@@ -34,6 +35,7 @@ interface PipeServerOptions extends ReplyQueueDeps {
   readonly guard: AuthGuard;
   readonly clock: Clock;
   readonly log: RateLimitedLog;
+  readonly uploads: UploadBudget;
 }
 
 const UPLOAD_PROGRESS = [{ id: PROGRESS_ECHO_ID, key: '', value: new Uint8Array(0) }];
@@ -70,7 +72,7 @@ export class PipeServer {
         if (this.#calls.size === 0) this.#onEmpty?.();
       },
     };
-    const served: ServerStream = new ServerStream(call, log, events, turns);
+    const served: ServerStream = new ServerStream(call, log, events, turns, this.options.uploads);
     turns.countCall(served.remote);
     this.#calls.add(served);
     if ('details' in who) return served.refuse(who);
