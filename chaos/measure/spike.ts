@@ -42,8 +42,9 @@ export interface SpikeSummary extends Pick<SpikeCounts, 'failedAfter' | 'errors'
   readonly p99Ms: number | null;
 }
 
+export type CallEvent = 'offered' | 'succeeded' | 'failed';
 /** Receives each call's start and outcome, with the time since the start of the plan. */
-type CallListener = (atMs: number, event: 'offered' | 'succeeded' | 'failed', errorCode?: string) => void;
+type CallListener = (atMs: number, event: CallEvent, errorCode?: string) => void;
 
 export function spikeRates(capacity: number, multiple: number): Pick<SpikePlan, 'baseRate' | 'spikeRate' | 'lagMaxMs'> {
   return { baseRate: capacity * BASE_SHARE, spikeRate: capacity * multiple, lagMaxMs: LAG_MAX_MS };

@@ -245,6 +245,8 @@ export interface ConsoleView {
   readonly apart: readonly string[];
   readonly faults: readonly FaultView[];
   readonly load: LoadSettings;
+  /** Absent until a spike is started. */
+  readonly spike?: SpikeView | undefined;
   /** Length of the period that the request statistics in `levels` cover, at most ten seconds. */
   readonly measuredSeconds: number;
   /** The demo load, measured at its clients. */
@@ -258,6 +260,18 @@ export interface ConsoleView {
   readonly conflictCount: number;
   readonly canary: CanaryView;
   readonly tour: TourView;
+}
+
+export interface SpikeView {
+  readonly isRunning: boolean;
+  /** Puts per second. Absent until it has been measured. */
+  readonly capacityPerSecond?: number | undefined;
+  /** The calls of each second. `refused` counts definite failures. */
+  readonly timeline: readonly ({ readonly phase: 'before' | 'spike' | 'after' } & Readonly<
+    Record<'offered' | 'succeeded' | 'refused' | 'unknown', number>
+  >)[];
+  /** Why the spike ended early. */
+  readonly problem?: string | undefined;
 }
 
 export interface TourView {
@@ -289,6 +303,7 @@ export type Control =
   | { readonly do: 'heal' }
   | { readonly do: 'policy'; readonly policy: Policy }
   | { readonly do: 'load'; readonly settings: LoadSettings }
+  | { readonly do: 'spike' }
   | { readonly do: 'tour'; readonly step: number; readonly page: string }
   /** Sent by a browser tab to keep the guided tour alive or to leave it. The tour ends when no tab remains in it. */
   | { readonly do: 'tour-stay' | 'tour-leave'; readonly page: string };

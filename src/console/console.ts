@@ -6,6 +6,7 @@ import type { ConsoleView, Control, LevelMetrics, LoadSettings, PerLevel, ChartS
 import { Canary } from './canary.js';
 import { ClusterMonitor } from './cluster-monitor.js';
 import { Controls } from './controls.js';
+import { DemoSpike } from './demo-spike.js';
 import { EventFeed } from './event-feed.js';
 import { demoTable, trafficTable } from './figures/level-table.js';
 import { sidesOf } from './partition-sides.js';
@@ -35,6 +36,8 @@ const NOT_ADMIN_MESSAGE =
   'This needs the admin permission on all keys. Nothing was done. Start the console as an administrator.';
 const TOUR_NEEDS_LOAD_MESSAGE =
   'The tour writes keys, and the demo load is off. Nothing was done. Turn on the demo load first.';
+const SPIKE_NEEDS_LOAD_MESSAGE =
+  'A spike writes keys, and the demo load is off. Nothing was done. Turn on the demo load first.';
 
 export interface ConsoleDeps {
   readonly cluster: ConsoleCluster;
@@ -60,6 +63,7 @@ export class Console {
   readonly #traffic = new TrafficStats();
   readonly #trafficTimer: Timer;
   readonly #load: LoadGenerator;
+  readonly #spike: DemoSpike;
   readonly #canary: Canary;
   readonly #controls: Controls;
   readonly #monitor: ClusterMonitor;
@@ -77,6 +81,7 @@ export class Console {
     this.#monitor = new ClusterMonitor(cluster, clock, this.#controls);
     const callers = cluster.nodes.map(({ id }) => cluster.caller(id));
     this.#load = new LoadGenerator({ callers, stats: this.#stats, eventFeed: this.#events, clock, random });
+    this.#spike = new DemoSpike(cluster);
     this.#canary = new Canary({ callers, judge, clock, random });
     if (deps.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
     this.#tour = new Tour({
@@ -130,6 +135,7 @@ export class Console {
       ...clusterView,
       cluster: { ...clusterView.cluster, isStandalone: this.deps.isStandalone === true },
       load: this.#load.settings,
+      spike: this.#spike.view,
       measuredSeconds: seconds,
       levels,
       promises: promisesOf(levels, false),
@@ -174,6 +180,11 @@ export class Console {
         return this.#enqueue(() => this.#tour.perform(control.step));
       case 'load':
         return this.#enqueue(async () => this.#setLoad(control.settings));
+      case 'spike':
+        if (!this.#load.settings.running) throw invalidArgument(SPIKE_NEEDS_LOAD_MESSAGE);
+        this.#spike.start();
+        this.#events.done('spike started');
+        return this.#publish();
       case 'heal':
         // Remove faults without waiting for queued actions, because one of them may be blocked by those very faults.
         return this.#enqueue(() => this.#controls.heal(), Promise.resolve());
@@ -218,6 +229,7 @@ export class Console {
     this.#load.settings = settings;
     if (settings.running && this.#listeners.size > 0) this.#canary.start();
     else this.#canary.stop();
+    if (!settings.running) this.#spike.stop();
   }
 
   #publishTrafficSample(): void {
@@ -245,6 +257,7 @@ export class Console {
   #stop(): void {
     for (const timer of this.#timers.splice(0)) timer.cancel();
     this.#load.stop();
+    this.#spike.stop();
     this.#canary.stop();
   }
 

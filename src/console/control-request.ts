@@ -25,7 +25,8 @@ export function parseControl(body: unknown, nodes: readonly string[]): Control {
     case 'partition':
       return { do: 'partition', apart: parseNodeIds(fields['apart'], nodes) };
     case 'heal':
-      return { do: 'heal' };
+    case 'spike':
+      return { do: fields['do'] };
     case 'policy':
       if (isPolicy(fields['policy'])) return { do: 'policy', policy: fields['policy'] };
       return refuse(`"policy" must be one of ${POLICIES.join(', ')}`);

@@ -26,7 +26,7 @@ export class Controls implements PendingActions {
 
   constructor(private readonly deps: ControlsDeps) {}
 
-  async perform(control: Exclude<Control, { readonly do: 'load' | `tour${string}` }>): Promise<void> {
+  async perform(control: Exclude<Control, { readonly do: 'load' | 'spike' | `tour${string}` }>): Promise<void> {
     if ('zone' in control) return this.#performOnZone(control);
     switch (control.do) {
       case 'cut':

@@ -5,7 +5,7 @@ import type { Policy } from '../core/policy.js';
 import type { PolicyAgreement } from '../core/live/policy-agreement.js';
 import type { Receipt } from '../core/receipt.js';
 import type { Timer } from '../ports/clock.js';
-import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage } from './api.js';
+import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage, SpikeView } from './api.js';
 
 export interface ConsoleNode {
   readonly id: string;
@@ -29,6 +29,11 @@ export interface ConsoleCluster {
   live(): ClusterLive;
   /** Returns a client that sends all its requests to the given node. */
   caller(node: string): PinnedClient;
+  /** Measures the capacity and offers a multiple of it, from another process. Resolves when the spike has ended. */
+  spike(
+    onProgress: (progress: Pick<SpikeView, 'capacityPerSecond' | 'timeline'>) => void,
+    signal: AbortSignal,
+  ): Promise<void>;
 }
 
 export interface NodeObservation {

@@ -130,6 +130,17 @@ export class ScriptedCluster implements ConsoleCluster {
     return buildClusterStats([]);
   }
 
+  /** The spikes that were started. Each runs until the test settles it. */
+  readonly spikes: {
+    readonly onProgress: Parameters<ConsoleCluster['spike']>[0];
+    readonly signal: AbortSignal;
+    resolve(): void;
+    reject(error: Error): void;
+  }[] = [];
+
+  readonly spike: ConsoleCluster['spike'] = (onProgress, signal) =>
+    new Promise((resolve, reject) => this.spikes.push({ onProgress, signal, resolve, reject }));
+
   caller(node: string): PinnedClient {
     return {
       node,

@@ -19,6 +19,7 @@ import { textTable } from '../terminal/text-table.js';
 import { addFlipBitsCommand } from './chaos-flip-bits.js';
 import { addClockAndDiskFaults, addProcessFaults } from './chaos-nodes.js';
 import { addScenarioCommands } from './chaos-run.js';
+import { addSpikeCommand } from './chaos-spike.js';
 
 const KB_PER_SECOND_MAX = 10_000_000;
 
@@ -69,6 +70,7 @@ export function setup(chaos: Command): void {
   addClockAndDiskFaults(chaos);
   addFlipBitsCommand(chaos);
   addScenarioCommands(chaos);
+  addSpikeCommand(chaos);
 }
 
 function addNetworkFaults(chaos: Command): void {

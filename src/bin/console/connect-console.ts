@@ -4,11 +4,13 @@ import { checkLinearizability } from '../../../chaos/checkers/linearizability.js
 import { pairOperations } from '../../../chaos/checkers/operation.js';
 import { healAllFaults } from '../../../chaos/heal-cluster.js';
 import { Network } from '../../../chaos/network.js';
+import { runSpikeProcess, type SpikeRequest } from '../../../chaos/spike/spike-process.js';
 import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { ClusterWatch } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import type { ServedConsole } from '../../console/console-server.js';
 import { Console } from '../../console/console.js';
+import { KEY_PREFIX, KEY_TTL_MS } from '../../console/load-generator.js';
 import type { ConsoleClock, ConsoleCluster, HistoryChecker } from '../../console/ports.js';
 import type { Credentials } from '../../ports/tls.js';
 import { createAdminOperations } from './admin-operations.js';
@@ -61,6 +63,7 @@ export async function connectConsole(
       operator,
       live: () => watch.now(),
       caller: (id) => callers.find(({ node }) => node === id)!,
+      spike: (onProgress, signal) => runSpikeProcess(spikeRequestOf(addresses, credentials), onProgress, signal),
     },
     judge: checkConsoleHistory,
     clock: SYSTEM_CLOCK,
@@ -74,6 +77,13 @@ export async function connectConsole(
     await Promise.all([...callers, operator, keys].map((each) => each.close()));
   };
   return { console, nodes: nodes.map(({ id }) => id), keys, disconnect };
+}
+
+function spikeRequestOf(nodes: readonly string[], { tls, token }: Credentials): SpikeRequest {
+  const pems = tls && { ca: tls.ca, cert: tls.cert, key: tls.key, name: tls.name };
+  // Discovery would replace the addresses with those of the fault-injection proxies.
+  const connection = { nodes, tls: pems, token, discover: false, name: 'console-spike' };
+  return { connection, keyPrefix: `${KEY_PREFIX}spike/`, ttlMs: KEY_TTL_MS };
 }
 
 async function localAccess(

@@ -16,6 +16,7 @@ import { PolicySelector } from './policy-selector.js';
 import { RingDiagram } from './ring.js';
 import { sendControl, errorText, hasToken, subscribeToConsole, storeTokenFromUrl } from './api-client.js';
 import { SourceSwitch } from './source-switch.js';
+import { SpikePanel } from './spike-panel.js';
 import { TourPanel } from './tour.js';
 import { ZoneDiagram } from './zone-diagram.js';
 
@@ -36,6 +37,7 @@ class Page {
   readonly #nodePanel = new NodePanel((what) => this.#sendActionInBackground(what));
   readonly #policySelector = new PolicySelector((policy) => void this.#changePolicy(policy));
   readonly #loadForm = new LoadForm((settings) => this.#sendAction({ do: 'load', settings }));
+  readonly #spike = new SpikePanel(() => void this.#startSpike());
   readonly #sourceSwitch = new SourceSwitch(() => this.#redraw());
   readonly #keyPanel = new KeyPanel();
   readonly #levels = new LevelTablePanel();
@@ -78,6 +80,7 @@ class Page {
     this.#nodePanel.show(view, this.#selection);
     this.#policySelector.show(view);
     this.#loadForm.show(view);
+    this.#spike.show(view);
     const source = this.#sourceSwitch.show(view);
     this.#levels.show(view, source);
     this.#charts.show(view, source);
@@ -102,14 +105,20 @@ class Page {
     this.#sendActionInBackground({ do: fault === undefined ? 'cut' : 'mend', ...ends });
   }
 
-  /**
-   * Changes the policy. A standalone console asks for confirmation first, because it may show a production cluster,
-   * where a stray click must not weaken the guarantees.
-   */
-  async #changePolicy(policy: Policy): Promise<void> {
+  #changePolicy(policy: Policy): Promise<void> {
     const question = `Change the policy to ${policy}? This affects every client of the cluster.`;
-    if (this.#view?.cluster.isStandalone === false || (await askConfirmation(question, 'Change policy')))
-      this.#sendActionInBackground({ do: 'policy', policy });
+    return this.#sendIfConfirmed({ do: 'policy', policy }, question, 'Change policy');
+  }
+
+  #startSpike(): Promise<void> {
+    const question = 'Overload the cluster for about 20 seconds? This slows every client of the cluster.';
+    return this.#sendIfConfirmed({ do: 'spike' }, question, 'Start spike');
+  }
+
+  /** A standalone console asks first, because it may show a production cluster, where a stray click must do no harm. */
+  async #sendIfConfirmed(what: Control, question: string, action: string): Promise<void> {
+    if (this.#view?.cluster.isStandalone === false || (await askConfirmation(question, action)))
+      this.#sendActionInBackground(what);
   }
 
   #sendActionInBackground(what: Control): void {
