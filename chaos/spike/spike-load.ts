@@ -7,7 +7,7 @@ import { SpikeTimeline, type SpikeSecond } from './spike-timeline.js';
 
 export const SPIKE_DEFAULTS = { multiple: 3, seconds: 10, clients: 8 } as const;
 
-const WARMUP_MS = 5_000;
+const WARMUP_SECONDS = { min: 5, max: 20 };
 const CAPACITY_MS = 3_000;
 const BEFORE_MS = 3_000;
 const AFTER_MS = 5_000;
@@ -39,7 +39,7 @@ export async function offerSpike(
     return clients[calls % clients.length]!.put(`${keyPrefix}${calls % KEY_COUNT}`, VALUE, { level: 'QUORUM', ttlMs });
   };
   const puts: Operations = { start, isRight: () => true };
-  const capacityPerSecond = await measureCapacity(puts);
+  const capacityPerSecond = await measureCapacity(puts, () => calls > KEY_COUNT + CAPACITY_CALLERS);
   onProgress({ capacityPerSecond, timeline: [] });
   const times = { beforeMs: BEFORE_MS, spikeMs: seconds * 1_000, afterMs: AFTER_MS };
   const recorder = new SpikeTimeline(times, (timeline) => onProgress({ capacityPerSecond, timeline }));
@@ -48,9 +48,11 @@ export async function offerSpike(
   return { capacityPerSecond, ...summarizeSpike([counts], times.spikeMs), timeline: recorder.finish() };
 }
 
-async function measureCapacity(operations: Operations): Promise<number> {
+/** The warm-up lasts until every key exists, because inserts are slower than the overwrites of the spike. */
+async function measureCapacity(operations: Operations, hasAllKeys: () => boolean): Promise<number> {
   const loop = new ClosedLoop(operations, CAPACITY_CALLERS);
-  await sleep(WARMUP_MS);
+  await sleep(WARMUP_SECONDS.min * 1_000);
+  for (let second = WARMUP_SECONDS.min; second < WARMUP_SECONDS.max && !hasAllKeys(); second += 1) await sleep(1_000);
   loop.takeTally();
   const startMs = performance.now();
   await sleep(CAPACITY_MS);
