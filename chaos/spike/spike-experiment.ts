@@ -36,7 +36,12 @@ export async function runSpikeExperiment(
       pauseMs: RECORDED.pauseMs,
       into: history,
     });
-    const measured = await offerSpike(clients, { ...options, keyPrefix: 'spike/' }).finally(() => callers.stop());
+    let measured: SpikeProgress & SpikeSummary;
+    try {
+      measured = await offerSpike(clients, { ...options, keyPrefix: 'spike/' });
+    } finally {
+      await callers.stop();
+    }
     return { ...judgeSpike(measured, runAllCheckers(history, NODES)), ...measured };
   } finally {
     await cluster.stop();

@@ -28,8 +28,7 @@ export function parseControl(body: unknown, nodes: readonly string[]): Control {
     case 'spike':
       return { do: fields['do'] };
     case 'policy':
-      if (isPolicy(fields['policy'])) return { do: 'policy', policy: fields['policy'] };
-      return refuse(`"policy" must be one of ${POLICIES.join(', ')}`);
+      return policyControlOf(fields['policy']);
     case 'load':
       return { do: 'load', settings: parseLoadSettings(fields['settings']) };
     case 'tour':
@@ -41,6 +40,10 @@ export function parseControl(body: unknown, nodes: readonly string[]): Control {
       if (isProcessControl(fields['do'])) return { do: fields['do'], node: node('node') };
       return refuse(`the "do" field is not a known action: ${describeValue(fields['do'])}`);
   }
+}
+
+function policyControlOf(policy: unknown): Control {
+  return isPolicy(policy) ? { do: 'policy', policy } : refuse(`"policy" must be one of ${POLICIES.join(', ')}`);
 }
 
 function zoneControlOf({ do: action, zone, otherZone, ms, node }: Readonly<Record<string, unknown>>): ZoneControl {
