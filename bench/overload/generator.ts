@@ -2,7 +2,7 @@
 import type { SpikeCounts, SpikePlan } from '../../chaos/measure/spike.js';
 import type { OverloadName } from '../load/overload-workloads.js';
 
-export interface Connection {
+interface Connection {
   /** `light` puts and gets a few keys of its own. */
   readonly workload: OverloadName | 'light';
   readonly clients: number;
@@ -10,7 +10,7 @@ export interface Connection {
   readonly serials: { readonly first: number; readonly stride: number };
 }
 
-export interface Utilization {
+interface Utilization {
   /** The event loop's utilization, from 0 to 1. Absent for a generator without an event loop. */
   readonly utilization?: number;
 }

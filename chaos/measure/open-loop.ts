@@ -11,7 +11,7 @@ export interface OpenLoopStep {
 }
 
 /** Times are in milliseconds from the start of the first step. */
-export interface OpenLoopListener {
+interface OpenLoopListener {
   started?(dueMs: number): void;
   /** `errorCode` is undefined if the operation succeeded. */
   ended(dueMs: number, endMs: number, errorCode: string | undefined): void;
