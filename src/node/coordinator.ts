@@ -51,6 +51,8 @@ export class Coordinator {
   mutate(pending: PendingRequest<MutateRequest>): void {
     const { key, replicas, level } = pending;
     const reachable = this.#countReachable(pending);
+    const { mutation } = pending.request.operation;
+    if (mutation.kind === 'release') this.#context.intents.cancelLock(key, mutation.attempt);
     this.#context.intents.resumeIfReleased(key);
     if (this.#context.writePaths.start(pending, this.#policy)) return;
     this.#refuse(pending, Math.max(requiredReplicas(level, replicas.length), majority(replicas.length)), reachable);

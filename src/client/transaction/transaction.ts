@@ -44,8 +44,9 @@ export class Transaction {
   }
 
   /**
-   * Buffers an addition that does not read the key, so other writes to it cause no conflict. If `client.increment`
-   * would refuse it, the transaction fails with the same error and is not retried.
+   * Buffers an addition that does not read the key, so other writes to it do not make the function run again. The
+   * commit locks the key, so transactions on one counter commit one at a time. If `client.increment` would refuse the
+   * addition, the transaction fails with the same error and is not retried.
    *
    * @example
    * tx.increment('stock/book', -1, { min: 0 });

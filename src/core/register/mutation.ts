@@ -151,6 +151,13 @@ export function blockingIntent(state: State, op: Operation, now: Micros): Intent
   return outcome?.kind === 'blocked' ? outcome.intent : undefined;
 }
 
+/** Whether the state fails the lock's check or refuses its increment. The state must not have expired. */
+export function isLockRefused(state: State, lock: Lock): boolean {
+  return (
+    !conditionHolds(state, lock) || (isAddition(lock.write) && typeof addToStoredValue(state, lock.write) === 'string')
+  );
+}
+
 /**
  * Returns the outcome of an operation that leaves the state as it is, or undefined if the operation must be applied.
  */
@@ -382,7 +389,7 @@ function keepsExpiry(mutation: Mutation): boolean {
   return mutation.kind === 'put' && mutation.ttlMs === KEEP_EXPIRY;
 }
 
-function conditionHolds(draft: StateDraft, { expect }: Mutation): boolean {
+function conditionHolds(draft: Pick<State, 'value' | 'version'>, { expect }: Mutation): boolean {
   if (expect === null) return true;
   if (expect === 'absent') return draft.value === null;
   return draft.value !== null && sameVersion(draft.version, expect);

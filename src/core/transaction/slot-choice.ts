@@ -1,6 +1,7 @@
 /** Chooses the slot of a new transaction (docs/protocol.md rule T17). */
 import { idempotencyRecordKey } from '../idempotency/idempotency-record.js';
 import { majority } from '../level.js';
+import { isAddition } from '../register/counter.js';
 import type { Transaction } from '../register/transaction.js';
 import type { Ring } from '../placement/ring.js';
 import { SLOT_COUNT, slotKey } from './slot.js';
@@ -37,7 +38,9 @@ export class SlotChooser {
     const turn = (this.#roundRobinCounter =
       (this.#roundRobinCounter ?? Math.floor(this.randomUnit() * SLOT_COUNT)) + 1);
     const written = items.filter(({ write }) => write !== null);
-    const keys = (written.length > 0 ? written : items).map(({ key }) => key);
+    // A counter is the likeliest key to be contended, and a commit at its primary holds it one round trip less.
+    const counters = written.filter(({ write }) => isAddition(write));
+    const keys = [...counters, ...(written.length > 0 ? written : items)].map(({ key }) => key);
     if (idempotencyKey !== null) keys.push(idempotencyRecordKey(idempotencyKey));
     for (const key of keys) {
       const slots = this.#findColocatedSlots(ring.replicasOf(key));

@@ -21,7 +21,7 @@ import type { PendingRequest } from './pending-request.js';
 import type { PrepareQuorums } from './prepare-quorums.js';
 import type { SampledWrite, WriteToTime } from './sampled-write.js';
 import type { UncommittedWrites } from './uncommitted-writes.js';
-import type { Intent } from '../../core/register/intent.js';
+import type { AttemptId, Intent, Lock } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { RetentionPolicy } from '../../core/register/owner-path.js';
 import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
@@ -76,6 +76,8 @@ export interface CoordinatorContext {
     changed(step: RecordStep): void;
     /** Lets the waiters of a key that has just been released go ahead of a new request. */
     resumeIfReleased(key: string): void;
+    /** Ends the wait of the attempt's lock, if there is one. */
+    cancelLock(key: string, attempt: AttemptId): void;
     recover(key: string, intent: Intent, done: () => void): void;
   };
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
@@ -112,6 +114,8 @@ export interface IntentWaiter {
   readonly startedMs: number;
   readonly deadlineMs: number;
   readonly isWrite: boolean;
+  /** Set if the request is a lock. */
+  readonly lock?: Lock | undefined;
   /** Set on a lock with priority: the time of its attempt. It cancels younger attempts (rule T16). */
   readonly priorityTime?: Micros | undefined;
   /** Runs the request again. `mayBeStale` means that the local record still has the intent after a recovery. */

@@ -9,11 +9,12 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import { farthestMs } from '../requests/replica-distance.js';
 import { commitReserveMs, slotRefusal } from './commit-conditions.js';
 import type { InternalCalls } from './internal-calls.js';
-import { isLocked, lockKeys, type LockItem, type LockReplies } from './lock-round.js';
+import { isLocked, LockRound, type LockItem, type LockPlan, type LockReplies } from './lock-round.js';
+import { RefusalWatch } from './refusal-watch.js';
 import type { IntentReleaser } from './releases.js';
 import type { SlotOperation, SlotStore, SlotView } from './slots.js';
 import { concatStepReplies, type StepReplies } from './transaction-receipt.js';
-import { Validation, type ItemsToLockOrCheck, type Verdict } from './validation.js';
+import { Validation, type FailedItemState, type ItemsToLockOrCheck, type Verdict } from './validation.js';
 
 /** After this many failed steps, the client gets the error and can try another node. */
 const FAILURES_MAX = 4;
@@ -43,6 +44,7 @@ export abstract class TransactionCallBase {
   /** When locks and reads must end, so that a commit has time to finish. */
   readonly #lockDeadlineMs: number;
   #contended: readonly string[] = [];
+  readonly #newKeys = new Set<string>();
   /** Whether another transaction or a backup has delayed this one. */
   #wasDelayed = false;
   #attempts = 0;
@@ -72,10 +74,10 @@ export abstract class TransactionCallBase {
   protected abstract decision(): SlotOperation;
 
   /**
-   * Called when the check of an item has failed, or its lock has refused an increment. The attempt's locks are already
+   * Called when the check of an item has failed, or its increment was refused. The attempt's locks are already
    * being released.
    */
-  protected abstract onMismatch(item: number, found: refusals.ObservedKeyState): void;
+  protected abstract onMismatch(item: number, found: FailedItemState): void;
 
   /** Called with the slot's outcome: a commit, or a failure that an earlier attempt recorded. */
   protected abstract onDecided(
@@ -174,7 +176,7 @@ export abstract class TransactionCallBase {
   }
 
   #lock(division: ItemsToLockOrCheck, generation: number): void {
-    const { calls, context, releases, slots } = this.deps;
+    const { calls, context, slots } = this.deps;
     const { slot, pending } = this;
     const retries = this.#attempts++;
     // A repeated attempt keeps the age of its transaction (rule T16).
@@ -188,11 +190,9 @@ export abstract class TransactionCallBase {
     const proceed = (): void => {
       if (locks === undefined || first === undefined) return;
       if (locks.every(isLocked)) this.#validate(attempt, division, locks, first);
-      else this.#onNotLocked(items, locks);
+      else this.#onNotLocked(items, locks, first);
     };
-    const plan = { attempt, retries, roundTripMs, items, contended: this.#contended, deadlineMs: this.#lockDeadlineMs };
-    lockKeys(calls, plan, (replies) => {
-      if (!replies.every(isLocked)) releases.abort(attempt, heldKeys(items, replies));
+    this.#runLockRound({ attempt, retries, roundTripMs, items }, (replies) => {
       locks = replies;
       proceed();
     });
@@ -202,15 +202,46 @@ export abstract class TransactionCallBase {
     });
   }
 
-  #onNotLocked(items: readonly LockItem[], replies: LockReplies): void {
+  /** Calls `done` with the replies, unless a read shows meanwhile that the transaction fails (rule T19). */
+  #runLockRound(
+    plan: Pick<LockPlan, 'attempt' | 'retries' | 'roundTripMs' | 'items'>,
+    done: (replies: LockReplies) => void,
+  ): void {
+    const { deps, items } = this;
+    const [contended, newKeys, deadlineMs] = [this.#contended, this.#newKeys, this.#lockDeadlineMs];
+    let watch: RefusalWatch | undefined;
+    const round = new LockRound(deps, { ...plan, contended, newKeys, deadlineMs }, (replies) => {
+      watch?.stop();
+      done(replies);
+    });
+    if (round.waits)
+      watch = new RefusalWatch(deps.context.clock, deps.calls, {
+        items,
+        contended,
+        deadlineMs,
+        isLockSent: (item) => round.isSent(item),
+        onFailure: (item, found) => {
+          round.abandon();
+          this.onMismatch(items.indexOf(item), found);
+        },
+      });
+    watch?.start();
+    round.start();
+  }
+
+  #onNotLocked(items: readonly LockItem[], replies: LockReplies, first: Verdict): void {
     const refused = replies.filter((reply) => reply !== undefined && !isLocked(reply)) as ErrorReply[];
     const mismatches = refused.filter(isMismatch);
     // A failed check is final by itself, whereas a refused increment has yet to be confirmed.
     const mismatch = mismatches.find(({ counter }) => counter === undefined) ?? mismatches[0];
     if (mismatch !== undefined) return this.onMismatch(this.items.indexOf(items[replies.indexOf(mismatch)]!), mismatch);
+    if (first.kind === 'mismatch') return this.#onInvalid(first);
     const failure = refused.find((reply) => !isBlocked(reply));
     if (failure !== undefined) return this.retry(failure);
     const blocked = items.filter((_, at) => replies[at]?.kind === 'error').map(({ key }) => key);
+    for (const [at, reply] of replies.entries())
+      if (isLocked(reply) && reply.existed === false) this.#newKeys.add(items[at]!.key);
+    if (this.#contended.length === 0) this.deps.slots.takeOwnership(this.slot, this.pending.deadlineMs);
     this.#contended = [...new Set([...this.#contended, ...blocked])];
     this.attemptAfterConflict();
   }
@@ -225,7 +256,10 @@ export abstract class TransactionCallBase {
     const conclude = (verdict: Verdict): void => {
       if (verdict.kind === 'valid')
         return this.#onLocked(attempt, locked, locks, concatStepReplies(locks, verdict.reads));
-      this.deps.releases.abort(attempt, heldKeys(locked, locks));
+      this.deps.releases.abort(
+        attempt,
+        locked.map(({ key }) => key),
+      );
       this.#onInvalid(verdict);
     };
     if (first.kind === 'valid') this.#validation.validate(division, conclude);
@@ -326,10 +360,4 @@ export abstract class TransactionCallBase {
     if (failure === undefined) this.attempt();
     else this.retry(failure);
   }
-}
-
-/** Returns the keys that the attempt may have locked. */
-function heldKeys(items: readonly LockItem[], replies: LockReplies): string[] {
-  const mayHold = (reply: Reply | undefined): boolean => reply !== undefined && !isBlocked(reply) && !isMismatch(reply);
-  return items.filter((_, at) => mayHold(replies[at])).map(({ key }) => key);
 }

@@ -25,9 +25,10 @@ import { serverMicros } from '../requests/coordinator-context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
-import { RefusalCheck, type FailedItemState } from './refusal-check.js';
+import { RefusalCheck } from './refusal-check.js';
 import type { SlotOperation } from './slots.js';
 import { transactionReceipt, readOnlyFinalReceipt, type StepReplies } from './transaction-receipt.js';
+import type { FailedItemState } from './validation.js';
 
 /**
  * The outcome that a committed transaction stores in its idempotency record. The record is written before the lock
@@ -67,7 +68,7 @@ export class CommitCall extends TransactionCallBase {
     const items = this.#transaction.items.flatMap((item) =>
       item.key === key ? [counter] : item.expect === null ? [] : [{ ...item, write: null }],
     );
-    // The lock has evaluated its own key's check together with the increment.
+    // The counter's own check was evaluated together with the increment.
     if (items.length === 1) return this.#onFailure(key, found);
     new RefusalCheck(this.deps, this.pending, this.slot, {
       items,

@@ -1,6 +1,7 @@
 /** Holds the requests that wait for a transaction's lock, in arrival order (docs/protocol.md rules T7 and T16). */
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
-import { sameIntent, type Intent } from '../../core/register/intent.js';
+import { sameAttempt, sameIntent, type AttemptId, type Intent } from '../../core/register/intent.js';
+import { isLockRefused } from '../../core/register/mutation.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { CoordinatorContext, IntentWaiter, TickListener } from '../requests/coordinator-context.js';
 
@@ -46,6 +47,12 @@ export class IntentWaits implements TickListener {
     if (locked?.isReleased === true) this.#resume(key, locked, false);
   }
 
+  cancelLock(key: string, attempt: AttemptId): void {
+    const waiters = this.#keys.get(key)?.waiters ?? [];
+    const index = waiters.findIndex(({ lock }) => lock !== undefined && sameAttempt(lock.attempt, attempt));
+    if (index >= 0) waiters.splice(index, 1)[0]!.timeOut();
+  }
+
   tick(nowMs: number): void {
     for (const [key, locked] of [...this.#keys]) {
       const late = locked.waiters.filter(({ deadlineMs }) => nowMs >= deadlineMs);
@@ -76,13 +83,22 @@ export class IntentWaits implements TickListener {
     const { replica } = this.context();
     let next: Intent | null = null;
     this.#keys.delete(key);
-    for (const waiter of locked.waiters.splice(0)) {
+    for (const waiter of this.#refusedLocksFirst(key, locked.waiters.splice(0))) {
       if (next !== null && waiter.isWrite) this.#lockedKey(key, next).waiters.push(waiter);
       else {
         waiter.resume(mayBeStale);
         if (!mayBeStale) next = replica.cachedNewest(key)?.state?.intent ?? null;
       }
     }
+  }
+
+  /** A lock that will be refused does not hold the key. The local record only orders the locks; each runs its round. */
+  #refusedLocksFirst(key: string, waiters: readonly IntentWaiter[]): readonly IntentWaiter[] {
+    const { replica, links } = this.context();
+    const state = replica.cachedNewest(key)?.state;
+    if (state == null || state.intent !== null || state.isDamaged || state.isExpired(links.now())) return waiters;
+    const refused = new Set(waiters.filter(({ lock }) => lock !== undefined && isLockRefused(state, lock)));
+    return [...refused, ...waiters.filter((waiter) => !refused.has(waiter))];
   }
 }
 

@@ -2,19 +2,12 @@
 import { addToStoredValue, type Addition, type CounterFailure } from '../../core/register/counter.js';
 import { sameVersion } from '../../core/register/version.js';
 import * as refusals from '../../core/requests/refusals.js';
-import {
-  isFound,
-  type ErrorReply,
-  type MutateReply,
-  type MutateRequest,
-  type ValueReply,
-} from '../../core/requests/request.js';
+import type { ErrorReply, MutateReply, MutateRequest, ValueReply } from '../../core/requests/request.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
 import type { SlotOperation } from './slots.js';
-
-export type FailedItemState = refusals.ObservedKeyState & { readonly counter?: ErrorReply['counter'] };
+import { observedState, type FailedItemState } from './validation.js';
 
 interface RefusedIncrement {
   /** The transaction's checks and the incremented key, in key order and without writes. */
@@ -22,7 +15,7 @@ interface RefusedIncrement {
   /** The element of `items` that has the incremented key. */
   readonly counter: LockItem;
   readonly increment: Addition;
-  /** Why the lock was refused. */
+  /** Why the increment was refused. */
   readonly reason: CounterFailure;
   readonly mayHaveCommitted: boolean;
   /** Called with the confirmed refusal, or with a check that has failed instead. */
@@ -93,8 +86,6 @@ export class RefusalCheck extends TransactionCallBase {
     // A key that passes its own check has the value that the lock found. The read omits that value.
     const result = counter.expect === null ? addToStoredValue(read, increment) : reason;
     if (typeof result !== 'string') return this.refused.onOutdated();
-    const { version, accepted, receipt, serverMicros } = read;
-    const found = { version, existed: isFound(read), accepted, receipt, serverMicros, counter: result };
-    this.refused.onFailure(counter.key, found);
+    this.refused.onFailure(counter.key, { ...observedState(read), counter: result });
   }
 }

@@ -24,6 +24,9 @@ type ReadKey = (item: LockItem, waits: boolean, done: (reply: ValueReply | Error
 /** What rule T15 compares. */
 type ObservedVersion = Pick<ValueReply, 'version' | 'accepted' | 'floor'>;
 
+/** The state of a key whose check has failed, or whose increment was refused for the reason in `counter`. */
+export type FailedItemState = ObservedKeyState & Pick<ErrorReply, 'counter'>;
+
 export type Verdict =
   | { readonly kind: 'valid'; readonly reads: readonly Pick<ValueReply, 'receipt' | 'accepted'>[] }
   | { readonly kind: 'mismatch'; readonly item: LockItem; readonly found: ObservedKeyState }
@@ -134,9 +137,8 @@ export class Validation {
   #checkRead(item: LockItem, reply: ValueReply | ErrorReply, compares: boolean): Verdict {
     if (reply.kind === 'error') return isBlocked(reply) ? { kind: 'changed', blocked: [item] } : reply;
     if (!isConsistent(reply)) return { kind: 'changed', blocked: [] };
-    const { version, accepted, floor, receipt, serverMicros } = reply;
-    if (!meetsExpectation(item, reply))
-      return { kind: 'mismatch', item, found: { version, existed: isFound(reply), accepted, receipt, serverMicros } };
+    if (!meetsExpectation(item, reply)) return { kind: 'mismatch', item, found: observedState(reply) };
+    const { version, accepted, floor, receipt } = reply;
     const first = this.#seen.get(item.key);
     this.#seen.set(item.key, { version, accepted, floor });
     if (compares && first !== undefined && !isUnchanged(first, reply)) return { kind: 'changed', blocked: [] };
@@ -152,11 +154,16 @@ function combineVerdicts(verdicts: readonly Verdict[]): Verdict {
 }
 
 /** Whether the read followed rule 9. Under an EL policy, a replica below wire version 13 does not. */
-function isConsistent({ receipt: { guarantee, afterLatencyWrite } }: ValueReply): boolean {
+export function isConsistent({ receipt: { guarantee, afterLatencyWrite } }: ValueReply): boolean {
   return guarantee === 'linearizable' || (guarantee === 'quorum' && afterLatencyWrite);
 }
 
-function meetsExpectation({ expect }: LockItem, read: ValueReply): boolean {
+export function observedState(read: ValueReply): ObservedKeyState {
+  const { version, accepted, receipt, serverMicros } = read;
+  return { version, existed: isFound(read), accepted, receipt, serverMicros };
+}
+
+export function meetsExpectation({ expect }: LockItem, read: ValueReply): boolean {
   if (expect === null) return true;
   return expect === 'absent' ? !isFound(read) : isFound(read) && sameVersion(read.version, expect);
 }

@@ -133,6 +133,7 @@ export class MutationCall implements QueuedCall, TickListener {
       ...queuePosition(context, pending),
       deadlineMs: waitUntilMs,
       isWrite: true,
+      lock: mutation.kind === 'lock' ? mutation : undefined,
       resume: (mayBeStale) => {
         if (context.ring.isAt(key, pending.replicas))
           new MutationCall(context, {

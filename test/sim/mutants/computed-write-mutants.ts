@@ -1,4 +1,4 @@
-/** Planted bugs in the increments of transactions (rules T1, T7, T18 and 26c), each with its scenario. */
+/** Planted bugs in the increments of transactions (rules T1, T7, T18, T19 and 26c), each with its scenario. */
 import type { Mutant } from './mutant.js';
 
 export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
@@ -59,6 +59,34 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
     file: 'node/transaction/commit-call',
     find: 'this.#replayRecord(record)',
     by: 'record()',
+  },
+  {
+    name: 'a refusal from a read that ends after the locks',
+    scenario: 'S24',
+    file: 'node/transaction/refusal-watch',
+    find: 'this.#isStopped = true;',
+    by: '',
+  },
+  {
+    name: 'a refusal from a read that omits the value',
+    scenario: 'S24 checked counter',
+    file: 'node/transaction/refusal-watch',
+    find: 'item.expect === null &&',
+    by: '',
+  },
+  {
+    name: 'a refused transaction whose lock keeps waiting',
+    scenario: 'refusal while waiting',
+    file: 'node/transaction/intent-waits',
+    find: 'index >= 0',
+    by: 'false',
+  },
+  {
+    name: 'a refused lock that queues behind waiting locks',
+    scenario: 'refused lock before a waiting lock',
+    file: 'node/transaction/intent-waits',
+    find: 'isLockRefused(state, lock)',
+    by: 'false',
   },
   {
     name: 'a replayed commit that reports its own sums',

@@ -55,11 +55,11 @@ for (const scenario of ['adopt', 'D10', 'enabling']) {
 /** Two scenarios detect a node that accepts messages from an outdated membership: D30 for reads and D20 for writes. */
 const CAUGHT = [...Object.entries(BY_DIRECTED_SCENARIO), ['the epoch not checked', 'D20'] as const];
 
-test('each membership scenario (D8 and D17 to D30) and transaction scenario (S1 to S23) has a planted bug', (t) => {
+test('each membership scenario (D8 and D17 to D30) and transaction scenario (S1 to S24) has a planted bug', (t) => {
   const scenarios = [
     'D8',
     ...Array.from({ length: 14 }, (_, index) => `D${17 + index}`),
-    ...Array.from({ length: 23 }, (_, index) => `S${1 + index}`),
+    ...Array.from({ length: 24 }, (_, index) => `S${1 + index}`),
   ];
   t.deepEqual(
     scenarios.filter((one) => !CAUGHT.some(([, scenario]) => scenario === one)),

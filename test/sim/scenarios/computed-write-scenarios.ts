@@ -7,6 +7,12 @@ const SHOP_CLOSED = `
       nodes 4${BOTH_ZERO}`;
 const OPEN = 'atomic x=absent y=5 via n3     => ok linearizable';
 const CLOSE = 'atomic x=0 y=0 via n3          => ok linearizable';
+/** y is 1, and x stays locked for the hold time by a committed transaction whose release is held. */
+const X_LOCKED = `
+      nodes 4${BOTH_ZERO}
+      u: put y 1 at ALL via n2              => ok linearizable
+      hold release:n3>n1
+      a: atomic x+5 via n3                  => 5 linearizable`;
 
 export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -162,6 +168,60 @@ export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     text: `${BOTH_ZERO}
       a: try x?z=1 op-id one via n3         => ok linearizable
       b: validate x?z y?w op-id one via n3  => ok quorum replayed
+    `,
+  },
+  {
+    name: 'S24',
+    title: 'a read that ends after the locks does not take its own commit for a refusal',
+    text: `${X_LOCKED}
+      b: atomic x+1 y-1 min 0 via n4        => waiting
+      hold read:n2>n1 read:n2>n3
+      run 60ms                                                # b reads y
+      cut release:n4>n1
+      heal release:n3>n1
+      run 50ms
+      b                                     => 6 0 linearizable
+      heal
+      run 7s
+      s: snapshot x y via n1                => 6 0 linearizable
+    `,
+  },
+  {
+    name: 'S24 checked counter',
+    title: 'a read that omits the value of a checked counter does not refuse its increment',
+    text: `${X_LOCKED}
+      b: atomic x+1 y?u-1 min 0 via n4      => waiting
+      run 100ms
+      heal
+      run 100ms
+      b                                     => 6 0 linearizable
+    `,
+  },
+  {
+    name: 'refusal while waiting',
+    title: 'a transaction that waits for one key is refused by another, and leaves the queue',
+    text: `${X_LOCKED}
+      b: atomic x+1 y-1 min 0 via n4        => waiting
+      c: increment y -1 via n2              => 0 linearizable
+      run 60ms
+      b                                     => CONDITION_FAILED below-min
+      cut release:n4>n1
+      heal release:n3>n1
+      run 20ms
+      r: get x via n1                       => 5 linearizable
+    `,
+  },
+  {
+    name: 'refused lock before a waiting lock',
+    title: 'a lock that will be refused waits only for the current intent',
+    text: `${X_LOCKED}
+      b: atomic x+1 via n2                  => waiting
+      c: atomic x-9 min 0 via n4            => waiting
+      hold release:n2>n1
+      heal release:n3>n1
+      run 30ms
+      b                                     => 6 linearizable
+      c                                     => CONDITION_FAILED below-min
     `,
   },
   {
