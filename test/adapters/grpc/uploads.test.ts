@@ -16,6 +16,7 @@ import { node, NOWHERE } from './link-node.js';
 
 const MEBIBYTE = 1024 * 1024;
 const PUT = KV_SERVICE['Put']!;
+const REFLECTION = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 const LARGE_PUT = PUT.requestSerialize({ key: 'k', value: Buffer.alloc(1_000_000, 'v') });
 /** The start of a message of 4 MiB, which fills the budget of these tests. */
 const STALLED = withGrpcHeader(Buffer.alloc(4 * MEBIBYTE)).subarray(0, 100);
@@ -76,11 +77,21 @@ test('health, reflection and an unproven peer are refused at the declared length
   await peer.start({ a: NOWHERE });
   t.teardown(() => peer.stop());
   const session = dial(t, peer.server.address);
-  const reflection = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
-  for (const path of ['/grpc.health.v1.Health/Check', '/grpc.health.v1.Health/Watch', reflection, LINK_PATH])
+  for (const path of ['/grpc.health.v1.Health/Check', '/grpc.health.v1.Health/Watch', REFLECTION, LINK_PATH])
     t.like(await start(session, path, STALLED).ended, { code: status.RESOURCE_EXHAUSTED }, path);
   const bomb = compressed(gzipSync(Buffer.alloc(100_000)));
-  t.like(await call(session, reflection, bomb, { 'grpc-encoding': 'gzip' }), { code: status.RESOURCE_EXHAUSTED });
+  t.like(await call(session, REFLECTION, bomb, { 'grpc-encoding': 'gzip' }), { code: status.RESOURCE_EXHAUSTED });
+});
+
+test('one connection may open four fifths of the reflection streams', async (t) => {
+  const served = await serve(t);
+  const [session, nothing] = [served.dial(), Buffer.alloc(0)];
+  const open = Array.from({ length: 52 }, () => start(session, REFLECTION, nothing));
+  t.deepEqual(await call(session, REFLECTION, nothing), OVERLOADED);
+  t.like(await call(served.dial(), REFLECTION, nothing), { code: status.OK });
+  for (const { stream } of open) stream.end();
+  for (const { ended } of open) t.like(await ended, { code: status.OK });
+  t.like(await call(session, REFLECTION, nothing), { code: status.OK });
 });
 
 test('large calls beyond the budget wait, and those beyond the queue are refused', async (t) => {

@@ -1,4 +1,5 @@
 /** A node that is sized for 512 MiB survives the most expanding messages, and still converts large ordinary values. */
+import { existsSync, readFileSync } from 'node:fs';
 import { status, type ServiceError } from '@grpc/grpc-js';
 import anyTest, { type TestFn } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
@@ -24,6 +25,27 @@ test.before(async (t) => {
 test.after.always(async ({ context }) => {
   context.grpc.close();
   await context.cluster.stop();
+});
+
+const withProc = existsSync('/proc/self/status') ? test.serial : test.serial.skip;
+
+withProc('concurrent uploads of more than the whole memory are read a few at a time', async (t) => {
+  t.timeout(120_000);
+  const { address, pid } = t.context.cluster.nodes[0]!;
+  const raw = new RawClient(address);
+  let peakBytes = 0;
+  const sampler = setInterval(() => {
+    const kibibytes = Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]);
+    peakBytes = Math.max(peakBytes, kibibytes * 1024);
+  }, 20);
+  t.teardown(() => {
+    clearInterval(sampler);
+    raw.close();
+  });
+  const message = Buffer.alloc(4_000_000, 0xff);
+  const replies = await Promise.all(Array.from({ length: 150 }, () => raw.unary('/fulcrum.v1.Kv/Put', message)));
+  t.deepEqual(new Set(replies.map((reply) => (reply as ServiceError).code)), new Set([status.INVALID_ARGUMENT]));
+  t.true(peakBytes > 0 && peakBytes < MEMORY_BYTES_MIN / 2, `the peak was ${peakBytes} bytes`);
 });
 
 test.serial('messages with millions of tiny items are refused', async (t) => {

@@ -3,9 +3,10 @@
  * and is rarely used.
  */
 import type { MethodDefinition, Server, ServerDuplexStream, ServiceDefinition, UntypedHandleCall } from '@grpc/grpc-js';
+import { mayTakeMore } from '../../../core/limits/fair-share.js';
 import { passBytesThrough, type DuplexFrameStream } from '../frame-stream.js';
 import { CodecError } from '../../wire/codec-error.js';
-import { frameRefusal } from '../grpc-errors.js';
+import { frameRefusal, refusal } from '../grpc-errors.js';
 import { PROTO_OPTIONS } from '../grpc-services.js';
 import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 
@@ -17,6 +18,9 @@ const PATHS = ['v1', 'v1alpha'].map((version) => `/grpc.reflection.${version}.Se
  */
 const REQUEST_BYTES_MAX = 16 * 1024;
 export const REFLECTION_REQUEST_LIMITS = PATHS.map((path) => [path, REQUEST_BYTES_MAX] as const);
+/** The limit on open streams. If its caller reads no replies, a stream buffers dozens of messages. */
+const STREAMS_MAX = 64;
+const TOO_MANY_STREAMS = 'This node has too many open reflection streams. Close some, or retry later.';
 
 type ServiceRegistry = Pick<Server, 'addService'>;
 type ReflectionMethod = MethodDefinition<unknown, unknown>;
@@ -36,8 +40,16 @@ interface Stream {
 
 export function addReflection(server: ServiceRegistry): void {
   let made: Promise<ReadonlyMap<string, Reflection>> | undefined;
+  const peersByStream = new Map<DuplexFrameStream, string>();
   for (const path of PATHS) {
     const serve = (call: DuplexFrameStream): void => {
+      const peer = call.getPeer();
+      const held = [...peersByStream.values()].filter((other) => other === peer).length;
+      if (!mayTakeMore(held, peersByStream.size, STREAMS_MAX))
+        return void call.emit('error', refusal('OVERLOADED', TOO_MANY_STREAMS));
+      peersByStream.set(call, peer);
+      // grpc-js emits `cancelled` whenever a call ends, even successfully.
+      call.once('cancelled', () => peersByStream.delete(call));
       made ??= makeReflection();
       made.then(
         (services) => serveReflectionStream(call, services.get(path)!),
