@@ -7,7 +7,7 @@ import { readFolderManifest } from '../../../src/adapters/backup/backup-folder.j
 import { cliIn, workFolder } from './run-cli.js';
 
 const onLinux = process.platform === 'linux' ? test : test.skip;
-const [KEYS, VALUE_BYTES] = [200, 100_000];
+const [KEYS, VALUE_BYTES] = [200, 300_000];
 
 onLinux('a backup reads each value from a value file once in the whole cluster', async (t) => {
   const folder = await workFolder(t);
