@@ -9,12 +9,14 @@ import { Metadata } from '@grpc/grpc-js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Upload, UploadBudget } from '../../core/limits/upload-budget.js';
 import type { CallMessageEvents, CallMessageIo, DuplexFrameStream } from './frame-stream.js';
-import { MESSAGE_BYTES_MAX } from './grpc-options.js';
+import { FLOW_CONTROL_WINDOW_BYTES, MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { MessageReader, writeMessage } from './message-framing.js';
 import { GrpcJsMessageIo } from './grpc-js-message-io.js';
 
 /** A message up to HTTP/2's default window needs no reservation, because a paused stream would buffer it anyway. */
 const UNRESERVED_BYTES_MAX = 64 * 1024;
+
+const widenedSessions = new WeakSet<object>();
 
 /**
  * Call this synchronously in the call handler, before grpc-js reads any data. Large messages count against `uploads`,
@@ -77,6 +79,14 @@ class Http2MessageIo implements CallMessageIo {
 
   limitMessages(bytesMax: number): void {
     if (this.#reader !== undefined) this.#reader.maxBytes = bytesMax;
+  }
+
+  widenWindow(): void {
+    const { session } = this.#stream;
+    if (session === undefined || session.destroyed || widenedSessions.has(session)) return;
+    widenedSessions.add(session);
+    session.settings({ initialWindowSize: FLOW_CONTROL_WINDOW_BYTES });
+    session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
   }
 
   write(message: Buffer, taken: () => void): void {

@@ -53,6 +53,12 @@ export class ClientStreams {
     return this.#smallValueStream.queuedBytes + this.#largeValueStream.queuedBytes;
   }
 
+  /** How long frames wait to be sent. */
+  get sendDelayMs(): number {
+    const delayOf = ({ queuedBytes, delayMs }: FrameSender): number => (queuedBytes > 0 ? delayMs : 0);
+    return Math.max(delayOf(this.#smallValueStream), delayOf(this.#largeValueStream));
+  }
+
   send(frame: Buffer, bulk: boolean): void {
     if (this.#isClosed) return;
     this.#hasSent = true;

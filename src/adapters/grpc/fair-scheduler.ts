@@ -7,6 +7,11 @@ import type { Clock } from '../../ports/clock.js';
 
 /** Work budget per event loop iteration, after which sockets are polled for other clients' requests. */
 const ITERATION_BUDGET_MS = 4;
+/**
+ * A backlog may use as much time as the rest of the iteration did, up to this limit. Reading a request costs less than
+ * serving it, so the backlog moves on to admission control, which can refuse it.
+ */
+const BACKLOG_BUDGET_MAX_MS = 50;
 /** How long one connection may run before it must yield. */
 const SLICE_MS = 1;
 
@@ -31,6 +36,7 @@ export class FairScheduler {
   #iterationUsedMs = 0;
   #sliceStartedAtMs = 0;
   #isScheduled = false;
+  #scheduledAtMs = 0;
 
   constructor(private readonly clock: Clock) {}
 
@@ -113,6 +119,7 @@ export class FairScheduler {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
+    this.#scheduledAtMs = this.clock.monotonicMs();
     this.clock.defer(() => {
       this.#isScheduled = false;
       this.#runQueued();
@@ -120,14 +127,17 @@ export class FairScheduler {
   }
 
   #runQueued(): void {
+    const otherWorkMs = this.clock.monotonicMs() - this.#scheduledAtMs - this.#iterationUsedMs;
+    const budgetMs = Math.min(BACKLOG_BUDGET_MAX_MS, Math.max(ITERATION_BUDGET_MS, otherWorkMs));
     this.#iterationUsedMs = 0;
-    while (this.#waitingCallers.size > 0 && this.#iterationUsedMs <= ITERATION_BUDGET_MS) {
+    while (this.#waitingCallers.size > 0 && this.#iterationUsedMs <= budgetMs) {
       const caller = this.#leastServedCaller();
       const { work, sinceMs } = caller.waiting.shift()!;
       if (caller.waiting.length === 0) this.#waitingCallers.delete(caller);
       this.#serve(caller, work, sinceMs);
     }
     this.#iterationUsedMs = 0;
+    this.#scheduledAtMs = this.clock.monotonicMs();
     // Forget each connection's CPU usage once no work is queued.
     if (this.#waitingCallers.size === 0) this.#callers = new Map();
   }

@@ -9,9 +9,13 @@ import { CodecError } from '../wire/codec-error.js';
 /** High-water marks of the send queue. Above either one, a server stops sending replies and reading requests. */
 const STREAM_QUEUE_BYTES_HIGH = 1024 * 1024;
 const STREAM_QUEUE_FRAMES_HIGH = 16;
+/** Less than one flow control window in the send queue is no sign that the receiver is behind. */
+const BACKLOG_BYTES_MIN = 64 * 1024;
 
 /** Sends frames on one stream and tracks the size of its send queue. */
 export class FrameSender {
+  /** How long the last frame waited behind a backlog. 0 if it found none. */
+  delayMs = 0;
   #queuedBytes = 0;
   #queuedFrames = 0;
   #isBackedUp = false;
@@ -31,9 +35,11 @@ export class FrameSender {
   }
 
   send(frame: Buffer): void {
+    const queuedAtMs = this.#queuedBytes > Math.max(BACKLOG_BYTES_MIN, frame.length) ? performance.now() : undefined;
     this.#queuedBytes += frame.length;
     this.#queuedFrames += 1;
     this.duplex.write(frame, () => {
+      this.delayMs = queuedAtMs === undefined ? 0 : performance.now() - queuedAtMs;
       this.#onFrameSent(frame.length);
     });
     if (this.#queuedFrames >= STREAM_QUEUE_FRAMES_HIGH || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH)
@@ -73,6 +79,8 @@ export interface CallMessageIo {
   pause(isPaused: boolean): void;
   /** Sets the size limit of the following messages. */
   limitMessages?(bytesMax: number): void;
+  /** Raises the flow control window of the call's connection. */
+  widenWindow?(): void;
   /** Discards all further input so that it does not block other calls on the connection. */
   discard(): void;
 }

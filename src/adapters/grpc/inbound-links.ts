@@ -73,6 +73,7 @@ export class InboundLinks {
         if (frame.kind !== 'hello') return link?.asked(frame.position, frame.frame);
         const reason = certificateProblem(frame.hello.process.node, call);
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });
+        served.widenWindow();
         link = this.#acceptHandshake(
           frame.hello,
           served,

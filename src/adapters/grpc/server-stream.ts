@@ -22,6 +22,13 @@ export interface ServerStreamEvents {
   closed(reason: string): void;
 }
 
+/**
+ * Small frames are read ahead of their turn. Otherwise a busy node would take one frame per event loop iteration, and
+ * the rest would wait in the socket, where nobody measures the delay.
+ */
+const SCHEDULED_BYTES_MAX = 64 * 1024;
+const FRAME_OVERHEAD_BYTES = 128;
+
 /** Runs work immediately. Peer traffic bypasses fair scheduling because client requests depend on it. */
 const IMMEDIATE_SCHEDULER: Pick<FairScheduler, 'run'> = {
   run: (_, work) => {
@@ -39,8 +46,8 @@ export class ServerStream {
   readonly #events: ServerStreamEvents;
   readonly #log: RateLimitedLog;
   readonly #scheduler: Pick<FairScheduler, 'run'>;
-  /** Number of frames and end-of-stream events waiting in the scheduler. */
-  #queuedEventCount = 0;
+  /** The size of the frames that wait in the scheduler. */
+  #scheduledBytes = 0;
   #isPaused = false;
   #isClosed = false;
 
@@ -57,7 +64,7 @@ export class ServerStream {
     this.#events = events;
     this.#scheduler = turns;
     const messageEvents: CallMessageEvents = {
-      received: (frame) => this.#schedule((sinceMs) => this.#onFrame(frame, sinceMs)),
+      received: (frame) => this.#schedule((sinceMs) => this.#onFrame(frame, sinceMs), frame.length),
       progressed: () => {
         if (!this.#isClosed && !this.isBackedUp) events.progressed();
       },
@@ -98,6 +105,11 @@ export class ServerStream {
     this.#messages.limitMessages?.(bytesMax);
   }
 
+  /** Lets a trusted caller send more per round trip and per event loop iteration than HTTP/2's default window. */
+  widenWindow(): void {
+    if (!this.#isClosed) this.#messages.widenWindow?.();
+  }
+
   pauseReading(): void {
     this.#isPaused = true;
     this.#updateReadPause();
@@ -125,20 +137,20 @@ export class ServerStream {
     this.refuse(refusal('UNAVAILABLE', 'This node is stopping.'));
   }
 
-  #schedule(work: (sinceMs: number) => void): void {
+  #schedule(work: (sinceMs: number) => void, bytes = 0): void {
     if (this.#isClosed) return;
-    this.#queuedEventCount += 1;
+    this.#scheduledBytes += bytes + FRAME_OVERHEAD_BYTES;
     const isDone = this.#scheduler.run(this.remote, (sinceMs) => {
-      this.#queuedEventCount -= 1;
+      this.#scheduledBytes -= bytes + FRAME_OVERHEAD_BYTES;
       work(sinceMs);
       this.#updateReadPause();
     });
     if (!isDone) this.#updateReadPause();
   }
 
-  /** Pauses reading while a frame waits in the scheduler, so further frames queue at the sender. */
+  /** Pauses reading while too much waits in the scheduler, so further frames queue at the sender. */
   #updateReadPause(): void {
-    this.#messages.pause(this.#isPaused || this.#queuedEventCount > 0);
+    this.#messages.pause(this.#isPaused || this.#scheduledBytes > SCHEDULED_BYTES_MAX);
   }
 
   #onFrame(frame: Buffer, sinceMs: number): void {

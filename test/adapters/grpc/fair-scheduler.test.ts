@@ -107,3 +107,12 @@ test('calls that do no work are still charged the gRPC overhead', (t) => {
   while (answered < 1_000) loop.turn();
   t.is(answered, 1_000);
 });
+
+test('a backlog gets as much time as the rest of the iteration took', (t) => {
+  const loop = new Loop();
+  const done: string[] = [];
+  for (let i = 0; i < 100; i += 1) loop.bring('a', 1, done);
+  loop.ms += 30;
+  loop.turn();
+  t.is(done.length, 5 + 30);
+});
