@@ -123,6 +123,15 @@ groups:
           summary: '{{ $labels.instance }} is at or near its request limit.'
           description: The node sheds load with OVERLOADED, which is definite; clients back off. Writes that a full disk refuses count too.
 
+      - alert: FulcrumQueueing
+        expr: avg_over_time(fulcrum_queueing_delay_seconds[1m]) > 0.1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Requests wait for {{ $value | humanizeDuration }} to be admitted on {{ $labels.instance }}.'
+          description: Clients send more than the node can serve. The SDK fails excess calls itself, so the node may refuse none.
+
       - alert: FulcrumDiskLow
         expr: fulcrum_disk_low > fulcrum_disk_full or predict_linear(fulcrum_disk_free_bytes[1h], 4 * 3600) < fulcrum_disk_reserve_bytes unless fulcrum_disk_full == 1
         for: 10m

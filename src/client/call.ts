@@ -3,11 +3,14 @@ import type { Micros } from '../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS } from '../core/defaults.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
+import type { Work } from '../core/limits/flow.js';
+import { READ_COST, WRITE_COST } from '../core/limits/work-cost.js';
 import type { Policy } from '../core/policy.js';
 import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
 import type { AsyncContext } from '../ports/async-contexts.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
+import type { NodeActivity } from './node-activity.js';
 import { ListEntry } from './timer-wheel.js';
 import type { CircuitBreaker, Lease } from './resilience/circuit-breaker.js';
 import type { CallObserver } from './telemetry.js';
@@ -20,13 +23,12 @@ import { incrementUnsupported, scanUnsupported } from '../core/requests/refusals
  * - `new`: not started.
  * - `throttled`: waiting for the client's rate limit.
  * - `queued`: queued because too many calls are in flight.
- * - `shed`: dropped by load shedding; the caller gets the error after a short delay.
  * - `paced`: waiting for a node's rate limit.
  * - `inFlight`: an attempt is in flight.
  * - `backingOff`: backing off before a retry.
  * - `ended`: the caller has received the result or error.
  */
-type Phase = 'new' | 'throttled' | 'queued' | 'shed' | 'paced' | 'inFlight' | 'backingOff' | 'ended';
+type Phase = 'new' | 'throttled' | 'queued' | 'paced' | 'inFlight' | 'backingOff' | 'ended';
 
 /** Receives the outcome of a call, exactly once. */
 export interface Waiter<R> {
@@ -49,8 +51,9 @@ export interface AttemptChannel {
   readonly ready: boolean;
   /** True if the node has stopped responding to heartbeats. */
   readonly isSilent: boolean;
-  /** When the node last sent a large value, which may delay its other replies. */
-  readonly largeMs: number;
+  readonly activity: NodeActivity;
+  /** How long requests wait in the send queue and in the node's queue. */
+  readonly queuedMs: number;
   /** When a slow transfer to or from this node last made progress. */
   readonly progressMs: number;
   /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
@@ -105,7 +108,7 @@ export interface PageUsage {
 /** The estimated memory overhead of a call, excluding its key and value. */
 const CALL_OVERHEAD_BYTES = 512;
 
-export abstract class Call extends ListEntry {
+export abstract class Call extends ListEntry implements Work {
   phase: Phase = 'new';
   /** When the call was made, on the monotonic clock. */
   startedMs = 0;
@@ -136,7 +139,8 @@ export abstract class Call extends ListEntry {
   continuesBatch = false;
   /** Whether the call had to wait in the client's queue, or for a circuit breaker, before it was sent. */
   wasQueued = false;
-  /** Calls in flight when this one was admitted, including itself. */
+  cost = 0;
+  isWaiting = false;
   concurrency = 0;
   /** How many times the call was slow enough for a hedged (duplicate) request, whether or not one was sent. */
   hedges = 0;
@@ -184,9 +188,9 @@ export abstract class Call extends ListEntry {
     return false;
   }
 
-  /** The time that must remain to send a transaction's commit after a wait or a timeout; 0 for any other call. */
-  get commitReserveMs(): number {
-    return 0;
+  /** The work that the call causes, apart from its bytes. */
+  get baseCost(): number {
+    return this.mutates ? WRITE_COST : READ_COST;
   }
 
   /** The number of keys for which the client's rate limit charges. */
@@ -280,13 +284,14 @@ export class CallAttempt implements PipeRequest {
   isHedge = false;
   /** True once the attempt was answered or its connection was lost. */
   hasEnded = false;
+  /** How long the client waits for a node that shows no sign of work. Set when the attempt is sent. */
+  waitLimitMs = 0;
 
   constructor(
     readonly call: Call,
     readonly channel: AttemptChannel,
-    public request: Request,
-    /** The timeout of this attempt, in milliseconds. */
-    public waitLimitMs: number,
+    /** Its timeout is shortened when the attempt is sent. */
+    public request: Request & { timeoutMs: number },
     readonly previous: CallAttempt | null,
   ) {}
 }
@@ -329,8 +334,8 @@ export function oldestSentMs(call: Call): number {
 
 /** The callbacks through which a connection reports the progress of attempts. */
 export interface AttemptListener {
-  /** Called when the attempt is written to the stream, in a batch of `calls` requests. */
-  sent(attempt: CallAttempt, calls: number): void;
+  /** Called when the attempt is written to the stream, in a batch of `calls` requests with `bytes` of large values. */
+  sent(attempt: CallAttempt, calls: number, bytes: number): void;
   /** Called when the attempt is discarded unsent because its call's deadline has passed. */
   expired(attempt: CallAttempt): void;
   replied(attempt: CallAttempt, reply: Reply): void;

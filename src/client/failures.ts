@@ -9,7 +9,7 @@ import {
   type ErrorCode,
 } from '../core/errors.js';
 import { extractCause, removeNoEffectClaim } from '../core/requests/error-cause-extraction.js';
-import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
+import { OVERLOAD_RETRY_AFTER_MS, RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
 import type { ErrorReply } from '../core/requests/request.js';
 
 /** The fields of a call that determine its error. */
@@ -143,35 +143,37 @@ export function unexpectedReplyError(call: CallSummary, node: string, kind: stri
 }
 
 /**
- * The call ran out of time inside the client. A burst can fail 100,000 calls at once, so the error has no stack trace:
- * it would show only the client's timer, and capturing it would delay the replies to the calls in flight.
+ * Builds the error for a call that fails in the client's queue. Overload can fail 100,000 calls at once, so the error
+ * has no stack trace: it would show only the client's timer, and capturing it would delay the calls in flight.
  */
+function queueError(code: ErrorCode, message: string, retryAfterMs?: number): FulcrumError {
+  const { stackTraceLimit } = Error;
+  // Unlike an assignment, Reflect.set does not throw if Error is frozen.
+  Reflect.set(Error, 'stackTraceLimit', 0);
+  const error = new FulcrumError({ code, message, definite: true, retryable: true, retryAfterMs });
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return error;
+}
+
 export function queueTimeoutError(call: CallSummary): FulcrumError {
   const message =
     `the ${call.title} ran out of time while it was queued in this client; nothing was sent. ` +
     'Send it again, with fewer calls at once or a longer timeoutMs';
-  const { stackTraceLimit } = Error;
-  // Unlike an assignment, Reflect.set does not throw if Error is frozen.
-  Reflect.set(Error, 'stackTraceLimit', 0);
-  const error = retryableRefusal('TIMEOUT', message);
-  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
-  return error;
+  return queueError('TIMEOUT', message);
+}
+
+export function shedByClient(call: CallSummary): FulcrumError {
+  const message =
+    `the ${call.title} was not sent: this client makes calls faster than the cluster completes them. ` +
+    'Send it again later, and make fewer calls at once';
+  return queueError('OVERLOADED', message, OVERLOAD_RETRY_AFTER_MS);
 }
 
 export function queueIsFull(call: CallSummary, waiting: number): FulcrumError {
   const message =
     `the ${call.title} was not sent: ${waiting} calls are already queued in this client. ` +
     'Wait for some of them, or raise maxWaiting';
-  return retryableRefusal('OVERLOADED', message);
-}
-
-/** Returns the error for a large write that would time out behind the large writes ahead of it. */
-export function largeWriteBacklog(call: CallSummary, aheadBytes: number, missingMs: number): FulcrumError {
-  const retryAfterMs = Math.ceil(missingMs);
-  const message =
-    `the ${call.title} was not sent: it would time out behind ${Math.round(aheadBytes / 1024)} KiB of large values. ` +
-    `Try again in ${retryAfterMs} ms, with fewer concurrent writes or a longer timeoutMs`;
-  return new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs });
+  return queueError('OVERLOADED', message);
 }
 
 export function clientIsClosed(call: CallSummary): FulcrumError {

@@ -26,8 +26,6 @@ export const NESTING_MAX = 256;
 export const BIGINT_BITS_MAX = 16_384;
 /** Values above this size are sent on a separate stream, so that they do not delay small ones. */
 export const LARGE_VALUE_BYTES = 16 * 1024;
-/** Maximum bytes of large values in flight per client. More adds no throughput (npm run bench -- --large-values). */
-export const LARGE_IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 /**
  * Extends the attempt timeout by about 1 s per MiB of large values in flight. Three nodes on a busy laptop handle 5
  * MiB/s.
@@ -192,6 +190,8 @@ export const MEMORY_BYTES_MIN = 512 * 1024 * 1024;
 /** Load shedding: above this many requests or bytes in flight, a node replies OVERLOADED. */
 export const IN_FLIGHT_REQUESTS_MAX = 20_000;
 export const IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024;
+/** The pause that an OVERLOADED error asks for. */
+export const OVERLOAD_RETRY_AFTER_MS = 100;
 /** Maximum total bytes of replies buffered for slow clients. Read results beyond it are dropped. */
 export const UNREAD_REPLY_BYTES_MAX = 256 * 1024 * 1024;
 /** Maximum records per disk read, which bounds memory use when values are large. */
@@ -253,7 +253,7 @@ export const LINGER_MS = 20;
 export const LINGER_FROM_CALLS = 16;
 /** The batch size at which per-call cost equals the frame overhead (`npm run bench -- --concurrency 1,256`). */
 export const FULL_FRAME_CALLS = 32;
-/** How long a restarted node gets less traffic, so that it can catch up and warm up its JIT. */
+/** How long a restarted node is spared optional work, so that it can catch up and warm up its JIT. */
 export const SLOW_START_MS = 30_000;
 /**
  * For this long after writing a key, a client sends level ONE reads of it to the key's primary replica, which most

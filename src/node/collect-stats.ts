@@ -9,6 +9,7 @@ export function nodeStats(components: NodeComponents): NodeStats {
     ...nodeState(components),
     ...live.stats(),
     inFlightBytes: admission.bytes,
+    queueingDelayMs: components.requests.clients.delayMs,
     forwarded: router.forwarded,
     ...context.counters,
     expiredSwept: background.expiredSwept,

@@ -8,7 +8,7 @@ import { FulcrumError } from '../core/errors.js';
 import type { Reply, ValueReply } from '../core/requests/request.js';
 import type { Access, Identity } from '../ports/access.js';
 import type { Clock } from '../ports/clock.js';
-import type { Caller, Kv } from '../ports/kv.js';
+import { NO_LOAD, type Caller, type Kv, type LoadReport } from '../ports/kv.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeRequest } from '../ports/pipe.js';
 
 interface InProcessDeps {
@@ -62,6 +62,7 @@ export class InProcessPipe implements Pipe {
   readonly #events: PipeEvents;
   readonly #unregister: () => void;
   #replies: PipeReply[] = [];
+  #lastReceivedId = 0;
   #isClosed = false;
 
   constructor(
@@ -71,14 +72,16 @@ export class InProcessPipe implements Pipe {
     forget: () => void,
   ) {
     this.#deps = deps;
-    this.#caller = caller;
+    this.#caller = { ...caller, onLoad: (report) => this.#report(report) };
     this.#events = events;
     this.#unregister = forget;
     this.#deferUnlessClosed(() => events.opened(deps.hello()));
+    this.#report(NO_LOAD);
   }
 
   /** Executes the requests. The client has already validated their keys and values. */
   send(batch: readonly PipeRequest[]): void {
+    this.#lastReceivedId = batch.at(-1)?.id ?? this.#lastReceivedId;
     for (const { id, request } of batch)
       this.#deps.kv.execute(request, (reply) => this.#reply(id, reply), this.#caller);
   }
@@ -113,6 +116,10 @@ export class InProcessPipe implements Pipe {
   close(): void {
     this.#isClosed = true;
     this.#unregister();
+  }
+
+  #report(report: LoadReport): void {
+    this.#deferUnlessClosed(() => this.#events.reported?.(report, this.#lastReceivedId));
   }
 
   #reply(id: number, reply: Reply): void {

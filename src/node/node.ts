@@ -65,8 +65,13 @@ export class Node implements Kv {
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const attributed = attributeToUser(this.live.received(request, this.policyState.policy), caller?.who);
-    const { connection = '', keepsOperationIds } = caller ?? {};
-    this.#components.requests.execute(attributed, done, { origin: 'client', connection, keepsOperationIds });
+    const { connection = '', keepsOperationIds, onLoad } = caller ?? {};
+    this.#components.requests.execute(attributed, done, {
+      origin: 'client',
+      connection,
+      keepsOperationIds,
+      onLoad,
+    });
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {

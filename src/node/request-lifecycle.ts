@@ -13,6 +13,7 @@ import {
 } from '../core/requests/request.js';
 import type { Ring } from '../core/placement/ring.js';
 import type { Epochs } from '../ports/peers.js';
+import { ClientQueue } from './admission/client-queue.js';
 import type { Admission } from './admission/load-shedding.js';
 import { listLocalKeys } from './reads/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
@@ -49,13 +50,31 @@ interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store'> {
 }
 
 export class RequestLifecycle implements RequestOwner {
-  constructor(private readonly deps: RequestLifecycleDeps) {}
+  readonly clients: ClientQueue;
+
+  constructor(private readonly deps: RequestLifecycleDeps) {
+    this.clients = new ClientQueue({
+      context: deps.context,
+      admission: deps.admission,
+      // A node that is stopping still serves the requests that it has queued.
+      execute: (request, done, source) =>
+        deps.shutdown.isDrained ? done(refusals.stopping()) : this.#start(request, done, source),
+      refuse: (request, reply, source, done) =>
+        isRangeRequest(request) ? done(reply) : this.#refuse(request, reply, source, done),
+    });
+  }
 
   execute(request: Request, done: Done, source: RequestSource): void {
+    const { shutdown } = this.deps;
+    if (source.origin === 'self' ? shutdown.isDrained : shutdown.hasBegun) done(refusals.stopping());
+    else if (source.origin === 'client') this.clients.submit(request, done, source);
+    else this.#start(request, done, source);
+  }
+
+  #start(request: Request, done: Done, source: RequestSource): void {
     const { origin, connection } = source;
     const { members } = this.deps;
-    if (origin === 'self' ? this.deps.shutdown.isDrained : this.deps.shutdown.hasBegun) done(refusals.stopping());
-    else if (!members.votes) {
+    if (!members.votes) {
       const refusal = refusals.notVoting(members.memberStatus.reason);
       if (origin !== 'client' || isRangeRequest(request)) done(refusal);
       else this.#refuse(request, refusal, source, done);

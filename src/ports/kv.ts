@@ -1,6 +1,16 @@
 import type { Identity } from './access.js';
 import type { GetRequest, Reply, Request, ValueReply } from '../core/requests/request.js';
 
+/** What a node tells a client about the requests that it has not answered yet. */
+export interface LoadReport {
+  /** How long the connection's requests wait to be admitted. */
+  readonly queuedMs: number;
+  /** Whether the node has completed a write lately, is short of CPU time, or has requests that wait for a transaction's lock. */
+  readonly isWriting: boolean;
+}
+
+export const NO_LOAD: LoadReport = { queuedMs: 0, isWriting: false };
+
 /** The origin of a request. Only `who` is authenticated. */
 export interface Caller {
   /** The client name used for rate limiting. */
@@ -11,6 +21,8 @@ export interface Caller {
   readonly who?: Identity | undefined;
   /** True if the caller may repeat an operation ID after the operation lifetime, as a unary gRPC client may. */
   readonly keepsOperationIds?: boolean | undefined;
+  /** Called several times a second while the connection has unanswered requests. */
+  readonly onLoad?: ((report: LoadReport) => void) | undefined;
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Micros, ProcessId } from '../core/register/ballot.js';
 import type { Policy } from '../core/policy.js';
 import type { Reply, Request } from '../core/requests/request.js';
 import type { Membership, RebalanceStep } from '../core/placement/ring.js';
+import type { LoadReport } from './kv.js';
 
 /** The handshake in which a node describes itself and its cluster to a client. */
 export interface Hello extends Pick<Membership, 'zones' | 'placement'> {
@@ -52,6 +53,8 @@ export interface Pipe {
   echo(batch: readonly { readonly id: number; readonly key: string; readonly value: Uint8Array }[]): void;
   /** The bytes waiting in the send queue. */
   readonly queuedBytes: number;
+  /** How long requests wait in the send queue, because the link or the node is slow to take them. */
+  readonly sendDelayMs?: number;
   close(): void;
 }
 
@@ -64,6 +67,8 @@ export interface PipeEvents {
   draining?(): void;
   /** Called repeatedly while a slow frame is moving, in either direction. */
   progressed?(): void;
+  /** Called with each load report. `lastReceivedId` is the newest request that the node had when it sent the report. */
+  reported?(report: LoadReport, lastReceivedId: number): void;
   opened(hello: Hello): void;
   /** Called when the node sends an updated handshake, such as after a policy or membership change. */
   changed(hello: Hello): void;

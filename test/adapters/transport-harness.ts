@@ -17,7 +17,7 @@ import type { MutateRequest, Reply, Request } from '../../src/core/requests/requ
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../../src/core/register/version.js';
 import { ChangeLog } from '../../src/node/watch/change-log.js';
 import { WIRE_VERSION_MAX, type ClusterVersions } from '../../src/core/wire-version.js';
-import type { Kv } from '../../src/ports/kv.js';
+import type { Kv, LoadReport } from '../../src/ports/kv.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Hello, Pipe, PipeReply } from '../../src/ports/pipe.js';
 import { until } from '../until.js';
@@ -181,6 +181,7 @@ export class TestPipe {
   readonly pipe: Pipe;
   readonly replies = new Map<number, Reply>();
   readonly echoes: number[] = [];
+  readonly reports: (LoadReport & { readonly lastReceivedId: number })[] = [];
   hello: Hello | undefined;
   reason: Error | undefined;
   closings = 0;
@@ -200,6 +201,10 @@ export class TestPipe {
 
   replied(batch: readonly PipeReply[]): void {
     for (const { id, reply } of batch) this.replies.set(id, reply);
+  }
+
+  reported(report: LoadReport, lastReceivedId: number): void {
+    this.reports.push({ ...report, lastReceivedId });
   }
 
   echoed(ids: readonly number[]): void {

@@ -10,6 +10,7 @@ import type {
   Request,
   ValueReply,
 } from '../../src/core/requests/request.js';
+import { NO_LOAD, type LoadReport } from '../../src/ports/kv.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../src/ports/pipe.js';
 import type { ReceiptShape } from '../../src/core/receipt.js';
 import { RECEIPT } from '../core/receipts.js';
@@ -68,6 +69,10 @@ export class FakePipe implements Pipe {
     if (!this.isClosed) this.events.replied([{ id, reply }], this.cluster.clockOf(this.address));
   }
 
+  report(report: LoadReport, lastReceivedId: number): void {
+    if (!this.isClosed) this.events.reported?.(report, lastReceivedId);
+  }
+
   echo(batch: readonly { readonly id: number }[]): void {
     this.echoes += 1;
     if (this.cluster.frozen.has(this.cluster.nodeAt(this.address)!)) return;
@@ -108,6 +113,8 @@ export class FakeCluster implements PipeTransport {
   policy: Policy;
   policyEpoch = 1;
   membersEpoch = 1;
+  /** Whether the nodes announce load reports, as current ones do. The test sends all further reports. */
+  reportsLoad = false;
   /** Returns a node's immediate reply to a request, or undefined for no reply. */
   script: ((node: string, request: Request) => Reply | undefined) | undefined;
   /** A node's clock offset from the fake clock, in microseconds. */
@@ -179,8 +186,9 @@ export class FakeCluster implements PipeTransport {
   #answerOpening(pipe: FakePipe): void {
     const node = this.nodeAt(pipe.address);
     if (pipe.isClosed || (node !== undefined && (this.silent.has(node) || this.frozen.has(node)))) return;
-    if (node === undefined || this.down.has(node)) pipe.lose('connection refused');
-    else pipe.events.opened(this.#hello(node, pipe.address));
+    if (node === undefined || this.down.has(node)) return pipe.lose('connection refused');
+    pipe.events.opened(this.#hello(node, pipe.address));
+    if (this.reportsLoad) pipe.report(NO_LOAD, 0);
   }
 
   #hello(node: string, address: string): Hello {

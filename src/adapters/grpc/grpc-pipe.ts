@@ -77,6 +77,10 @@ class GrpcPipe implements Pipe {
     return this.#streams.queuedBytes;
   }
 
+  get sendDelayMs(): number {
+    return this.#streams.sendDelayMs;
+  }
+
   send(batch: readonly PipeRequest[]): void {
     const isLarge = batch.some(({ request }) => valueBytes(request) > LARGE_VALUE_BYTES);
     if (!isLarge) return this.#sendFrames(batch, false);
@@ -110,6 +114,7 @@ class GrpcPipe implements Pipe {
     if (frame.kind === 'hello') return this.#onHandshake(frame.hello);
     if (!this.#isOpen) throw new CodecError('the node sent replies before its handshake');
     if (frame.kind === 'replies') this.#events.replied(frame.replies, frame.clock);
+    else if (frame.kind === 'load') this.#events.reported?.(frame.report, frame.lastReceivedId);
     else if (frame.ids[0] === PROGRESS_ECHO_ID) this.#events.progressed?.();
     else this.#events.echoed(frame.ids);
   }

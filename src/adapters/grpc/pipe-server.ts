@@ -8,7 +8,7 @@ import { isLargeReply, requestProblem, type Reply, type Request } from '../../co
 import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Identity } from '../../ports/access.js';
-import type { Caller, Kv } from '../../ports/kv.js';
+import { NO_LOAD, type Caller, type Kv, type LoadReport } from '../../ports/kv.js';
 import type { Hello, PipeRequest } from '../../ports/pipe.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { callerOf } from './client-identity.js';
@@ -19,6 +19,7 @@ import { ACCESS_REVOKED_MESSAGE, type AuthGuard } from './auth-guard.js';
 import {
   decodeClientFrame,
   encodeEcho,
+  encodeLoadReport,
   encodeNodeHello,
   hasZones,
   PROGRESS_ECHO_ID,
@@ -113,6 +114,7 @@ export class PipeServer {
     }
     session.attach(call, hello.bulk);
     session.sendHello(call);
+    session.report(NO_LOAD, call);
     return session;
   }
 }
@@ -139,6 +141,9 @@ class PipeSession {
   #smallReplyQueue: ReplyQueue | undefined;
   #largeReplyQueue: ReplyQueue | undefined;
   #queuedRequests: QueuedRequests[] = [];
+  #lastReceivedId = 0;
+  /** The longest wait of a frame for its time slice since the last load report. */
+  #waitedMs = 0;
   #isPaused = false;
   /** Set while the queued requests wait for a scheduled time slice. */
   #isAwaitingTimeSlice = false;
@@ -151,7 +156,7 @@ class PipeSession {
 
   constructor(options: PipeServerOptions, caller: Caller, wireVersion: number, forget: () => void) {
     this.#options = options;
-    this.#caller = caller;
+    this.#caller = { ...caller, onLoad: (report) => this.#reportWithOwnDelay(report) };
     this.#wireVersion = wireVersion;
     this.#unregister = forget;
   }
@@ -167,6 +172,7 @@ class PipeSession {
   }
 
   ask(requests: readonly PipeRequest[], arrivedMs: number): void {
+    this.#lastReceivedId = Math.max(this.#lastReceivedId, requests.at(-1)?.id ?? 0);
     this.#queuedRequests.push({ requests, arrivedMs, next: 0 });
     this.#runQueuedRequests();
   }
@@ -174,6 +180,16 @@ class PipeSession {
   echo(echoes: readonly Echo[], call: ServerStream): void {
     call.send(encodeEcho(echoes));
     if (call.isBackedUp) this.#pauseReading();
+  }
+
+  /** Sends a load report, unless the client is not reading. The first one tells it that the node sends them. */
+  report(report: LoadReport, call = (this.#smallReplyQueue ?? this.#largeReplyQueue)?.call): void {
+    if (call?.isBackedUp === false) call.send(encodeLoadReport(report, this.#lastReceivedId));
+  }
+
+  #reportWithOwnDelay({ queuedMs, isWriting }: LoadReport): void {
+    this.report({ queuedMs: queuedMs + this.#waitedMs, isWriting });
+    this.#waitedMs = 0;
   }
 
   /** Sends the client the current node and cluster information on whichever of its two streams is open. */
@@ -225,6 +241,7 @@ class PipeSession {
   #dispatchRequests(held: QueuedRequests): boolean {
     const { clock, turns } = this.#options;
     const waitedMs = Math.floor(clock.monotonicMs() - held.arrivedMs);
+    this.#waitedMs = Math.max(this.#waitedMs, waitedMs);
     for (; held.next < held.requests.length; held.next += 1) {
       if (this.#isBackedUp) return false;
       if (held.next % REQUESTS_PER_CLOCK_CHECK === 0 && turns.isOver) {

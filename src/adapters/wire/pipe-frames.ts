@@ -6,6 +6,7 @@ import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/registe
 import { POLICIES } from '../../core/policy.js';
 import type { RebalanceStep } from '../../core/placement/ring.js';
 import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
+import type { LoadReport } from '../../ports/kv.js';
 import type { Hello, NodeAddress, PipeReply, PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';
 import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './columns/variable-length-columns.js';
@@ -41,6 +42,10 @@ export interface ClientHello {
  */
 export const PROGRESS_ECHO_ID = 2 ** 31 - 1;
 
+/** The first ID of the unrequested echo that carries a load report. Older SDKs take it for a heartbeat reply too. */
+const LOAD_ECHO_ID = 2 ** 31 - 2;
+const NO_BYTES = new Uint8Array(0);
+
 export interface Echo {
   readonly id: number;
   readonly key: string;
@@ -55,7 +60,8 @@ type ClientFrame =
 type NodeFrame =
   | { readonly kind: 'hello'; readonly hello: Hello }
   | { readonly kind: 'replies'; readonly replies: readonly PipeReply[]; readonly clock: Micros }
-  | { readonly kind: 'echo'; readonly ids: readonly number[] };
+  | { readonly kind: 'echo'; readonly ids: readonly number[] }
+  | { readonly kind: 'load'; readonly report: LoadReport; readonly lastReceivedId: number };
 
 const writer = new FrameWriter();
 
@@ -84,6 +90,12 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
   const values = batch.map((item) => item.value);
   writeByteArrays(writer, values);
   return writer.finish();
+}
+
+/** Encodes a load report as an echo whose IDs are its fields, so that it needs no new wire version. */
+export function encodeLoadReport({ queuedMs, isWriting }: LoadReport, lastReceivedId: number): Buffer {
+  const fields = [LOAD_ECHO_ID, queuedMs, Number(isWriting), lastReceivedId];
+  return encodeEcho(fields.map((id) => ({ id, key: '', value: NO_BYTES })));
 }
 
 /**
@@ -140,12 +152,18 @@ function readClientFrame(reader: FrameReader): ClientFrame {
 function readNodeFrame(reader: FrameReader): NodeFrame {
   const kind = reader.uint(ECHO);
   if (kind === HELLO) return { kind: 'hello', hello: readNodeHello(reader) };
-  if (kind === ECHO) return { kind: 'echo', ids: readEcho(reader, readIds(reader)).echoes.map((echo) => echo.id) };
+  if (kind === ECHO) return nodeEchoOf(readEcho(reader, readIds(reader)).echoes.map((echo) => echo.id));
   if (kind !== BATCH) throw new CodecError(`received a frame of unknown kind ${kind}`);
   const clock = reader.uint(Number.MAX_SAFE_INTEGER);
   const ids = readIds(reader);
   const replies = readReplies(reader, ids.length);
   return { kind: 'replies', clock, replies: replies.map((reply, i) => ({ id: ids[i]!, reply })) };
+}
+
+function nodeEchoOf(ids: readonly number[]): NodeFrame {
+  const [first, queuedMs = 0, isWriting = 0, lastReceivedId = 0] = ids;
+  if (first !== LOAD_ECHO_ID) return { kind: 'echo', ids };
+  return { kind: 'load', report: { queuedMs, isWriting: isWriting === 1 }, lastReceivedId };
 }
 
 function readBatch(reader: FrameReader, ids: readonly number[]): ClientFrame {

@@ -1,14 +1,13 @@
 /**
- * Client-side admission control. Applies backpressure by limiting the rate and concurrency of calls and queueing the
- * rest, and load shedding by refusing calls that cannot finish in time.
+ * Client-side admission control. Limits the rate of calls, and the work in flight by the queueing delay that the nodes
+ * report. The other calls wait here, where a failure is definite.
  */
-import { LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
+import type { LatencySample } from '../../core/limits/adaptive-limit.js';
+import { Flow } from '../../core/limits/flow.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
-import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
-import { BacklogEstimator } from './backlog-estimator.js';
-import { CallQueue } from './call-queue.js';
-import { CommitQueue, isCommit } from './commit-queue.js';
+import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
@@ -17,15 +16,19 @@ import type { TrafficClass } from '../resilience/fair-queue.js';
 import type { Pacing } from './pacing.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
-/** Refusals are delayed so that callers that retry in a tight loop cannot starve admitted calls of CPU time. */
-const REFUSAL_PAUSE_MS = 100;
-/** Under overload, the oldest queued call is failed if the newest call's remaining time is longer by this factor. */
-const NEWER_WORK_FACTOR = 2;
+/** The limit keeps the time that calls wait in a node's queue near the target. */
+const LIMIT = { initial: 2_048, min: 4, targetMs: 100 };
+/** Bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
+const BYTES_PER_UNIT = 2_048;
+/** Above the initial limit, a reply that takes this share of the node's timeout also counts as late. */
+const LATE_REPLY_SHARE = 0.5;
+/** A node that has answered nothing for this long no longer holds back the calls for other nodes. */
+const BUSIEST_NODE_MEMORY_MS = 500;
+/** Lasting overload is shed once a call has waited for this share of its timeout. */
+const OVERDUE_SHARE = 0.08;
 /** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
 const BREAKER_WAITERS_MAX = 256;
-/** The SDK's own traffic, which does not queue behind the application's calls. */
-const BACKGROUND_TRAFFIC: readonly TrafficClass[] = ['lease', 'outcome', 'lock', 'watch', 'cache'];
-/** Each class of background traffic may have this many calls in flight even if the client is at its limits. */
+/** Each class of the SDK's own traffic may have this many calls in flight even if the client is at its limits. */
 const RESERVED_BACKGROUND_CALLS = 16;
 
 export interface ThrottleSettings extends ThrottleOptions {
@@ -52,24 +55,17 @@ export interface AdmissionHandler {
   rejectUnsent(call: Call, error: FulcrumError): void;
 }
 
-export class AdmissionQueue {
-  readonly #queue: CallQueue;
-  readonly #largeWrites: LargeWriteQueue;
-  readonly #commits: CommitQueue;
-  readonly #backgroundByClass = new Map<TrafficClass, { readonly line: CallQueue; inFlight: number }>();
-  /** The background queues that may have calls. */
-  readonly #activeBackgroundQueues = new Set<CallQueue>();
+export class AdmissionQueue implements WorkOwner<Call> {
+  readonly #queue: WorkQueue<Call>;
+  /** One flow per class of traffic, and one for commits and large writes, so that no kind delays the others. */
+  readonly #flows = new Map<TrafficClass | 'costly', Flow<Call>>();
   readonly #throttle: Throttle | undefined;
-  /** The number of admitted calls that have not ended. */
-  inFlight = 0;
   #inFlightBytes = 0;
-  /** The number of refused calls whose error is being delayed. */
-  #delayedRefusalCount = 0;
-  /** The throughput estimate, kept only while calls are queued. */
-  #backlog: BacklogEstimator | undefined;
   /** Calls that left the queue and found the circuit breakers open. */
   readonly #callsAwaitingBreaker = new Set<Call>();
-  #admitting = false;
+  /** Of the nodes that have answered lately, the one at which this client's calls wait longest. */
+  #busiest: { readonly queuedMs: number } = { queuedMs: 0 };
+  #busiestAtMs = -Infinity;
   #isClosed = false;
 
   constructor(
@@ -78,42 +74,26 @@ export class AdmissionQueue {
     private readonly events: Events,
     private readonly handler: AdmissionHandler,
   ) {
-    this.#queue = new CallQueue(options.maxWaiting);
-    this.#largeWrites = new LargeWriteQueue(options.maxWaiting);
-    this.#commits = new CommitQueue(options.maxInFlight + options.maxWaiting);
-    for (const traffic of BACKGROUND_TRAFFIC)
-      this.#backgroundByClass.set(traffic, { line: new CallQueue(Infinity), inFlight: 0 });
+    this.#queue = new WorkQueue(LIMIT, clock, this);
     if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
   }
 
   /** Calls that had to wait for the throttle. */
   throttled = 0;
 
+  /** The number of admitted calls that have not ended. */
+  get inFlight(): number {
+    return this.#queue.inFlightCount;
+  }
+
   /** The number of calls that are queued because of the rate limit or the concurrency limit. */
   get waiting(): number {
-    const background = [...this.#activeBackgroundQueues].reduce((sum, { size }) => sum + size, 0);
-    return (
-      background +
-      this.#queue.size +
-      this.#largeWrites.line.size +
-      this.#commits.line.size +
-      (this.#throttle?.waiting ?? 0)
-    );
+    return this.#queue.waitingCount + (this.#throttle?.waiting ?? 0);
   }
 
-  /** The total size of the large values in flight. */
-  get largeBytes(): number {
-    return this.#largeWrites.pace.inFlightBytes;
-  }
-
-  /** True if no call is in flight, queued for admission, or awaiting a delayed refusal. */
+  /** True if no call is in flight or queued for admission. */
   get isEmpty(): boolean {
-    return (
-      this.inFlight + this.#delayedRefusalCount === 0 &&
-      this.#queue.isEmpty &&
-      this.#largeWrites.line.isEmpty &&
-      this.#commits.line.isEmpty
-    );
+    return this.inFlight + this.#queue.waitingCount === 0;
   }
 
   enter(call: Call): void {
@@ -131,16 +111,24 @@ export class AdmissionQueue {
   }
 
   /** Records the end of an admitted call and admits queued calls. */
-  left(call: Call): void {
-    if (!this.#queue.isEmpty) this.#recordLatency(call);
+  left(call: Call, hasFailed: boolean, nowMs: number): void {
     if (this.#callsAwaitingBreaker.size > 0) this.#callsAwaitingBreaker.delete(call);
-    this.#adjustInFlightCount(call, -1);
     this.#inFlightBytes -= call.bytes;
-    if (isCommit(call)) this.#commits.ended(call, this.clock.monotonicMs());
-    if (hasLargePayload(call)) this.#largeWrites.pace.ended(call.bytes, this.clock.monotonicMs());
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
-    this.admit();
+    this.#queue.finish(call, this.#flowOf(call), nowMs, this.#sampleOf(call, hasFailed, nowMs));
+  }
+
+  /** Takes a call that has ended unsent out of the queue. */
+  remove(call: Call): void {
+    if (!call.isWaiting) return;
+    this.#queue.remove(call, this.#flowOf(call));
+    this.#queue.admit();
+  }
+
+  /** Cancels the queue's timer, once the queue is empty. */
+  stop(): void {
+    this.#queue.stop();
   }
 
   /** Refuses new calls and calls that wait for the throttle. Calls queued for admission still run. */
@@ -191,141 +179,82 @@ export class AdmissionQueue {
   }
 
   #admitOrEnqueue(call: Call): void {
-    const background = this.#backgroundByClass.get(call.traffic)?.line;
-    const line = background ?? this.#queueFor(call);
-    if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
-    if (background !== undefined) this.#activeBackgroundQueues.add(background);
-    const refusal = hasLargePayload(call)
-      ? this.#largeWrites.refusal(call, false, this.clock.monotonicMs())
-      : undefined;
-    if (refusal !== undefined && !this.handler.pacing.extendIfPaced(call)) this.#refuse(call, refusal);
-    else if (line.join(call)) this.handler.wait(call);
-    else this.handler.rejectUnsent(call, failures.queueIsFull(call, line.size));
+    call.cost = call.baseCost + call.payloadBytes / BYTES_PER_UNIT;
+    const flow = this.#flowOf(call);
+    if (this.#queue.tryStart(call, flow)) return;
+    const { maxInFlight, maxWaiting } = this.options;
+    // Calls that wait only for the adaptive limit are within `maxInFlight`, and so do not count against `maxWaiting`.
+    const { waitingCount } = this.#queue;
+    if (!isBackground(call) && waitingCount >= maxWaiting + Math.max(0, maxInFlight - this.inFlight))
+      return this.handler.rejectUnsent(call, failures.queueIsFull(call, waitingCount));
+    call.phase = 'queued';
+    call.wasQueued = true;
+    this.#queue.enqueue(call, flow);
+    this.handler.wait(call);
   }
 
-  #queueFor(call: Call): CallQueue {
-    if (hasLargePayload(call)) return this.#largeWrites.line;
-    const commits = this.#commits;
-    return isCommit(call) && !(commits.hasCapacity && commits.line.isEmpty) ? commits.line : this.#queue;
+  /** An idle client admits a call of any size. */
+  mayStart(call: Call, fits: boolean): boolean {
+    const { maxInFlight, maxInFlightBytes } = this.options;
+    if (this.inFlight === 0) return true;
+    if (isBackground(call)) {
+      if (this.#flowOf(call).inFlightCount < RESERVED_BACKGROUND_CALLS) return true;
+    } else if (call.isWaiting && this.#callsAwaitingBreaker.size >= BREAKER_WAITERS_MAX) return false;
+    return fits && this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
   }
 
-  #refuse(call: Call, refusal: FulcrumError): void {
-    call.phase = 'shed';
-    this.#delayedRefusalCount += 1;
-    this.clock.setTimer(REFUSAL_PAUSE_MS, () => {
-      this.#delayedRefusalCount -= 1;
-      this.handler.rejectUnsent(call, refusal);
-    });
+  resume(call: Call, nowMs: number): boolean {
+    const { pacing } = this.handler;
+    this.handler.waited(call);
+    if (pacing.extendIfPaced(call)) return true;
+    // The last calls of a burst need less of a reserve, because fewer calls run beside them.
+    const backlogShare = Math.min(1, this.#queue.waitingCount / Math.max(1, this.inFlight));
+    if (nowMs < call.deadlineMs - (isBackground(call) ? 0 : pacing.waits.reserveMs(call, backlogShare))) return true;
+    this.handler.rejectUnsent(call, failures.queueTimeoutError(call));
+    return false;
   }
 
-  #begin(call: Call): void {
-    this.#adjustInFlightCount(call, 1);
-    call.concurrency = this.inFlight;
+  start(call: Call): void {
     this.#inFlightBytes += call.bytes;
-    if (isCommit(call)) this.#commits.began(call);
-    if (hasLargePayload(call)) this.#largeWrites.pace.began(call.bytes, this.clock.monotonicMs());
     this.handler.begin(call);
   }
 
-  #adjustInFlightCount({ traffic }: Call, change: number): void {
-    this.inFlight += change;
-    const background = this.#backgroundByClass.get(traffic);
-    if (background !== undefined) background.inFlight += change;
+  isOverdue(call: Call, nowMs: number): boolean {
+    if (this.handler.pacing.extendIfPaced(call)) return false;
+    return nowMs - call.startedMs >= OVERDUE_SHARE * (call.deadlineMs - call.startedMs);
   }
 
-  #recordLatency({ last, concurrency }: Call): void {
-    if (last === null || last.sentMs === 0) return;
-    this.#backlog ??= new BacklogEstimator();
-    this.#backlog.record(this.clock.monotonicMs() - last.sentMs, Math.max(concurrency, this.inFlight));
+  shed(call: Call): void {
+    this.handler.rejectUnsent(call, failures.shedByClient(call));
   }
 
-  /** Starts the queued calls that fit the limits. Guards against reentry, because calls can fail synchronously. */
-  admit(): void {
-    if (this.#admitting) return;
-    this.#admitting = true;
-    this.#admitFrom(this.#queue);
-    this.#admitFrom(this.#largeWrites.line);
-    this.#admitFrom(this.#commits.line);
-    for (const line of this.#activeBackgroundQueues) {
-      this.#admitFrom(line);
-      if (line.isEmpty) this.#activeBackgroundQueues.delete(line);
-    }
-    if (this.#queue.isEmpty) this.#backlog = undefined;
-    this.#admitting = false;
+  #flowOf(call: Call): Flow<Call> {
+    const isCostly = call.traffic === 'application' && (call.keyCount > 1 || call.payloadBytes > LARGE_VALUE_BYTES);
+    const name = isCostly ? 'costly' : call.traffic;
+    let flow = this.#flows.get(name);
+    if (flow === undefined) this.#flows.set(name, (flow = new Flow()));
+    return flow;
   }
 
-  #admitFrom(line: CallQueue): void {
-    for (let call = line.first; call !== undefined && this.#hasCapacityFor(call); call = line.first) {
-      const decision = this.#decide(call, line, this.clock.monotonicMs());
-      if (decision === 'hold') return;
-      line.leave();
-      this.handler.waited(call);
-      if (decision === 'send') this.#begin(call);
-      else this.handler.rejectUnsent(call, decision);
-    }
-  }
-
-  /** Decides whether to send, hold or fail the call at the front of a queue. */
-  #decide(call: Call, line: CallQueue, nowMs: number): 'send' | 'hold' | FulcrumError {
-    if (this.handler.pacing.extendIfPaced(call)) return 'send';
-    if (nowMs >= call.deadlineMs) return failures.queueTimeoutError(call);
-    if (this.#backgroundByClass.has(call.traffic)) return 'send';
-    if (this.#callsAwaitingBreaker.size >= BREAKER_WAITERS_MAX) return 'hold';
-    if (hasLargePayload(call)) return this.#largeWrites.refusal(call, true, nowMs) ?? 'send';
-    const forCommit = isCommit(call) ? this.#commits.decide(call, nowMs) : 'send';
-    if (forCommit !== 'send' || line !== this.#queue) return forCommit;
-    const backlog = this.#backlog;
-    const { size, lastDeadlineMs } = this.#queue;
-    if (backlog === undefined || backlog.maySend(call.deadlineMs - nowMs, this.inFlight, size)) return 'send';
-    // Under sustained overload, fail the oldest call: it has too little time left to be sent, and keeping it at the
-    // front would block newer calls that can still finish.
-    const lastLeftMs = lastDeadlineMs - nowMs;
-    const isOverloaded = !backlog.canFinish(this.inFlight + size, lastLeftMs);
-    const hasNewerWork = lastLeftMs > NEWER_WORK_FACTOR * (call.deadlineMs - nowMs);
-    return isOverloaded && hasNewerWork ? failures.queueTimeoutError(call) : 'hold';
-  }
-
-  /** Returns whether the call fits the in-flight limits. An idle client admits a call of any size. */
-  #hasCapacityFor(call: Call): boolean {
-    const { maxInFlight, maxInFlightBytes } = this.options;
-    if (this.inFlight === 0) return true;
-    if ((this.#backgroundByClass.get(call.traffic)?.inFlight ?? Infinity) < RESERVED_BACKGROUND_CALLS) return true;
-    if (hasLargePayload(call) && !this.#largeWrites.hasCapacity) return false;
-    if (isCommit(call) && !this.#commits.hasCapacity) return false;
-    return this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
+  /** Returns undefined for a call that says nothing about the load, such as one that was refused at once. */
+  #sampleOf({ last }: Call, hasFailed: boolean, nowMs: number): LatencySample | undefined {
+    if (last === null || last.sentMs === 0) return undefined;
+    const latencyMs = nowMs - last.sentMs;
+    const { channel } = last;
+    if (channel.queuedMs >= this.#busiest.queuedMs || nowMs - this.#busiestAtMs > BUSIEST_NODE_MEMORY_MS)
+      this.#busiest = channel;
+    if (this.#busiest === channel) this.#busiestAtMs = nowMs;
+    // Older nodes report no queue, and no node reports one in the network.
+    const lateMs = this.#queue.inFlightCost > LIMIT.initial ? latencyMs - LATE_REPLY_SHARE * last.request.timeoutMs : 0;
+    if (lateMs > 0) return { latencyMs, queuedMs: lateMs + LIMIT.targetMs };
+    // Every call counts as queued at the busiest node, where the work in flight would otherwise pile up.
+    const { queuedMs } = this.#busiest;
+    if (hasFailed && queuedMs <= LIMIT.targetMs) return undefined;
+    return { latencyMs: latencyMs + queuedMs - channel.queuedMs, queuedMs };
   }
 }
 
-/**
- * A separate queue for writes of large values. A few of them saturate a cluster, and any more would time out on the
- * nodes with an unknown outcome. They wait in the client instead, where a failure is definite. A write that cannot
- * finish before its deadline is refused early.
- */
-class LargeWriteQueue {
-  readonly line: CallQueue;
-  readonly pace = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES / 2);
-
-  constructor(maxWaiting: number) {
-    this.line = new CallQueue(maxWaiting);
-  }
-
-  /** Whether another large write may start. */
-  get hasCapacity(): boolean {
-    return this.pace.inFlightBytes < LARGE_IN_FLIGHT_BYTES;
-  }
-
-  /** Returns an OVERLOADED error if the call cannot finish in time. `isNext` is true at the front of the queue. */
-  refusal(call: Call, isNext: boolean, nowMs: number): FulcrumError | undefined {
-    const waitingBytes = isNext ? 0 : this.line.bytes;
-    // Always allow a short queue, so that the next write is ready when one finishes.
-    if (!isNext && waitingBytes < LARGE_IN_FLIGHT_BYTES) return undefined;
-    const missingMs = nowMs + this.pace.msFor(call.bytes, waitingBytes) - call.deadlineMs;
-    return missingMs <= 0
-      ? undefined
-      : failures.largeWriteBacklog(call, this.pace.inFlightBytes + waitingBytes, missingMs);
-  }
-}
-
-export function hasLargePayload({ payloadBytes }: Call): boolean {
-  return payloadBytes > LARGE_VALUE_BYTES;
+/** Whether the call is the SDK's own traffic. */
+function isBackground({ traffic }: Call): boolean {
+  return traffic !== 'application' && traffic !== 'batch' && traffic !== 'scan';
 }

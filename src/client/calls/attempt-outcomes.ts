@@ -11,11 +11,12 @@ import type { Hedging } from './hedging.js';
  * What an attempt shows about its node's health.
  * - `answered`: the node served the request.
  * - `refused`: the node is up but declined, for example under overload. A success for the breaker; latency is ignored.
+ * - `slow`: the attempt timed out while the node was working. Counts for the latency, but not for the breaker.
  * - `failed`: the attempt timed out.
  * - `lost`: the connection broke.
  * - `nothing`: the attempt shows nothing about the node.
  */
-export type AttemptOutcome = 'answered' | 'refused' | 'failed' | 'lost' | 'nothing';
+export type AttemptOutcome = 'answered' | 'refused' | 'slow' | 'failed' | 'lost' | 'nothing';
 
 /**
  * Errors caused by the rest of the cluster, such as a missing quorum. They do not count against the responding node.
@@ -67,8 +68,10 @@ export function recordAttemptOutcome(
       lease.succeed(nowMs);
       channel.load.abandoned();
       return true;
+    case 'slow':
     case 'failed':
-      lease.fail(nowMs);
+      if (verdict === 'slow') lease.release(nowMs);
+      else lease.fail(nowMs);
       channel.load.answered(latencyMs, nowMs);
       if (attempt.previous === null && !call.waitsAtPrimary) hedging.observe(call, latencyMs, nowMs);
       return true;

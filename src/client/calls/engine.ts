@@ -35,13 +35,7 @@ import {
   classifyReply,
   type AttemptOutcome,
 } from './attempt-outcomes.js';
-import {
-  extendTimeoutForBatch,
-  hasAttemptTimedOut,
-  nextCheckMs,
-  timeoutForAttempt,
-  serverTimeoutMs,
-} from './attempt-timeout.js';
+import { hasAttemptTimedOut, nextCheckMs, setTimeouts } from './attempt-timeout.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
 import {
   deliverReply,
@@ -107,7 +101,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     });
     this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.pacing.waits);
     this.#admission = new AdmissionQueue(options, deps.clock, this.events, this);
-    this.#retries = new Retries(options.retryBudget, deps.random);
+    this.#retries = new Retries(options.retryBudget, deps.random, this.pacing.waits);
     this.#hedging = new Hedging(options.hedge);
     this.#frameBatcher = new FrameBatcher(options.lingerMs, deps.clock);
     const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#frameBatcher };
@@ -174,18 +168,17 @@ export class Engine implements AttemptListener, AdmissionHandler {
   }
 
   rejectUnsent(call: Call, error: FulcrumError): void {
-    const wasQueued = call.phase === 'queued';
     call.phase = 'ended';
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#deadlines.cancel(call);
     deliverError(call, error);
     this.#observers.ended(call, error, this.now());
-    if (wasQueued) this.#admission.admit();
+    this.#admission.remove(call);
     this.#checkDrained();
   }
 
-  sent(attempt: CallAttempt, calls: number): void {
-    extendTimeoutForBatch(attempt, this.#attemptTimeoutMs, calls);
+  sent(attempt: CallAttempt, calls: number, bytes: number): void {
+    setTimeouts(attempt, this.#attemptTimeoutMs, calls, bytes);
     attempt.call.unresolved += 1;
     this.#scheduleTimer(attempt.call);
   }
@@ -193,7 +186,9 @@ export class Engine implements AttemptListener, AdmissionHandler {
   replied(attempt: CallAttempt, reply: Reply): void {
     const { call } = attempt;
     attempt.hasEnded = true;
-    const wasInFlight = this.#recordOutcome(attempt, classifyReply(reply));
+    const outcome = classifyReply(reply);
+    if (outcome === 'answered') attempt.channel.activity.answered(call.mutates, this.now());
+    const wasInFlight = this.#recordOutcome(attempt, outcome);
     this.pacing.replied(attempt, reply, this.now());
     this.transfers.replied(attempt, reply, this.now());
     if (call.phase === 'ended') return;
@@ -242,9 +237,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   }
 
   #send(call: Call, channel: AttemptChannel, now: number): CallAttempt {
-    const leftMs = call.deadlineMs - now;
-    const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
-    const attempt = beginAttempt(call, channel, waitLimitMs, now, this.#clusterClock);
+    const attempt = beginAttempt(call, channel, now, this.#clusterClock);
     this.#observers.meters.attempts += 1;
     this.#frameBatcher.began(attempt);
     channel.send(attempt);
@@ -310,8 +303,14 @@ export class Engine implements AttemptListener, AdmissionHandler {
 
   #stragglerTimedOut(straggler: Straggler): void {
     this.#stragglers.drop(straggler);
-    this.#recordOutcome(straggler.attempt, 'failed');
+    this.#recordTimeout(straggler.attempt, this.now());
     straggler.attempt.channel.forget(straggler.attempt);
+  }
+
+  /** Only a node that has shown no sign of work counts as failing. */
+  #recordTimeout(attempt: CallAttempt, now: number): void {
+    const isWorking = attempt.channel.activity.isWorkingOn(attempt, now - this.#attemptTimeoutMs);
+    this.#recordOutcome(attempt, isWorking ? 'slow' : 'failed');
   }
 
   /** A call has one timer, whose meaning depends on the call's phase. */
@@ -329,7 +328,6 @@ export class Engine implements AttemptListener, AdmissionHandler {
         return this.#retryOrFail(call, call.failure!, 'awaitingBudget');
       case 'new':
       case 'throttled':
-      case 'shed':
       case 'ended':
         return;
     }
@@ -344,7 +342,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
       // An attempt that is still queued cannot time out.
       if (!isPending(attempt) || attempt.sentMs === 0) continue;
       late = attempt;
-      if (hasAttemptTimedOut(attempt, this.#attemptTimeoutMs, now)) this.#recordOutcome(attempt, 'failed');
+      if (hasAttemptTimedOut(attempt, this.#attemptTimeoutMs, now)) this.#recordTimeout(attempt, now);
     }
     const failure = (): FulcrumError => failures.attemptTimeoutError(call, late.channel.name, now - late.sentMs);
     if (now >= call.deadlineMs) return this.#reject(call, failures.finalCallError(call, failure()));
@@ -361,7 +359,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     const channel = this.nodes.routeHedge(call, now);
     call.hedges += 1;
     if (channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)) return;
-    if (!this.#retries.tryHedge(call, this.#admission.inFlight)) return;
+    if (channel.queuedMs > 0 || !this.#retries.tryHedge(call, this.#admission.inFlight)) return;
     this.#observers.hedged(this.events, call, channel.name, waitedMs);
     this.#send(call, channel, now).isHedge = true;
   }
@@ -387,7 +385,6 @@ export class Engine implements AttemptListener, AdmissionHandler {
           this.#recordOutcome(attempt, 'nothing');
         return this.#reject(call, error);
       }
-      case 'shed':
       case 'ended':
         return;
     }
@@ -407,7 +404,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#retries.ended(call);
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#releaseAttempt(attempt);
-    this.#admission.left(call);
+    this.#admission.left(call, error !== undefined && !failures.isFinalErrorCode(error.code), this.now());
     this.#checkDrained();
   }
 
@@ -435,6 +432,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   #checkDrained(): void {
     if (this.#resolveClose === undefined || !this.#admission.isEmpty) return;
     this.#deadlines.stop();
+    this.#admission.stop();
     this.nodes.stop(new Error('the client was closed'));
     this.#resolveClose();
     this.#resolveClose = undefined;
@@ -442,15 +440,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
 }
 
 /** Builds a call's next attempt for the node's release, and registers it with the node's breaker and load score. */
-function beginAttempt(
-  call: Call,
-  channel: AttemptChannel,
-  waitLimitMs: number,
-  now: number,
-  clock: ClusterClock,
-): CallAttempt {
-  const timeoutMs = serverTimeoutMs(Math.min(waitLimitMs, call.deadlineMs - now));
-  const attempt = new CallAttempt(call, channel, call.request(timeoutMs, now, clock), waitLimitMs, call.last);
+function beginAttempt(call: Call, channel: AttemptChannel, now: number, clock: ClusterClock): CallAttempt {
+  const attempt = new CallAttempt(call, channel, call.request(call.deadlineMs - now, now, clock), call.last);
   if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
   if (!channel.validatesByReading) attempt.request = withoutValidation(attempt.request);
   if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };

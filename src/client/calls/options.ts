@@ -17,8 +17,8 @@ export interface ClientOptions {
   /** The total timeout of a call including retries, in milliseconds. Default: 5000. Maximum: 30000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long to wait for one node before trying another, in milliseconds. Default: 1000. A node that receives more than
-   * 100 calls in one frame gets this time per 100 calls, as long as it responds to heartbeats.
+   * How long to wait for a node that shows no sign of work before trying another, in milliseconds. Default: 1000. A
+   * node that receives more than 100 calls in one frame gets this time per 100 calls, if it responds to heartbeats.
    */
   readonly attemptTimeoutMs?: number | undefined;
   /**
@@ -27,11 +27,11 @@ export interface ClientOptions {
    * until most of those are answered, and no longer than the latency of the last reply.
    */
   readonly lingerMs?: number | undefined;
-  /** The maximum number of calls in flight. Further calls queue until their timeout. Default: 10000. */
+  /** The maximum number of calls in flight. The client sends fewer while nodes are busy. Default: 10000. */
   readonly maxInFlight?: number | undefined;
   /** The maximum total size of the keys and values in flight, in bytes. Default: 128 MiB. */
   readonly maxInFlightBytes?: number | undefined;
-  /** The maximum number of queued calls. Further calls fail with OVERLOADED. Default: 100000. */
+  /** The maximum number of queued calls beyond `maxInFlight`. Further calls fail with OVERLOADED. Default: 100000. */
   readonly maxWaiting?: number | undefined;
   /** Whether to connect to the other nodes that the cluster advertises. Default: true. Set false behind a proxy. */
   readonly discover?: boolean | undefined;

@@ -6,7 +6,7 @@ import type { Reply } from '../../core/requests/request.js';
 import type { TimerWheel } from '../timer-wheel.js';
 import { classifyReply } from './attempt-outcomes.js';
 import { NodePacer, type PacerDeps } from './node-pacer.js';
-import { RateLimitDeadlines } from './rate-limit-deadlines.js';
+import { WaitDeadlines } from './wait-deadlines.js';
 
 export interface PacingOptions {
   readonly timeoutMs: number;
@@ -24,7 +24,7 @@ interface PacingDeps extends Omit<PacerDeps, 'release'> {
 }
 
 export class Pacing {
-  readonly waits = new RateLimitDeadlines();
+  readonly waits = new WaitDeadlines();
   readonly #pacers = new Map<AttemptChannel, NodePacer>();
 
   constructor(

@@ -5,6 +5,7 @@ import type { Random } from '../../ports/random.js';
 import type { Call } from '../call.js';
 import { pauseBefore } from '../failures.js';
 import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resilience/retry-budget.js';
+import type { WaitDeadlines } from './wait-deadlines.js';
 
 /**
  * Why an attempt failed. `refused` and `noNode` are retried after a delay, the others immediately.
@@ -25,10 +26,7 @@ export type FailureReason =
   | 'noNode'
   | 'awaitingBudget';
 
-/**
- * The least remaining time for which a retry is sent. A later retry would probably time out in flight, leaving a
- * write's outcome unknown.
- */
+/** The least remaining time for which a retry is sent, beyond the reserve of a write. */
 const RETRY_MIN_TIME_MS = 30;
 /** The polling interval of a call that is waiting for any node to become available. */
 const NODE_POLL_MS = 50;
@@ -39,6 +37,7 @@ export class Retries {
   constructor(
     options: RetryBudgetOptions,
     private readonly random: Random,
+    private readonly waits: WaitDeadlines,
   ) {
     this.#budget = new RetryBudget(options);
   }
@@ -49,9 +48,8 @@ export class Retries {
    * been applied keeps waiting until its deadline.
    */
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
-    const leftMs = call.deadlineMs - nowMs;
-    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < minTimeForRetryMs(call, failure))
-      return undefined;
+    const leftMs = this.waits.latestRetryMs(call) - nowMs;
+    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
     const isWithinBudget = isExemptFromBudget(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
@@ -64,8 +62,8 @@ export class Retries {
   }
 
   /** Returns whether a call whose backoff has ended has the budget and the time for another attempt. */
-  isDue({ awaitsRetryBudget, deadlineMs }: Call, nowMs: number): boolean {
-    return !awaitsRetryBudget && deadlineMs - nowMs >= RETRY_MIN_TIME_MS / 2;
+  isDue(call: Call, nowMs: number): boolean {
+    return !call.awaitsRetryBudget && this.waits.latestRetryMs(call) - nowMs >= RETRY_MIN_TIME_MS / 2;
   }
 
   tryHedge(call: Call, inFlight: number): boolean {
@@ -107,10 +105,6 @@ export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: bo
   if (isStopping) call.tries -= 1;
   if (isCutOff) return 'cutOff';
   return isStopping ? 'noNode' : 'refused';
-}
-
-function minTimeForRetryMs({ unresolved, commitReserveMs }: Call, { code }: FulcrumError): number {
-  return Math.max(RETRY_MIN_TIME_MS / 2, unresolved === 0 && code === 'TIMEOUT' ? commitReserveMs : 0);
 }
 
 function causeOf(why: FailureReason, waits: boolean): RetryCause {

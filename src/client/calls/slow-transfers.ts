@@ -3,7 +3,7 @@ import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import type { Reply } from '../../core/requests/request.js';
 import { isPending, type CallAttempt, type AttemptChannel, type Call } from '../call.js';
-import type { RateLimitDeadlines } from './rate-limit-deadlines.js';
+import type { WaitDeadlines } from './wait-deadlines.js';
 
 /** The minimum reply latency that counts as evidence of a slow network link. */
 const SLOW_REPLY_THRESHOLD_MS = 250;
@@ -18,7 +18,7 @@ export class SlowTransfers {
 
   constructor(
     private readonly attemptTimeoutMs: number,
-    private readonly waits: RateLimitDeadlines,
+    private readonly waits: WaitDeadlines,
   ) {}
 
   replied({ call, channel, sentMs }: CallAttempt, reply: Reply, nowMs: number): void {

@@ -4,7 +4,6 @@ import { isHealthy, isUsable } from './node-health.js';
 import type { FrameBatcher } from './frame-batcher.js';
 import type { NodeChannel } from './node-channel.js';
 import { RecentWrites } from './recent-writes.js';
-import { SlowStart } from './slow-start.js';
 import type { Random } from '../../ports/random.js';
 import type { CallAttempt, Call } from '../call.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/picker.js';
@@ -39,7 +38,6 @@ export interface BalancerOptions {
  * any replica, so a busy client adds it to a frame that is already being filled.
  */
 export class Balancer {
-  readonly slowStart = new SlowStart();
   readonly #preferred: ReadonlySet<string>;
   readonly #zone: string | undefined;
   /** The nodes in the client's zone. */
@@ -121,7 +119,7 @@ export class Balancer {
       const own = replicas.find(({ name }) => name === this.#localNodeId);
       if (own !== undefined && isEligible(call, own, nowMs)) return own;
     }
-    return this.#pickOutsideSlowStart(call, replicas, nowMs) ?? this.#pickByStrategy(call, replicas, nowMs);
+    return this.#pickByStrategy(call, replicas, nowMs);
   }
 
   #pickAmong(
@@ -133,17 +131,6 @@ export class Balancer {
     if (names.size === 0) return undefined;
     const named = replicas.filter(({ name }) => names.has(name));
     return this.#pickByStrategy(call, named, nowMs);
-  }
-
-  /**
-   * Picks a replica while avoiding recently restarted nodes, whose traffic is still being ramped up. Skips calls at
-   * level ONE, which are cheap and must go to the key's primary to see recent writes.
-   */
-  #pickOutsideSlowStart(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-    const { slowStart, linger } = this;
-    if (!slowStart.isActive(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
-    const warm = replicas.filter(({ name }) => !slowStart.shouldAvoid(name, call.key, nowMs));
-    return this.#pickByStrategy(call, warm, nowMs);
   }
 
   #pickByStrategy(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {

@@ -16,7 +16,7 @@ import type { CallAttempt, Call } from '../call.js';
 const QUEUED_TO_PENDING_RATIO = 8;
 /** A frame with this fraction of all pending calls is sent immediately, so that node and client work in parallel. */
 const FLUSH_THRESHOLD_FRACTION = 1 / 3;
-/** The largest fraction of an attempt's timeout that may be spent waiting for a batch. */
+/** The largest fraction of a call's remaining time that may be spent waiting for a batch. */
 const MAX_WAIT_TIMEOUT_FRACTION = 0.1;
 /** The resolution of timers. Shorter waits are skipped. */
 const TIMER_RESOLUTION_MS = 1;

@@ -7,9 +7,9 @@ import {
   SUSPECT_AFTER_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
-import { isLargeReply } from '../../core/requests/request.js';
 import { supportsFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
+import type { LoadReport } from '../../ports/kv.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
 import type { CallAttempt, AttemptChannel } from '../call.js';
@@ -19,6 +19,7 @@ import { isAuthFailure } from '../failures.js';
 import { CircuitBreaker, type BreakerChange, type CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
 import { LoadScore } from '../resilience/load-score.js';
 import type { Scored } from '../resilience/picker.js';
+import { NodeActivity } from '../node-activity.js';
 import {
   NO_OP_CONNECTION_OWNER,
   PipeConnection,
@@ -65,7 +66,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   readonly load = new LoadScore();
   heldUntilMs = -Infinity;
   cutOffUntilMs = -Infinity;
-  largeMs = -Infinity;
+  activity = new NodeActivity();
   progressMs = -Infinity;
   keepsReservations = false;
   countsRetries = false;
@@ -138,6 +139,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /** The number of attempts queued for the next frame. */
   get queued(): number {
     return this.#connection?.queued ?? 0;
+  }
+
+  get queuedMs(): number {
+    return this.activity.queuedMs + (this.#connection?.sendDelayMs ?? 0);
   }
 
   /** True if the connection is open but unresponsive. The node is then used only as a last resort. */
@@ -249,6 +254,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   opened(hello: Hello, exchange: ClockRoundTrip): void {
     this.tried = true;
     this.problem = undefined;
+    this.activity = new NodeActivity();
     this.validatesByReading = supportsFeature('validation', hello.wireVersion ?? 0);
     this.countsRetries = supportsFeature('retryFlag', hello.wireVersion ?? 0);
     this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
@@ -274,14 +280,13 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   heard(batch: readonly PipeReply[]): void {
-    // Check whether the batch holds a large value. Nodes never batch those with small ones, so the first reply is
-    // enough.
-    const isLarge = batch.length > 0 && isLargeReply(batch[0]!.reply);
-    if (!isLarge && !this.#isBreakerTripped) return;
-    const nowMs = this.#deps.clock.monotonicMs();
-    if (isLarge) this.largeMs = nowMs;
+    if (!this.#isBreakerTripped) return;
     this.hasRecovered ||= batch.some(({ reply }) => reply.kind !== 'error');
-    this.breaker.heard(nowMs);
+    this.breaker.heard(this.#deps.clock.monotonicMs());
+  }
+
+  reported(report: LoadReport, lastReceivedId: number): void {
+    this.activity.reported(report, lastReceivedId, this.#deps.clock.monotonicMs());
   }
 
   closed(reason: Error): void {

@@ -184,7 +184,6 @@ export class NodePool implements NodeChannelOwner {
     const needed = majority(this.#ring.replicasOf(call.key).length);
     if (failures.isFinalErrorCode(code) || received === undefined || received >= needed) return false;
     channel.cutOffUntilMs = nowMs + ISOLATED_NODE_RETRY_MS;
-    this.#balancer.slowStart.refused(channel.name, nowMs);
     return call.target === null && this.routeHedge(call, nowMs) !== undefined;
   }
 
@@ -200,7 +199,6 @@ export class NodePool implements NodeChannelOwner {
     }
     if (!this.#registerChannel(pipe, hello.process.node)) return;
     this.#clusterClock.learn(hello.process.node, exchange);
-    this.#balancer.slowStart.recordHello(hello.process, this.#deps.clock.monotonicMs());
     this.#applyClusterInfo(hello);
     this.#emitConnection(pipe, true);
     this.#onConnectionChange();

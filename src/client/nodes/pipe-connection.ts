@@ -1,8 +1,9 @@
 /** One multiplexed stream to a node, from open to close. Tracks its queued and unanswered attempts. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
+import { LARGE_VALUE_BYTES, LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import type { LoadReport } from '../../ports/kv.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
 import type { CallAttempt, AttemptListener } from '../call.js';
 import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
@@ -29,6 +30,7 @@ export interface ConnectionOwner {
   changed(hello: Hello): void;
   /** Called for every frame of replies, including replies to abandoned attempts. */
   heard(batch: readonly PipeReply[]): void;
+  reported(report: LoadReport, lastReceivedId: number): void;
   /** Called once when the stream closes, before its pending attempts are reported as lost. */
   closed(reason: Error): void;
   /** Called when the node becomes unresponsive. Either `responsiveAgain` or `closed` follows. */
@@ -47,6 +49,7 @@ export const NO_OP_CONNECTION_OWNER: ConnectionOwner = {
   opened: ignore,
   changed: ignore,
   heard: ignore,
+  reported: ignore,
   closed: ignore,
   silent: ignore,
   responsiveAgain: ignore,
@@ -145,6 +148,10 @@ export class PipeConnection implements PipeEvents {
     return this.#queue.length;
   }
 
+  get sendDelayMs(): number {
+    return this.#pipe?.sendDelayMs ?? 0;
+  }
+
   /** Queues the attempt for the next frame. */
   send(attempt: CallAttempt): void {
     attempt.id = this.#nextId;
@@ -213,6 +220,11 @@ export class PipeConnection implements PipeEvents {
     this.owner.progressed();
   }
 
+  reported(report: LoadReport, lastReceivedId: number): void {
+    this.#recordActivity();
+    this.owner.reported(report, lastReceivedId);
+  }
+
   echoed(): void {
     this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
     if (this.#unansweredPings === 0) this.#staleCheck?.confirm();
@@ -263,10 +275,13 @@ export class PipeConnection implements PipeEvents {
   }
 
   #transmit(pipe: Pipe, batch: readonly CallAttempt[], sentMs: number): void {
+    let largeBytes = 0;
     for (const attempt of batch) {
+      const isLarge = attempt.call.payloadBytes > LARGE_VALUE_BYTES;
+      if (isLarge) largeBytes += attempt.call.payloadBytes;
       attempt.sentMs = sentMs;
       this.#unanswered.add(attempt.id, attempt);
-      this.deps.sink.sent(attempt, batch.length);
+      this.deps.sink.sent(attempt, batch.length, isLarge ? largeBytes : 0);
     }
     try {
       pipe.send(batch);

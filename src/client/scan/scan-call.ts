@@ -1,5 +1,6 @@
 import type { Micros } from '../../core/register/ballot.js';
 import type { FulcrumError } from '../../core/errors.js';
+import { pageWorkCost } from '../../core/limits/work-cost.js';
 import type { PageReply, Reply, Request, ScanRequest } from '../../core/requests/request.js';
 import { Call, type AttemptChannel, type PageUsage, type Waiter } from '../call.js';
 import { newestTimeOf } from '../calls/reply-timestamp.js';
@@ -28,6 +29,10 @@ export class ScanCall extends Call {
 
   override get page(): PageUsage {
     return this.#page;
+  }
+
+  override get baseCost(): number {
+    return pageWorkCost(this.#page.limit);
   }
 
   override get title(): string {

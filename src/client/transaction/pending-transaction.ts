@@ -6,7 +6,7 @@ import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
 import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DEADLINE_GRACE_MS, IMMEDIATE_RETRIES } from '../update/retry-limits.js';
-import { contendedReserveMs, uncontendedReserveMs } from './commit-time-budget.js';
+import { CONTENDED_LATENCY_MS, timeReserveMs } from '../calls/time-reserve.js';
 import { runTransactionCallback, type CallbackResult } from './run-callback.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
 import { ReadWriteSet } from './read-write-set.js';
@@ -146,9 +146,8 @@ export class PendingTransaction {
   }
 
   #timeNeededToCommitMs(action: 'try' | 'validate'): number {
-    const { timeoutMs } = this.plan;
-    if (action === 'validate') return uncontendedReserveMs(timeoutMs);
-    return this.#isContended ? contendedReserveMs(timeoutMs) : uncontendedReserveMs(timeoutMs, this.#reads.fastestMs);
+    const readMs = action === 'try' ? (this.#reads.fastestMs ?? 0) : 0;
+    return timeReserveMs(this.plan.timeoutMs, action === 'try' && this.#isContended ? CONTENDED_LATENCY_MS : readMs);
   }
 
   #complete({ outcome, items }: CallbackResult, receipt: Receipt | undefined): TransactionResult {

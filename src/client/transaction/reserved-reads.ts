@@ -7,7 +7,7 @@ import { RESERVATION_MS, type Reservation } from '../../core/requests/reservatio
 import { pause } from '../calls/aborts.js';
 import { readEncoded, type EncodedReadResult, type UpdateContext } from '../update/key-requests.js';
 import { hasCode } from '../update/update-errors.js';
-import { contendedReserveMs } from './commit-time-budget.js';
+import { CONTENDED_LATENCY_MS, timeReserveMs } from '../calls/time-reserve.js';
 import type { ContendedKeys } from './contended-keys.js';
 
 interface ReservedReadOptions {
@@ -78,7 +78,7 @@ export class ReservedReads {
   async #queueAndRead(key: string): Promise<EncodedReadResult> {
     const { clock, contended } = this.context;
     const { timeoutMs, deadlineMs, mayRunEarly } = this.terms;
-    const reserveMs = contendedReserveMs(timeoutMs);
+    const reserveMs = timeReserveMs(timeoutMs, CONTENDED_LATENCY_MS);
     let leave!: () => void;
     let turn: string | undefined;
     const started = new Promise<void>((resolve) => {

@@ -1,6 +1,7 @@
 import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
+import { COMMIT_COST_PER_KEY, WRITE_COST } from '../../core/limits/work-cost.js';
 import { computedWritesUnsupported, transactionsUnsupported } from '../../core/requests/refusals.js';
 import { hasComputedWrite, makeOperation, type Operation } from '../../core/register/operation.js';
 import type { ErrorReply, Reply, Request } from '../../core/requests/request.js';
@@ -13,7 +14,6 @@ import type { ClusterClock } from '../cluster-clock.js';
 import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { newestTimeOf } from '../calls/reply-timestamp.js';
-import { CONTENDED_RESERVE_MS, serverCommitTimeoutMs } from './commit-time-budget.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */
 export class SlotCall extends Call {
@@ -45,8 +45,8 @@ export class SlotCall extends Call {
     return true;
   }
 
-  override get commitReserveMs(): number {
-    return this.mutates && this.operation === 'transaction' ? CONTENDED_RESERVE_MS : 0;
+  override get baseCost(): number {
+    return Math.max(1, this.keyCount) * (this.mutates ? COMMIT_COST_PER_KEY : WRITE_COST);
   }
 
   override get keyCount(): number {
@@ -80,9 +80,8 @@ export class SlotCall extends Call {
     return failedKeyOf(this.asked.transaction, reply);
   }
 
-  request(attemptMs: number, nowMs: number, clock: ClusterClock): Request {
+  request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { transaction, idempotencyKey, id, hasFirstReads } = this.asked;
-    const timeoutMs = this.mutates ? Math.min(attemptMs, serverCommitTimeoutMs(this.deadlineMs - nowMs)) : attemptMs;
     const operation = (this.#operation ??= makeOperation(id ?? clock.mint(nowMs), 'consensus', transaction));
     const request = { kind: 'mutate', key: this.key, level: this.level, operation, idempotencyKey, timeoutMs } as const;
     return hasFirstReads === true ? { ...request, hasFirstReads } : request;

@@ -8,10 +8,6 @@ export const BACKOFF_MIN_MS = 2;
 export const BACKOFF_MAX_MS = 1_000;
 /** The number of retries after a conflict that skip the backoff, provided that they reserve the key. */
 export const IMMEDIATE_RETRIES = 3;
-/** The least time that must remain before a call's deadline for its write to be sent. */
-export const WRITE_RESERVE_MS = 50;
-/** The largest share of a call's timeout that is reserved for its write. */
-export const WRITE_RESERVE_SHARE = 0.25;
 /** Delays a call's generic timeout error, so that a request in flight can fail first with a more specific error. */
 export const DEADLINE_GRACE_MS = 3 * TICK_MS;
 

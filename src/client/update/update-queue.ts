@@ -4,18 +4,13 @@
  */
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { RESERVATION_MS } from '../../core/requests/reservation.js';
+import { timeReserveMs } from '../calls/time-reserve.js';
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type EncodedReadResult, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';
 import { UpdateBatch } from './update-batch.js';
 import { timedOut, tooManyAttempts } from './update-errors.js';
-import {
-  BACKOFF_MAX_MS,
-  BACKOFF_MIN_MS,
-  IMMEDIATE_RETRIES,
-  WRITE_RESERVE_MS,
-  WRITE_RESERVE_SHARE,
-} from './retry-limits.js';
+import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, IMMEDIATE_RETRIES } from './retry-limits.js';
 
 /**
  * The maximum number of updates per batch. Each gets its own version index, so this must not exceed VERSION_INDEX_MAX.
@@ -303,7 +298,7 @@ export class UpdateQueue {
   }
 
   #sendByMs({ deadlineMs, plan }: PendingUpdate): number {
-    return deadlineMs - Math.min(plan.timeoutMs * WRITE_RESERVE_SHARE, WRITE_RESERVE_MS + 2 * this.#lastWriteLatencyMs);
+    return deadlineMs - timeReserveMs(plan.timeoutMs, this.#lastWriteLatencyMs);
   }
 }
 

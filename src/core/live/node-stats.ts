@@ -80,6 +80,8 @@ export interface NodeStats extends NodeState {
   readonly requests: readonly RequestStats[];
   readonly live: LiveStats;
   readonly inFlightBytes: number;
+  /** The longest time that a client's request waited to be admitted, in about the last second. */
+  readonly queueingDelayMs?: number | undefined;
   readonly forwarded: number;
   readonly ownerRounds: number;
   readonly slowRounds: number;

@@ -1,7 +1,7 @@
 /** A node's error replies. Each message states the cause, the effect on the data and the remedy. */
 import { extractCause } from './error-cause-extraction.js';
 import type { Ballot, Micros } from '../register/ballot.js';
-import { CLOCK_BOUND_MS } from '../defaults.js';
+import { CLOCK_BOUND_MS, OVERLOAD_RETRY_AFTER_MS } from '../defaults.js';
 import type { ErrorCode, ErrorDetails } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Skew } from '../register/seen-ballots.js';
@@ -214,7 +214,9 @@ export function unconfirmedClock(node: string): ErrorReply {
 }
 
 export function overloaded(what: string): ErrorReply {
-  return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
+  return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, {
+    retryAfterMs: OVERLOAD_RETRY_AFTER_MS,
+  });
 }
 
 /**
@@ -230,12 +232,8 @@ export function diskFull(full: readonly string[], required: number, usable: numb
   );
 }
 
-/** Sheds a request that would time out behind the large values already in flight. */
-export function wouldMissDeadline(neededMs: number, timeoutMs: number): ErrorReply {
-  return overloaded(
-    `this node is busy with large values and needs ${Math.ceil(neededMs)} ms for this request, whose timeout is ` +
-      `${Math.floor(timeoutMs)} ms`,
-  );
+export function queuedTooLong(waitedMs: number): ErrorReply {
+  return overloaded(`this node has more requests than it can serve, and this one waited for ${Math.ceil(waitedMs)} ms`);
 }
 
 export function throttled(ratePerSecond: number, retryAfterMs: number): ErrorReply {

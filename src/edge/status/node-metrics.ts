@@ -24,6 +24,11 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
     gauge('fulcrum_ready', 'Whether the node is ready to serve (1) or not (0).', Number(stats.ready)),
     gauge('fulcrum_in_flight_requests', 'Requests in flight.', stats.inFlightRequests),
     gauge('fulcrum_in_flight_bytes', 'Bytes held by requests in flight.', stats.inFlightBytes),
+    gauge(
+      'fulcrum_queueing_delay_seconds',
+      'The longest time that a request waited to be admitted, in about the last second.',
+      (stats.queueingDelayMs ?? 0) / 1_000,
+    ),
     gauge('fulcrum_cached_bytes', 'Size of the in-memory cache of keys and values, in bytes.', stats.cachedBytes),
     counter('fulcrum_forwarded_requests_total', 'Requests forwarded to a replica of their key.', stats.forwarded),
     counter('fulcrum_commits_total', 'Write batches synced to disk.', stats.commits),

@@ -1,8 +1,7 @@
-/** Per-client rate limiting, and load shedding of large writes that would miss their deadline. */
-import { RATE_LIMITED_CLIENTS_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+/** Per-client rate limiting. */
+import { RATE_LIMITED_CLIENTS_MAX } from '../../core/defaults.js';
 import { pageCost, reservePage } from '../../core/limits/page-cost.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
-import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import {
   isRangeRequest,
   sizeOf,
@@ -111,11 +110,6 @@ export class RateLimitedKv implements Kv {
   readonly #kv: Kv;
   readonly #clock: Clock;
   readonly #admission: ClientAdmission | undefined;
-  /**
-   * Estimates the throughput of large writes while the node is busy. The threshold for busy is the SDK's limit on bytes
-   * in flight, so a single client is enough to start measuring.
-   */
-  readonly #writeThroughput = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES);
 
   /** Omit `limit` to disable rate limiting. */
   constructor(kv: Kv, clock: Clock, limit?: ClientLimit) {
@@ -126,7 +120,7 @@ export class RateLimitedKv implements Kv {
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const admission = this.#admission;
-    if (admission === undefined) return this.#executeOrShed(request, done, caller);
+    if (admission === undefined) return this.#kv.execute(request, done, caller);
     const client = caller?.client ?? '';
     const nowMs = this.#clock.monotonicMs();
     const refused = admission.refusal(client, request, nowMs);
@@ -134,7 +128,7 @@ export class RateLimitedKv implements Kv {
       this.throttled += 1;
       return done(refused);
     }
-    if (request.kind !== 'scan' || request.returns !== 'values') return this.#executeOrShed(request, done, caller);
+    if (request.kind !== 'scan' || request.returns !== 'values') return this.#kv.execute(request, done, caller);
     const { limit, settle } = admission.reserve(client, request, nowMs);
     const answered = (reply: Reply): void => {
       settle(reply);
@@ -145,19 +139,5 @@ export class RateLimitedKv implements Kv {
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
     return this.#admission === undefined ? this.#kv.tryLocalRead?.(request, caller) : undefined;
-  }
-
-  /** Rejects a large write before starting it if, at the measured throughput, it would miss its deadline. */
-  #executeOrShed(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
-    const bytes = request.kind === 'mutate' ? sizeOf(request) : 0;
-    if (bytes <= LARGE_VALUE_BYTES) return this.#kv.execute(request, done, caller);
-    const neededMs = this.#writeThroughput.msFor(bytes);
-    if (neededMs > request.timeoutMs) return done(refusals.wouldMissDeadline(neededMs, request.timeoutMs));
-    this.#writeThroughput.began(bytes, this.#clock.monotonicMs());
-    const answered = (reply: Reply): void => {
-      this.#writeThroughput.ended(bytes, this.#clock.monotonicMs());
-      done(reply);
-    };
-    this.#kv.execute(request, answered, caller);
   }
 }

@@ -70,6 +70,7 @@ export interface CoordinatorContext {
   };
   /** The requests that wait for a transaction's lock. */
   readonly intents: {
+    readonly hasWaiters: boolean;
     /** Makes a request wait for the intent that it found in the state with ballot `seenAt`. */
     add(key: string, intent: Intent, seenAt: Ballot, waiter: IntentWaiter): void;
     /** Called when the local replica accepts a new state. */

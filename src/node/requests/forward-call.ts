@@ -58,10 +58,14 @@ export class ForwardCall implements ReplySink, TickListener {
     this.#fail('the request was forwarded to a replica that did not answer');
   }
 
-  /** A transaction holds locks while it waits, so it gives up on a replica as soon as the failure detector does. */
+  /**
+   * Whether to give up on a replica as soon as the failure detector does. A transaction holds locks while it waits, and
+   * an SDK that gets load reports would wait for this node instead of retrying.
+   */
   get #isAbandoned(): boolean {
-    const { request } = this.#pending;
+    const { request, source } = this.#pending;
     if (this.#context.links.reachable(this.#target)) return false;
+    if (source.onLoad !== undefined) return true;
     if (request.kind === 'get') return request.validation !== undefined;
     return isTransactional(request.operation.mutation) || isTentative(request.operation.mutation);
   }

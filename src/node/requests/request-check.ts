@@ -19,6 +19,7 @@ import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import { incrementProblem } from '../../core/register/counter.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 import { transactionProblem } from '../../core/requests/transaction-limits.js';
+import type { Caller } from '../../ports/kv.js';
 
 /** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';
@@ -35,6 +36,7 @@ export interface RequestSource {
   /** The client connection or peer ID whose in-flight limit the request counts against. */
   readonly connection: string;
   readonly keepsOperationIds?: boolean | undefined;
+  readonly onLoad?: Caller['onLoad'];
 }
 
 export const INTERNAL_SOURCE: RequestSource = { origin: 'self', connection: '' };

@@ -23,6 +23,10 @@ export class IntentWaits implements TickListener {
     readonly recover: (key: string, intent: Intent, done: () => void) => void,
   ) {}
 
+  get hasWaiters(): boolean {
+    return this.#keys.size > 0;
+  }
+
   add(key: string, intent: Intent, seenAt: Ballot, waiter: IntentWaiter): void {
     const { replica } = this.context();
     const { waiters } = this.#lockedKey(key, intent);

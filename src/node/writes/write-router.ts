@@ -26,6 +26,8 @@ const DISTANT_PEER_TIMEOUT_ROUND_TRIPS = 8;
  * skipped, so that callers with very short timeouts do not make coordinators compete.
  */
 const SKIP_ROUND_TRIP_MIN_MS = 300;
+/** A hop and one round at a distant replica may take one attempt timeout, or this share of a longer timeout. */
+const FORWARD_TIMEOUT_SHARE = 0.3;
 
 type PendingWrite = PendingRequest<MutateRequest>;
 
@@ -133,5 +135,6 @@ function quorumSize({ level, replicas }: PendingWrite): number {
 
 /** Whether a round can finish at this distance, and the request has time for a hop and one round. */
 function canAnswerInTime(roundTripMs: number, { timeoutMs }: MutateRequest): boolean {
-  return roundTripMs < ATTEMPT_TIMEOUT_MS && 2 * roundTripMs < timeoutMs;
+  const allowedMs = Math.max(Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS), FORWARD_TIMEOUT_SHARE * timeoutMs);
+  return roundTripMs < ATTEMPT_TIMEOUT_MS && 2 * roundTripMs < allowedMs;
 }

@@ -9,6 +9,7 @@ import {
 } from '../../../src/adapters/wire/pipe-frames.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import type { Clock } from '../../../src/ports/clock.js';
+import type { Kv } from '../../../src/ports/kv.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import { FulcrumError } from '../../../src/core/errors.js';
@@ -339,4 +340,30 @@ test('a client can reopen its stream after cancelling it', async (t) => {
   t.true(greeted);
   raw.close();
   await wire.server.stop();
+});
+
+test('small frames are read ahead of their turn, so their wait shortens their timeout and is reported', async (t) => {
+  let nowMs = 0;
+  const clock = {
+    monotonicMs: () => nowMs,
+    physicalMicros: () => systemClock.physicalMicros(),
+    setTimer: (delayMs: number, run: () => void) => systemClock.setTimer(delayMs, run),
+    defer: (run: () => void) => systemClock.defer(run),
+  };
+  const timeoutsMs: number[] = [];
+  const execute: Kv['execute'] = (request, _done, caller) => {
+    nowMs += 5;
+    if (timeoutsMs.push(request.timeoutMs) === 100) caller!.onLoad!({ queuedMs: 7, isWriting: true });
+  };
+  const { server } = await startWire({ clock, kv: { execute } });
+  const client = new TestPipe(server.address);
+  t.teardown(() => server.stop());
+  t.teardown(() => client.pipe.close());
+  await until(() => client.reports.length === 2, 'both streams have announced load reports');
+  for (let id = 1; id <= 100; id += 1) client.pipe.send([{ id, request: put('a', Uint8Array.of(1)) }]);
+  await until(() => client.reports.length === 3, 'the node has reported its load');
+  const waitedMs = 10_000 - Math.min(...timeoutsMs);
+  t.true(waitedMs > 100, `${waitedMs} ms`);
+  t.deepEqual(client.reports[2], { queuedMs: 7 + waitedMs, isWriting: true, lastReceivedId: 100 });
+  t.deepEqual(client.echoes, []);
 });

@@ -6,6 +6,7 @@ import {
   decodeNodeFrame,
   encodeClientHello,
   encodeEcho,
+  encodeLoadReport,
   encodeNodeHello,
   encodeReplies,
   encodeRequests,
@@ -24,6 +25,7 @@ export function readAndWritten(from: Sender, frame: Buffer, wireVersion: number)
     case 'node': {
       const said = decodeNodeFrame(frame);
       if (said.kind === 'echo') throw new Error('echoes are frames of clients');
+      if (said.kind === 'load') return [said, encodeLoadReport(said.report, said.lastReceivedId)];
       if (said.kind === 'replies') return [said, encodeReplies(said.replies, said.clock)];
       return [said, encodeNodeHello(said.hello, wireVersion)];
     }

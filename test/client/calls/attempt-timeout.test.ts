@@ -1,12 +1,22 @@
 /** Tests attempt timeouts and how a call uses the time until its deadline. */
 import test from 'ava';
-import { connected, fails, keyOf, settled } from '../client-fixture.js';
+import {
+  askedOf,
+  connected,
+  createFixture,
+  fails,
+  keyOf,
+  opening,
+  settled,
+  type Connected,
+} from '../client-fixture.js';
 import { errorReply, mutated } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
 test('a call whose attempt timed out waits for an exhausted retry budget to refill', async (t) => {
-  const { client, cluster, clock } = await connected();
+  const here = await connected();
+  const { client, cluster, clock } = here;
   const late = [];
   for (let turn = 0; turn < 5; turn += 1) {
     late.push(...Array.from({ length: 100 }, (_, index) => client.put(KEY, index)));
@@ -14,13 +24,15 @@ test('a call whose attempt timed out waits for an exhausted retry budget to refi
   }
   await clock.pass(1_500);
   t.is(cluster.received.length, 500 + 50, 'the budget covers fifty retries');
-  cluster.script = (_, request) => mutated(request);
+  cluster.script = (node, request) => (node === 'n1' ? undefined : mutated(request));
+  for (const { pipe, sent, request } of cluster.received.slice(500)) pipe.answer(sent, mutated(request));
+  const otherKey = keyOf(['n2', 'n3', 'n1']);
   for (let round = 0; round < 100; round += 1) {
-    const others = Array.from({ length: 100 }, (_, index) => client.put(KEY, index));
+    const others = Array.from({ length: 100 }, (_, index) => client.put(otherKey, index));
     await clock.pass(20);
     await Promise.all(others);
   }
-  t.is((await Promise.all(late)).length, 500);
+  t.is((await settled(here, Promise.all(late))).length, 500);
 });
 
 test('the last attempt of a call may use all the time until the call’s deadline', async (t) => {
@@ -99,3 +111,58 @@ test('a burst of calls does not extend the attempt timeout for an unresponsive n
   await clock.pass(3_000);
   t.is((await Promise.all(burst)).length, 250);
 });
+
+/** Connects to nodes that send load reports, and makes n1 report every 100 ms. */
+async function withReports(isWriting: boolean, hasReceived = true): Promise<Connected> {
+  const here = createFixture();
+  here.cluster.reportsLoad = true;
+  const client = await settled(here, opening(here, undefined, { hedge: false }));
+  here.cluster.script = (node, request) => (node === 'n1' ? undefined : mutated(request));
+  const report = (): void => {
+    const pipe = here.cluster.pipeTo('n1');
+    pipe.report({ queuedMs: 0, isWriting }, hasReceived ? (pipe.requests.at(-1)?.id ?? 0) : 0);
+    here.clock.setTimer(100, report);
+  };
+  report();
+  return { ...here, client };
+}
+
+function breakerOf({ client }: Connected, name: string): string {
+  return client.breakers.find(({ node }) => node === name)!.state.kind;
+}
+
+test('a write is not retried while its node reports that it is writing', async (t) => {
+  const here = await withReports(true);
+  const puts = Array.from({ length: 30 }, (_, index) => here.client.put(KEY, index));
+  await here.clock.pass(3_000);
+  t.deepEqual(askedOf(here), { n1: 30 });
+  t.true(here.cluster.received.every(({ request }) => request.timeoutMs > 3_000));
+  t.is(breakerOf(here, 'n1'), 'closed');
+  for (const { pipe, sent, request } of here.cluster.received) pipe.answer(sent, mutated(request));
+  t.is((await Promise.all(puts)).length, 30);
+});
+
+test('a write is not retried while its node answers other writes', async (t) => {
+  const here = await connected();
+  const slow = here.client.put(KEY, 1);
+  await here.clock.turn();
+  here.cluster.script = (_, request) => mutated(request);
+  for (let step = 0; step < 6; step += 1) await Promise.all([here.client.put(KEY, 2), here.clock.pass(500)]);
+  t.deepEqual(askedOf(here), { n1: 7 });
+  const { pipe, sent, request } = here.cluster.received[0]!;
+  pipe.answer(sent, mutated(request));
+  t.is((await slow).key, KEY);
+});
+
+for (const [title, isWriting, hasReceived, breaker] of [
+  ['completes no writes, as with a stalled disk', false, true, 'closed'],
+  ['has not received it, as behind a slow link', true, false, 'open'],
+] as const)
+  test(`a write fails over from a reporting node that ${title}`, async (t) => {
+    const here = await withReports(isWriting, hasReceived);
+    const puts = Array.from({ length: 30 }, (_, index) => here.client.put(KEY, index));
+    await here.clock.pass(1_100);
+    t.true(askedOf(here)['n2']! > 0);
+    t.is(breakerOf(here, 'n1'), breaker);
+    t.is((await settled(here, Promise.all(puts))).length, 30);
+  });

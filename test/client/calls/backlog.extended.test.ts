@@ -54,13 +54,14 @@ test('getMany sends nothing after its deadline', async (t) => {
   t.is(here.cluster.received.length, 256);
 });
 
-test('a burst of 100,000 puts that cannot finish leaves at most one outcome unknown', async (t) => {
+test('a burst of 100,000 puts that cannot finish leaves no outcome unknown', async (t) => {
   const here = await connected();
   serveAtRate(here, 100);
   const calls = rows(100_000).map(({ key, value }) => errorOf(here.client.put(key, value)));
   await here.clock.pass(5_100);
   const { ok, unknown } = tally(await Promise.all(calls));
-  t.true(ok > 49_000 && unknown <= 1, `${ok} ok, ${unknown} unknown`);
+  // The cluster can serve 50,000, but nothing is sent within the time reserve.
+  t.true(ok > 45_000 && unknown === 0, `${ok} ok, ${unknown} unknown`);
 });
 
 test('a burst that only just fits into its timeout succeeds completely', async (t) => {

@@ -1,11 +1,11 @@
 import test from 'ava';
-import { LARGE_IN_FLIGHT_BYTES, VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
-import { connected, fails, keyOf, settled, type Connected } from '../client-fixture.js';
+import { VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
+import { connected, keyOf, settled, type Connected } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 const LARGE = new Uint8Array(VALUE_BYTES_MAX / 2);
-const AT_ONCE = LARGE_IN_FLIGHT_BYTES / LARGE.length;
+const AT_ONCE = (4 * 1024 * 1024) / LARGE.length;
 
 /** Makes the cluster process large values serially with a fixed delay, and small values immediately. */
 function takesOneEvery({ cluster, clock }: Connected, ms: number): void {
@@ -20,7 +20,7 @@ function takesOneEvery({ cluster, clock }: Connected, ms: number): void {
   };
 }
 
-test('large writes have their own in-flight limit and do not delay small calls', async (t) => {
+test('large writes start with 4 MiB in flight, and do not delay small calls', async (t) => {
   const here = await connected();
   takesOneEvery(here, 10);
   const large = Array.from({ length: 2 * AT_ONCE }, () => here.client.put(KEY, LARGE));
@@ -33,26 +33,25 @@ test('large writes have their own in-flight limit and do not delay small calls',
   t.is(here.cluster.received.length, 2 * AT_ONCE + 1, 'none was sent twice');
 });
 
-test('large writes beyond a slow cluster’s capacity fail with OVERLOADED, never with an unknown outcome', async (t) => {
+test('large writes beyond a slow cluster’s capacity fail definitely, never with an unknown outcome', async (t) => {
   const here = await connected();
   takesOneEvery(here, 100);
   const counts = { done: 0, refused: 0 };
   const endMs = here.clock.nowMs + 5_000;
   const caller = async (): Promise<void> => {
     while (here.clock.nowMs < endMs) {
-      const refusedAtMs = here.clock.nowMs;
       await here.client.put(KEY, LARGE).then(
         () => (counts.done += 1),
         (error: unknown) => {
-          t.like(error, { code: 'OVERLOADED', definite: true });
-          if (here.clock.nowMs - refusedAtMs <= 110) counts.refused += 1;
+          t.like(error, { definite: true });
+          counts.refused += 1;
         },
       );
     }
   };
   await settled(here, Promise.all(Array.from({ length: 100 }, caller)));
   t.true(counts.done > 45, `${counts.done} writes succeeded, and the cluster has capacity for 50`);
-  t.true(counts.refused > 0, 'refused without waiting');
+  t.true(counts.refused > 0);
   t.deepEqual(
     here.client.breakers.map(({ state }) => state.kind),
     ['closed', 'closed', 'closed'],
@@ -70,17 +69,6 @@ test('a large value does not extend the attempt timeout for an unresponsive node
     here.cluster.received.map(({ node }) => node),
     ['n1', 'n2'],
   );
-});
-
-test('close waits for calls that are about to be refused', async (t) => {
-  const here = await connected();
-  takesOneEvery(here, 400);
-  const calls = Array.from({ length: 2 * AT_ONCE }, () => here.client.put(KEY, LARGE, { timeoutMs: 30_000 }));
-  await here.clock.pass(AT_ONCE * 400);
-  const refused = fails(t, here.client.put(KEY, LARGE), 'OVERLOADED');
-  await settled(here, here.client.close());
-  await refused;
-  t.is((await Promise.all(calls)).length, 2 * AT_ONCE);
 });
 
 test('a read is not retried while its reply is queued behind large values', async (t) => {

@@ -1,26 +1,33 @@
 import test from 'ava';
+import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { TestCluster } from '../test-cluster.js';
 
 const PAGE = { kind: 'list', from: '', to: '', reverse: false, limit: 1_000, timeoutMs: 5_000 } as const;
 
-test('concurrent key listings beyond the memory limit are rejected immediately', (t) => {
+test('concurrent key listings stay within the memory limit', (t) => {
   const cluster = new TestCluster();
   cluster.written('n1', cluster.key('n1'), 'value');
   const { node } = cluster.of('n1');
   const replies: Reply[] = [];
+  let modest: Reply | undefined;
   const ask = (connection: string): void => {
-    node.execute(PAGE, (reply) => replies.push(reply), { client: '', connection });
+    const done = (reply: Reply): void => {
+      replies.push(reply);
+      if (connection === 'modest') modest = reply;
+    };
+    node.execute(PAGE, done, { client: '', connection });
   };
   for (let i = 0; i < 4_096; i += 1) ask('greedy');
-  const refused = replies.length;
-  t.true(refused > 3_800, `${4_096 - refused} pages of up to 1 MiB at once`);
-  t.true(replies.every((reply) => reply.kind === 'error' && reply.error.code === 'OVERLOADED' && reply.error.definite));
+  const pages = node.stats().inFlightBytes / LISTED_BYTES_MAX;
+  t.true(pages > 0 && pages < 256, `${pages} pages of up to 1 MiB at once`);
   ask('modest');
-  t.is(replies.length, refused, 'another connection is admitted');
-  cluster.timeline.advance(100);
+  cluster.timeline.advance(1_000);
   t.is(replies.length, 4_097);
-  t.true(replies.slice(refused).every((reply) => reply.kind === 'keys' && reply.keys.length === 1));
+  t.true(
+    replies.every((reply) => (reply.kind === 'error' ? reply.error.code === 'OVERLOADED' : reply.kind === 'keys')),
+  );
+  t.true(replies.indexOf(modest!) < 2 * pages && modest!.kind === 'keys', 'another connection goes first');
   t.is(node.stats().inFlightBytes, 0);
 });
 

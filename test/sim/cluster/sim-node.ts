@@ -291,6 +291,10 @@ export class SimNode {
     return this.#process?.node?.stats().damage;
   }
 
+  get queueingDelayMs(): number {
+    return this.#process?.node?.stats().queueingDelayMs ?? 0;
+  }
+
   changePolicy(policy: Policy, report: (step: PolicyStep) => void): void {
     this.#process?.node?.changePolicy(policy, report);
   }

@@ -129,6 +129,10 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
     const [run, { key }] = setUp();
     const opIds = Array.from({ length: DEFERRED_OUTCOMES_MAX + 20 }, (_, i) => `op${i}`);
     const wasEarly: boolean[] = [];
+    // A node that has found its replicas distant admits the whole burst at once.
+    run.cluster.network.options.distanceMs = () => 100;
+    run.run(10_000);
+    run.cluster.network.options.distanceMs = () => 0;
     for (const opId of opIds)
       run.cluster
         .node('n1')

@@ -3,22 +3,24 @@ import { setImmediate as flushPromises } from 'node:timers/promises';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
 import type { Policy } from '../../../src/core/policy.js';
-import type { Request } from '../../../src/core/requests/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
+import type { LoadReport } from '../../../src/ports/kv.js';
 import { opening } from '../../client/client-fixture.js';
 import { FakeClock } from '../../client/fake-clock.js';
-import { FakeCluster } from '../../client/fake-cluster.js';
+import { FakeCluster, type FakePipe } from '../../client/fake-cluster.js';
 import type { Scheduler } from '../cluster/scheduler.js';
 import { EPOCH } from '../cluster/sim-clock.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
+import type { SimNode } from '../cluster/sim-node.js';
 import type { Plan } from '../plan/plan.js';
 import { Prng } from '../plan/prng.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
 import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
 
 /** Returns how many milliseconds a message between a client and a node takes, or Infinity to lose it. */
-type Link = (request: Request, direction: 'request' | 'reply', node: string) => number;
+type Link = (request: Request, direction: 'request' | 'reply' | 'report', node: string) => number;
 
 class ClientClock extends FakeClock {
   /** Set when client code has run. Only then must the simulation yield so that pending promise callbacks can run. */
@@ -95,16 +97,35 @@ export class SdkSimulation {
     const deliver = (delayMs: number, run: () => void): void => {
       if (delayMs < Infinity) this.#clock.setTimer(delayMs, run);
     };
+    const connection = `client ${this.#transports.length}`;
+    const lastIds = new Map<FakePipe, number>();
+    transport.reportsLoad = wireVersion === WIRE_VERSION_MAX;
     transport.script = (node, request) => {
       const { pipe, sent } = transport.received.findLast((one) => one.request === request)!;
-      deliver(link(request, 'request', node), () =>
-        this.cluster
-          .node(through ?? node)
-          .execute(request, (reply) => deliver(link(request, 'reply', node), () => pipe.answer(sent, reply))),
-      );
+      const target = this.cluster.node(through ?? node);
+      const onLoad = (report: LoadReport): void => {
+        const lastId = lastIds.get(pipe)!;
+        deliver(link(request, 'report', node), () => pipe.report(report, lastId));
+      };
+      const caller = {
+        client: connection,
+        connection: `${connection} to ${node}`,
+        ...(transport.reportsLoad && { onLoad }),
+      };
+      const answer = (reply: Reply): void => deliver(link(request, 'reply', node), () => pipe.answer(sent, reply));
+      const arrive = (): void => {
+        lastIds.set(pipe, sent.id);
+        target.execute(request, answer, caller);
+      };
+      deliver(link(request, 'request', node), () => this.arrive(target, arrive));
       return undefined;
     };
     return opening({ clock: this.#clock, cluster: transport }, undefined, options, this.random);
+  }
+
+  /** Delivers a client's request to a node. */
+  arrive(_node: SimNode, execute: () => void): void {
+    execute();
   }
 
   sleep(ms: number): Promise<void> {

@@ -1,0 +1,48 @@
+/** What a node's replies and load reports show about the work that it is doing for this client. */
+import type { LoadReport } from '../ports/kv.js';
+
+interface SentAttempt {
+  readonly id: number;
+  readonly call: { readonly mutates: boolean };
+}
+
+export class NodeActivity {
+  /** Whether the node sends load reports, as nodes since 0.5.0 do. */
+  reportsLoad = false;
+  /** How long this client's requests wait in the node's queue. */
+  queuedMs = 0;
+  #readAtMs = -Infinity;
+  #writeAtMs = -Infinity;
+  #reportedAtMs = -Infinity;
+  #reportedWritingAtMs = -Infinity;
+  #lastReceivedId = 0;
+
+  answered(isWrite: boolean, nowMs: number): void {
+    if (isWrite) this.#writeAtMs = nowMs;
+    else this.#readAtMs = nowMs;
+  }
+
+  reported({ queuedMs, isWriting }: LoadReport, lastReceivedId: number, nowMs: number): void {
+    this.reportsLoad = true;
+    this.queuedMs = queuedMs;
+    this.#lastReceivedId = lastReceivedId;
+    this.#reportedAtMs = nowMs;
+    if (isWriting) this.#reportedWritingAtMs = nowMs;
+  }
+
+  /**
+   * Returns when the node last showed that it completes calls like this one. Reads prove nothing about writes, which a
+   * node with a stalled disk cannot complete. A report counts only if the node had the request by then, so that a link
+   * with a long delay does not pass for a busy node.
+   */
+  lastAnsweredMs({ id, call }: SentAttempt): number {
+    if (!call.mutates) return Math.max(this.#readAtMs, this.#writeAtMs);
+    return id <= this.#lastReceivedId ? Math.max(this.#writeAtMs, this.#reportedWritingAtMs) : this.#writeAtMs;
+  }
+
+  /** Whether the node has been working since `sinceMs`, in which case the attempt's delay is not its failure. */
+  isWorkingOn(attempt: SentAttempt, sinceMs: number): boolean {
+    const reportedMs = attempt.id <= this.#lastReceivedId ? this.#reportedAtMs : -Infinity;
+    return Math.max(reportedMs, this.lastAnsweredMs(attempt)) > sinceMs;
+  }
+}
