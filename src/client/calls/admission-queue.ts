@@ -17,7 +17,7 @@ import type { Pacing } from './pacing.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
 /** The limit keeps the time that calls wait in a node's queue near the target. */
-const LIMIT = { initial: 2_048, min: 4, targetMs: 100 };
+const LIMIT = { initial: 2_048, min: 16, targetMs: 100 };
 /** Bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
 /** Above the initial limit, a reply that takes this share of the node's timeout also counts as late. */
