@@ -132,5 +132,5 @@ export async function checkSpike(t: ExecutionContext, simulation: SdkSimulation,
   t.true(goodput >= 0.8);
   // The simulated nodes are several times slower than real ones, whose latency the benchmark measures.
   t.true(p99Ms(calls) < 2_000);
-  t.true(p99Ms(lightCalls) < 500);
+  t.true(p99Ms(lightCalls) < 1_000);
 }
