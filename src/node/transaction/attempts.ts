@@ -192,7 +192,8 @@ export abstract class TransactionCallBase {
       if (locks.every(isLocked)) this.#validate(attempt, division, locks, first);
       else this.#onNotLocked(items, locks, first);
     };
-    this.#runLockRound({ attempt, retries, roundTripMs, items }, (replies) => {
+    const [contended, newKeys, deadlineMs] = [this.#contended, this.#newKeys, this.#lockDeadlineMs];
+    this.#runLockRound({ attempt, retries, roundTripMs, items, contended, newKeys, deadlineMs }, (replies) => {
       locks = replies;
       proceed();
     });
@@ -203,14 +204,11 @@ export abstract class TransactionCallBase {
   }
 
   /** Calls `done` with the replies, unless a read shows meanwhile that the transaction fails (rule T19). */
-  #runLockRound(
-    plan: Pick<LockPlan, 'attempt' | 'retries' | 'roundTripMs' | 'items'>,
-    done: (replies: LockReplies) => void,
-  ): void {
+  #runLockRound(plan: LockPlan, done: (replies: LockReplies) => void): void {
     const { deps, items } = this;
-    const [contended, newKeys, deadlineMs] = [this.#contended, this.#newKeys, this.#lockDeadlineMs];
+    const { contended, deadlineMs } = plan;
     let watch: RefusalWatch | undefined;
-    const round = new LockRound(deps, { ...plan, contended, newKeys, deadlineMs }, (replies) => {
+    const round = new LockRound(deps, plan, (replies) => {
       watch?.stop();
       done(replies);
     });
