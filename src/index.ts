@@ -19,6 +19,7 @@ import { MsgpackValueCodec, VALUE_CODEC, type CodecOption } from './adapters/wir
 import { Admin } from './client/admin/admin.js';
 import { captureOptions, deepCopy } from './client/calls/copy-arguments.js';
 import { Client, type ClientDeps } from './client/client.js';
+import { ProcessLoad } from './client/process-load.js';
 import { CLIENT_OPTION_NAMES, type ClientOptions } from './client/calls/options.js';
 import { refuse, settingsOf } from './client/calls/settings.js';
 import type { SeedNode } from './client/nodes/node-pool.js';
@@ -191,7 +192,7 @@ const CONNECT: OptionNames<ConnectOptions> = {
 
 const CLUSTER_FILE_DEFAULT = '.fulcrum/cluster.json';
 const KEYSPACE_SCHEME = 'cassandra://';
-const SYSTEM_DEPS = { clock: systemClock, random: systemRandom };
+const SYSTEM_DEPS = { clock: systemClock, random: systemRandom, processLoad: new ProcessLoad(systemClock) };
 
 /**
  * Connects to a cluster. Takes options, a list of addresses (`host:port,host:port`), or a connection string

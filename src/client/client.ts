@@ -69,6 +69,7 @@ import {
   type ScanItem,
   type ScanArguments,
 } from './scan/scan-options.js';
+import { ProcessLoad } from './process-load.js';
 import { Scanner } from './scan/scan.js';
 import { Session } from './session/session.js';
 import { bindTransportToContext, bindClockToContext } from './shared-context.js';
@@ -113,7 +114,9 @@ export const INTERNAL = {
   followKeys: 'followKeys',
 } as const;
 
-export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts'> {
+export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'processLoad'> {
+  /** Default: the client is the only one in its process. */
+  readonly processLoad?: ProcessLoad;
   /** Default: async contexts are neither restored nor left. */
   readonly contexts?: AsyncContexts;
   /** Default: a direct write inside a transaction's function causes no warning. */
@@ -187,11 +190,12 @@ export class Client {
   /** Internal: use `connect`. Rejects with UNAVAILABLE if no node is reachable. */
   static async open(settings: Settings, deps: ClientDeps): Promise<Client> {
     const client = { node: settings.name, incarnation: deps.random.hex64() };
-    const { contexts = NO_CONTEXTS } = deps;
+    const { contexts = NO_CONTEXTS, processLoad = new ProcessLoad(deps.clock) } = deps;
     const engine = new Engine(settings, {
       ...deps,
       client,
       contexts,
+      processLoad,
       clock: bindClockToContext(contexts.shared, deps.clock),
     });
     try {

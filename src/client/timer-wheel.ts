@@ -23,11 +23,13 @@ export class TimerWheel<T extends ListEntry> {
   #tick = 0;
   #count = 0;
   #timer: Timer | null = null;
+  #polledMs = 0;
   #isStopped = false;
 
+  /** @param expired - also receives the time up to which all replies that had arrived have been read */
   constructor(
     private readonly clock: Clock,
-    private readonly expired: (entry: T) => void,
+    private readonly expired: (entry: T, polledMs: number) => void,
   ) {}
 
   /** Schedules or reschedules the entry to expire at `atMs` on the monotonic clock. */
@@ -59,21 +61,23 @@ export class TimerWheel<T extends ListEntry> {
 
   /**
    * Defers expiring timers, so that replies that arrived while the process was busy are handled before their timeouts.
+   * Handling them takes time in which more replies arrive, so the sweep uses the time from before.
    */
   readonly #deferSweep = (): void => {
+    this.#polledMs = this.clock.monotonicMs();
     this.clock.defer(this.#sweep);
   };
 
   readonly #sweep = (): void => {
     if (this.#timer === null) return;
     this.#timer = null;
-    const target = Math.floor(this.clock.monotonicMs() / TICK_MS);
+    const target = Math.floor(this.#polledMs / TICK_MS);
     const late: T[] = [];
     for (let tick = Math.max(this.#tick + 1, target - SLOTS + 1); tick <= target; tick += 1) {
       this.#collectExpired(this.#slots[tick % SLOTS]!, target, late);
     }
     this.#tick = Math.max(this.#tick, target);
-    for (const entry of late) this.expired(entry);
+    for (const entry of late) this.expired(entry, this.#polledMs);
     if (this.#count > 0) this.#arm();
   };
 

@@ -73,7 +73,7 @@ export interface PipeEvents {
   /** Called when the node sends an updated handshake, such as after a policy or membership change. */
   changed(hello: Hello): void;
   /** Called with each batch of replies. `clock` is the node's time when it sent the batch. */
-  replied(batch: readonly PipeReply[], clock: Micros): void;
+  replied(batch: readonly PipeReply[], clock: Micros, decodeMs?: number): void;
   echoed(ids: readonly number[]): void;
   /** Called once when the stream closes or fails to open. */
   closed(reason: Error): void;

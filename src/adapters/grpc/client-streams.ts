@@ -55,8 +55,7 @@ export class ClientStreams {
 
   /** How long frames wait to be sent. */
   get sendDelayMs(): number {
-    const delayOf = ({ queuedBytes, delayMs }: FrameSender): number => (queuedBytes > 0 ? delayMs : 0);
-    return Math.max(delayOf(this.#smallValueStream), delayOf(this.#largeValueStream));
+    return Math.max(this.#smallValueStream.delayMs, this.#largeValueStream.delayMs);
   }
 
   send(frame: Buffer, bulk: boolean): void {

@@ -14,8 +14,8 @@ const BACKLOG_BYTES_MIN = 64 * 1024;
 
 /** Sends frames on one stream and tracks the size of its send queue. */
 export class FrameSender {
-  /** How long the last frame waited behind a backlog. 0 if it found none. */
-  delayMs = 0;
+  /** When each frame that waits behind a backlog was queued. */
+  readonly #backlogTimesMs: number[] = [];
   #queuedBytes = 0;
   #queuedFrames = 0;
   #isBackedUp = false;
@@ -34,12 +34,18 @@ export class FrameSender {
     return this.#isBackedUp;
   }
 
+  /** How long the oldest frame has waited behind a backlog. */
+  get delayMs(): number {
+    return this.#backlogTimesMs.length === 0 ? 0 : performance.now() - this.#backlogTimesMs[0]!;
+  }
+
   send(frame: Buffer): void {
-    const queuedAtMs = this.#queuedBytes > Math.max(BACKLOG_BYTES_MIN, frame.length) ? performance.now() : undefined;
+    const isBehindBacklog = this.#queuedBytes > Math.max(BACKLOG_BYTES_MIN, frame.length);
+    if (isBehindBacklog) this.#backlogTimesMs.push(performance.now());
     this.#queuedBytes += frame.length;
     this.#queuedFrames += 1;
     this.duplex.write(frame, () => {
-      this.delayMs = queuedAtMs === undefined ? 0 : performance.now() - queuedAtMs;
+      if (isBehindBacklog) this.#backlogTimesMs.shift();
       this.#onFrameSent(frame.length);
     });
     if (this.#queuedFrames >= STREAM_QUEUE_FRAMES_HIGH || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH)

@@ -7,6 +7,7 @@ import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
 import type { Credentials } from '../../ports/tls.js';
 import { requiredLookup } from '../system/host-lookup.js';
+import { systemClock } from '../system/system-clock.js';
 import { CodecError } from '../wire/codec-error.js';
 import { ClientStreams } from './client-streams.js';
 import { splitIntoFrameBatches, requestBytes, valueBytes } from '../wire/frame-splitting.js';
@@ -110,10 +111,12 @@ class GrpcPipe implements Pipe {
   }
 
   #onFrame(bytes: Buffer): void {
+    const startedMs = systemClock.monotonicMs();
     const frame = decodeNodeFrame(bytes);
     if (frame.kind === 'hello') return this.#onHandshake(frame.hello);
     if (!this.#isOpen) throw new CodecError('the node sent replies before its handshake');
-    if (frame.kind === 'replies') this.#events.replied(frame.replies, frame.clock);
+    if (frame.kind === 'replies')
+      this.#events.replied(frame.replies, frame.clock, systemClock.monotonicMs() - startedMs);
     else if (frame.kind === 'load') this.#events.reported?.(frame.report, frame.lastReceivedId);
     else if (frame.ids[0] === PROGRESS_ECHO_ID) this.#events.progressed?.();
     else this.#events.echoed(frame.ids);

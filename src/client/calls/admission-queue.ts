@@ -1,6 +1,6 @@
 /**
- * Client-side admission control. Limits the rate of calls, and the work in flight by the queueing delay that the nodes
- * report. The other calls wait here, where a failure is definite.
+ * Client-side admission control. Limits the rate of calls, and the work in flight by the queueing delay in the nodes
+ * and in this process. The other calls wait here, where a failure is definite.
  */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
@@ -12,12 +12,15 @@ import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
 import * as failures from '../failures.js';
+import type { ProcessLoad } from '../process-load.js';
 import type { TrafficClass } from '../resilience/fair-queue.js';
 import type { Pacing } from './pacing.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
 /** The limit keeps the time that calls wait in a node's queue near the target. */
-const LIMIT = { initial: 2_048, min: 16, targetMs: 100 };
+const LIMIT = { initial: 2_048, min: 8, targetMs: 100 };
+/** While the load is not growing, a delay of this share of the timeout is harmless, and throttling only shrinks batches. */
+const STEADY_DELAY_SHARE = 0.1;
 /** Bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
 /** Above the initial limit, a reply that takes this share of the node's timeout also counts as late. */
@@ -73,8 +76,9 @@ export class AdmissionQueue implements WorkOwner<Call> {
     private readonly clock: Clock,
     private readonly events: Events,
     private readonly handler: AdmissionHandler,
+    private readonly processLoad: ProcessLoad,
   ) {
-    this.#queue = new WorkQueue(LIMIT, clock, this);
+    this.#queue = new WorkQueue(LIMIT, clock, this, processLoad.backlog);
     if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
   }
 
@@ -181,6 +185,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
   #admitOrEnqueue(call: Call): void {
     call.cost = call.baseCost + call.payloadBytes / BYTES_PER_UNIT;
     const flow = this.#flowOf(call);
+    this.processLoad.called(call.startedMs);
     if (this.#queue.tryStart(call, flow)) return;
     const { maxInFlight, maxWaiting } = this.options;
     // Calls that wait only for the adaptive limit are within `maxInFlight`, and so do not count against `maxWaiting`.
@@ -237,7 +242,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
   }
 
   /** Returns undefined for a call that says nothing about the load, such as one that was refused at once. */
-  #sampleOf({ last }: Call, hasFailed: boolean, nowMs: number): LatencySample | undefined {
+  #sampleOf({ last, startedMs, deadlineMs }: Call, hasFailed: boolean, nowMs: number): LatencySample | undefined {
     if (last === null || last.sentMs === 0) return undefined;
     const latencyMs = nowMs - last.sentMs;
     const { channel } = last;
@@ -248,9 +253,10 @@ export class AdmissionQueue implements WorkOwner<Call> {
     const lateMs = this.#queue.inFlightCost > LIMIT.initial ? latencyMs - LATE_REPLY_SHARE * last.request.timeoutMs : 0;
     if (lateMs > 0) return { latencyMs, queuedMs: lateMs + LIMIT.targetMs };
     // Every call counts as queued at the busiest node, where the work in flight would otherwise pile up.
-    const { queuedMs } = this.#busiest;
+    const toleratedMs = this.processLoad.isGrowing(nowMs) ? 0 : STEADY_DELAY_SHARE * (deadlineMs - startedMs);
+    const queuedMs = Math.max(0, Math.max(this.#busiest.queuedMs, this.processLoad.queuedMs(nowMs)) - toleratedMs);
     if (hasFailed && queuedMs <= LIMIT.targetMs) return undefined;
-    return { latencyMs: latencyMs + queuedMs - channel.queuedMs, queuedMs };
+    return { latencyMs: latencyMs + this.#busiest.queuedMs - channel.queuedMs, queuedMs };
   }
 }
 

@@ -29,8 +29,9 @@ export function setTimeouts(attempt: CallAttempt, attemptTimeoutMs: number, call
   attempt.waitLimitMs = call.waitsAtPrimary ? longMs : usualMs;
   const isCommit = call.waitsAtPrimary && call.mutates;
   // A node that does not report its load shows that it is alive only by answering within the attempt's timeout. A
-  // commit would lose its place in the queue for a lock if it were retried.
-  const workingMs = isCommit ? leftMs : longMs;
+  // commit would lose its place in the queue for a lock if it were retried, and a delayed call has no time for a retry.
+  const isDelayed = (call.wasQueued || call.tries > 1) && leftMs - longMs < attemptTimeoutMs;
+  const workingMs = isCommit || isDelayed ? leftMs : longMs;
   const nodeMs = Math.min(leftMs, channel.activity.reportsLoad ? workingMs : attempt.waitLimitMs);
   const margin = isCommit ? COMMIT_ANSWER_MARGIN : ANSWER_MARGIN;
   const latestMs = leftMs - Math.min(margin.ms, leftMs * margin.share);

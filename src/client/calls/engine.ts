@@ -88,8 +88,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#clock = new CachedClock(deps.clock);
     this.#observers = new Observers(options, deps, () => this.nodes.clusterName);
     this.#clusterClock = new ClusterClock(deps.client, () => deps.random.hex64());
-    this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry) =>
-      entry instanceof Straggler ? this.#stragglerTimedOut(entry) : this.#timerFired(entry),
+    this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry, polledMs) =>
+      entry instanceof Straggler ? this.#stragglerTimedOut(entry, polledMs) : this.#timerFired(entry, polledMs),
     );
     this.pacing = new Pacing(options, {
       ...deps,
@@ -100,7 +100,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
       fail: (call, error) => this.#reject(call, failures.finalCallError(call, error)),
     });
     this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.pacing.waits);
-    this.#admission = new AdmissionQueue(options, deps.clock, this.events, this);
+    this.#admission = new AdmissionQueue(options, deps.clock, this.events, this, deps.processLoad);
     this.#retries = new Retries(options.retryBudget, deps.random, this.pacing.waits);
     this.#hedging = new Hedging(options.hedge);
     this.#frameBatcher = new FrameBatcher(options.lingerMs, deps.clock);
@@ -301,9 +301,9 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#startBackoff(call, failure, this.now() + pauseMs);
   }
 
-  #stragglerTimedOut(straggler: Straggler): void {
+  #stragglerTimedOut(straggler: Straggler, polledMs: number): void {
     this.#stragglers.drop(straggler);
-    this.#recordTimeout(straggler.attempt, this.now());
+    this.#recordTimeout(straggler.attempt, polledMs);
     straggler.attempt.channel.forget(straggler.attempt);
   }
 
@@ -314,7 +314,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   }
 
   /** A call has one timer, whose meaning depends on the call's phase. */
-  #timerFired(call: Call): void {
+  #timerFired(call: Call, polledMs: number): void {
     switch (call.phase) {
       case 'queued':
         if (this.pacing.extendIfPaced(call)) return this.wait(call);
@@ -322,7 +322,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
       case 'paced':
         return this.pacing.expire(call);
       case 'inFlight':
-        return this.#handleInFlightTimer(call);
+        return this.#handleInFlightTimer(call, polledMs);
       case 'backingOff':
         if (this.#retries.isDue(call, this.now())) return this.#startAttempt(call);
         return this.#retryOrFail(call, call.failure!, 'awaitingBudget');
@@ -334,7 +334,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   }
 
   /** Handles the timer of a call in flight, which fires for an attempt timeout, the call's deadline, or a hedge. */
-  #handleInFlightTimer(call: Call): void {
+  #handleInFlightTimer(call: Call, polledMs: number): void {
     const now = this.now();
     if (this.transfers.keepWaiting(call, now)) return this.#deadlines.schedule(call, now + PIPE_HEARTBEAT_MS);
     let late = call.last!;
@@ -342,10 +342,10 @@ export class Engine implements AttemptListener, AdmissionHandler {
       // An attempt that is still queued cannot time out.
       if (!isPending(attempt) || attempt.sentMs === 0) continue;
       late = attempt;
-      if (hasAttemptTimedOut(attempt, this.#attemptTimeoutMs, now)) this.#recordTimeout(attempt, now);
+      if (hasAttemptTimedOut(attempt, this.#attemptTimeoutMs, polledMs)) this.#recordTimeout(attempt, polledMs);
     }
     const failure = (): FulcrumError => failures.attemptTimeoutError(call, late.channel.name, now - late.sentMs);
-    if (now >= call.deadlineMs) return this.#reject(call, failures.finalCallError(call, failure()));
+    if (polledMs >= call.deadlineMs) return this.#reject(call, failures.finalCallError(call, failure()));
     if (!hasPendingAttempt(call)) return this.#retryOrFail(call, failure(), 'timedOut');
     this.#hedge(call, now);
     this.#scheduleTimer(call);

@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
 import type { CallAttempt, AttemptListener } from '../call.js';
+import type { ProcessLoad } from '../process-load.js';
 import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
 import { setConnectTimer } from './connect-timer.js';
 import { LivenessTracker, StaleConnectionDetector } from './heartbeat.js';
@@ -23,6 +24,7 @@ export interface ConnectionDeps {
   readonly client: ProcessId;
   readonly sink: AttemptListener;
   readonly linger: FrameBatcher;
+  readonly processLoad: ProcessLoad;
 }
 
 export interface ConnectionOwner {
@@ -201,8 +203,9 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase === 'open') this.owner.changed(hello);
   }
 
-  replied(batch: readonly PipeReply[], clock: Micros): void {
+  replied(batch: readonly PipeReply[], clock: Micros, decodeMs = 0): void {
     if (this.#phase !== 'open') return;
+    const startedMs = this.deps.clock.monotonicMs() - decodeMs;
     this.#recordActivity();
     this.owner.heard(batch);
     this.#sampleClock(batch, clock);
@@ -212,6 +215,7 @@ export class PipeConnection implements PipeEvents {
       this.#unanswered.delete(id);
       this.deps.sink.replied(attempt, reply);
     }
+    this.deps.processLoad.handledReplies(batch.length, this.deps.clock.monotonicMs() - startedMs);
     this.#closeIfIdle();
   }
 

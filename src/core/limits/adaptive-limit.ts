@@ -27,10 +27,13 @@ const HEADROOM_SHARE = 0.25;
 const CAUTIOUS_GROWTH = 0.25;
 /** A lowered limit is out of date after this long without a late request. */
 const CONGESTION_MEMORY_MS = 1_000;
+/** Requests arrive in batches, so the peak concurrency is remembered for about four round trips. */
+const PEAK_DECAY = 0.25;
 
 export class AdaptiveLimit {
   value: number;
   #scale = 1;
+  #peakConcurrency = 0;
   #congestedAtMs = -Infinity;
 
   constructor(private readonly settings: LimitSettings) {
@@ -59,7 +62,8 @@ export class AdaptiveLimit {
     if (goal > value) value = Math.min(goal, value + cost * (this.#wasCongested(nowMs) ? CAUTIOUS_GROWTH : 1));
     else if (isLate) value = Math.max(min * this.#scale, goal, Math.min(value, concurrency) - cost);
     // A limit that the load no longer reaches is no longer tested.
-    this.value = Math.min(value, Math.max(this.initial, 2 * concurrency));
+    this.#peakConcurrency = Math.max(concurrency, this.#peakConcurrency - PEAK_DECAY * cost);
+    this.value = Math.min(value, Math.max(this.initial, 2 * this.#peakConcurrency));
   }
 
   /** Returns to the initial limit if the congestion that lowered it is over. */

@@ -3,34 +3,35 @@
  * their replies keep it constant. Only arrivals above capacity raise it to a new maximum again and again.
  */
 
+/** Arrivals minus completions. Refused work stays counted, so that refusing does not hide the overload. */
+export interface Backlog {
+  count: number;
+}
+
 const INTERVAL_MS = 100;
-/** Overload is lasting once this many intervals have set a maximum, and over after this many in a row have not. */
-const GROWING_INTERVALS_MIN = 4;
-const CALM_INTERVALS_MIN = 5;
+/** Growth is lasting once this many intervals have set a maximum, and over when none has for the time below. */
+const GROWING_INTERVALS_MIN = 3;
+const CALM_MS = 500;
+/** A backlog that merely fluctuates can set a few maxima, but they add less than this share of the waiting requests. */
+const GROWTH_SHARE_MIN = 0.4;
 
 export class OverloadDetector {
-  /** Arrivals minus completions. Refused work stays counted, so that refusing does not hide the overload. */
   #backlog = 0;
   #maxBacklog = 0;
-  /** The maximum after the first interval of the current growth, which may have been a burst. */
-  #baseBacklog = 0;
+  /** The backlogs after the first interval of the current growth, which may have been a burst. */
+  #base = { own: 0, shared: 0 };
   #completions = 0;
   #growingIntervals = 0;
-  #calmIntervals = 0;
+  #grewAtMs = 0;
   #intervalEndsAtMs = 0;
+  #isOverloaded = false;
 
-  get isOverloaded(): boolean {
-    return this.#growingIntervals >= GROWING_INTERVALS_MIN;
-  }
+  /** @param shared - The backlog of all queues with the same callers. It does not grow if callers only change queues. */
+  constructor(private readonly shared: Backlog = { count: 0 }) {}
 
   /** Whether the backlog has grown lately. */
   get isGrowing(): boolean {
     return this.#growingIntervals > 0;
-  }
-
-  /** How many requests the current overload has added to the backlog. */
-  get growth(): number {
-    return this.#maxBacklog - this.#baseBacklog;
   }
 
   /** Starts measuring from the current backlog. */
@@ -41,26 +42,45 @@ export class OverloadDetector {
 
   arrived(): void {
     this.#backlog += 1;
+    this.shared.count += 1;
   }
 
   completed(): void {
     this.#backlog -= 1;
+    this.shared.count -= 1;
     this.#completions += 1;
   }
 
-  tick(nowMs: number): void {
+  /**
+   * Returns whether to shed now: the overload is lasting, and is still adding to the backlog.
+   * @param isOverdue - whether one of the `waiting` requests has waited long enough for an overload to count as lasting
+   */
+  check(nowMs: number, waiting: number, isOverdue: boolean): boolean {
+    const isAtMaximum = this.#backlog > this.#maxBacklog;
     // Growth without any completion is an outage, which may end before the deadlines. It extends the interval.
-    if (nowMs < this.#intervalEndsAtMs || (this.#completions === 0 && this.#backlog > this.#maxBacklog)) return;
-    this.#intervalEndsAtMs = nowMs + INTERVAL_MS;
-    this.#completions = 0;
-    if (this.#backlog > this.#maxBacklog) {
-      this.#maxBacklog = this.#backlog;
-      this.#calmIntervals = 0;
-      if (++this.#growingIntervals === 1) this.#baseBacklog = this.#backlog;
-    } else if (++this.#calmIntervals >= CALM_INTERVALS_MIN) {
-      this.#growingIntervals = 0;
-      // An old maximum must not hide the next overload.
-      this.#maxBacklog = (this.#maxBacklog + this.#backlog) / 2;
+    if (nowMs >= this.#intervalEndsAtMs && (this.#completions > 0 || !isAtMaximum)) {
+      this.#intervalEndsAtMs = nowMs + INTERVAL_MS;
+      this.#completions = 0;
+      if (isAtMaximum) this.#recordGrowth(nowMs);
+      // A slight overload sets a maximum only now and then, but its queue never clears.
+      else if (nowMs - this.#grewAtMs >= CALM_MS && (this.#isOverloaded || !isOverdue)) this.#endGrowth();
     }
+    const growth = Math.min(this.#maxBacklog - this.#base.own, this.shared.count - this.#base.shared);
+    this.#isOverloaded ||=
+      isOverdue && this.#growingIntervals >= GROWING_INTERVALS_MIN && growth >= GROWTH_SHARE_MIN * waiting;
+    return this.#isOverloaded && isAtMaximum;
+  }
+
+  #recordGrowth(nowMs: number): void {
+    this.#maxBacklog = this.#backlog;
+    this.#grewAtMs = nowMs;
+    if (++this.#growingIntervals === 1) this.#base = { own: this.#backlog, shared: this.shared.count };
+  }
+
+  #endGrowth(): void {
+    this.#growingIntervals = 0;
+    this.#isOverloaded = false;
+    // An old maximum must not hide the next overload.
+    this.#maxBacklog = (this.#maxBacklog + this.#backlog) / 2;
   }
 }

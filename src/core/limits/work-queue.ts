@@ -5,7 +5,7 @@
  */
 import { AdaptiveLimit, type LatencySample, type LimitSettings } from './adaptive-limit.js';
 import type { Flow, Work } from './flow.js';
-import { OverloadDetector } from './overload-detector.js';
+import { OverloadDetector, type Backlog } from './overload-detector.js';
 
 export interface WorkOwner<T> {
   /** Applies the owner's own limits and exemptions. `fits` is the verdict of the adaptive limit. */
@@ -26,9 +26,11 @@ interface QueueClock {
 }
 
 const TICK_MS = 20;
-const GROWTH_SHARE_MIN = 0.4;
+/** Shedding leaves this share of the limit waiting, so that finished work is replaced at once. */
+const KEPT_SHARE = 0.5;
 /** A flow with at most this much in flight may exceed the limit, so that it never waits behind heavy flows. */
 const LIGHT_FLOW_COST = 4;
+const LIGHT_LIMIT_FACTOR = 1.5;
 /** How many flows are compared for each turn, which bounds the time that thousands of connections take. */
 const CANDIDATES_MAX = 8;
 
@@ -39,8 +41,7 @@ export class WorkQueue<T extends Work> {
   waitingCount = 0;
   /** In the order of their last turn. */
   readonly #waitingFlows = new Set<Flow<T>>();
-  readonly #detector = new OverloadDetector();
-  #isShedding = false;
+  readonly #detector: OverloadDetector;
   #isAdmitting = false;
   #timer: { cancel(): void } | undefined;
 
@@ -48,7 +49,9 @@ export class WorkQueue<T extends Work> {
     settings: LimitSettings,
     private readonly clock: QueueClock,
     private readonly owner: WorkOwner<T>,
+    sharedBacklog?: Backlog,
   ) {
+    this.#detector = new OverloadDetector(sharedBacklog);
     this.limit = new AdaptiveLimit(settings);
   }
 
@@ -125,8 +128,12 @@ export class WorkQueue<T extends Work> {
 
   #hasRoomFor(item: T, flow: Flow<T>): boolean {
     const { inFlightCost, limit } = this;
-    const isLight = flow.inFlightCost + item.cost <= LIGHT_FLOW_COST;
-    const fits = inFlightCost < limit.value || (isLight && inFlightCost < 2 * Math.max(limit.value, limit.initial));
+    // Among many backlogged flows, each has little in flight without being light.
+    const fairShare = item.isWaiting ? limit.value / this.#waitingFlows.size : Infinity;
+    const isLight = flow.inFlightCost + item.cost <= Math.min(LIGHT_FLOW_COST, fairShare);
+    const fits =
+      inFlightCost < limit.value ||
+      (isLight && inFlightCost < LIGHT_LIMIT_FACTOR * Math.max(limit.value, limit.initial));
     return this.owner.mayStart(item, fits);
   }
 
@@ -143,24 +150,18 @@ export class WorkQueue<T extends Work> {
   readonly #tick = (): void => {
     const nowMs = this.clock.monotonicMs();
     const flows = [...this.#waitingFlows];
-    this.#detector.tick(nowMs);
-    this.#isShedding = this.#isShedding ? this.#detector.isOverloaded : this.#isLastingOverload(flows, nowMs);
+    const isOverdue = flows.some(({ first }) => this.owner.isOverdue(first!, nowMs));
+    const mustShed = this.#detector.check(nowMs, this.waitingCount, isOverdue);
     const isIdle = this.waitingCount === 0 && !this.#detector.isGrowing;
     this.#timer = isIdle ? undefined : this.clock.setTimer(TICK_MS, this.#tick);
-    if (this.#isShedding) this.#shed(flows);
+    if (mustShed) this.#shed(flows);
   };
 
-  #isLastingOverload(flows: readonly Flow<T>[], nowMs: number): boolean {
-    const { isOverloaded, growth } = this.#detector;
-    // A backlog that merely fluctuates can set a few maxima in a row, but they add little to it.
-    if (!isOverloaded || growth < GROWTH_SHARE_MIN * this.waitingCount) return false;
-    return flows.some(({ first }) => this.owner.isOverdue(first!, nowMs));
-  }
-
-  /** Leaves as much work waiting as may be in flight, in equal shares. The oldest requests go first. */
+  /** Cuts the flows to equal shares. The oldest requests go first. */
   #shed(flows: readonly Flow<T>[]): void {
-    if (flows.reduce((sum, { waitingCost }) => sum + waitingCost, 0) <= this.limit.value) return;
-    const share = this.limit.value / flows.length;
+    const keptCost = KEPT_SHARE * this.limit.value;
+    if (flows.reduce((sum, { waitingCost }) => sum + waitingCost, 0) <= keptCost) return;
+    const share = keptCost / flows.length;
     const victims: T[] = [];
     for (const flow of flows) {
       while (flow.waitingCount > 1 && flow.waitingCost > share) {

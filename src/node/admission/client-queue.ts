@@ -26,10 +26,12 @@ const TICK_MS = 50;
 const REPORT_INTERVAL_MS = 100;
 /** A request that has waited starts only with this much time left, or half of its timeout. */
 const SERVICE_RESERVE_MS = 1_000;
-/** It also needs this multiple of the time that requests have lately spent in service. */
+/** It also needs this multiple of the recent time in service. After a deep queue, queueing within that time counts twice. */
 const SERVICE_TIME_FACTOR = 2;
 /** Lasting overload is shed once a request has waited for this share of its timeout. An SDK slows down well before. */
 const OVERDUE_SHARE = 0.4;
+/** A deep queue shows overload. A slow node with a shorter one still serves all of it, and needs large batches to do so. */
+const DEEP_QUEUE = { requests: 256, memoryMs: 5_000 };
 /** The period over which the longest wait is reported as a metric. */
 const METRIC_PERIOD_MS = 1_000;
 
@@ -88,8 +90,10 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   #tickDueAtMs = 0;
   readonly #floor: LimitFloor;
   #roundTripAtMs = -Infinity;
-  /** A moving average over about as many requests as are in flight. It starts again when the node is idle. */
+  /** A moving average over about as many requests as are in flight. It starts again after as long an idle time. */
   #serviceMs = 0;
+  #lastFinishAtMs = -Infinity;
+  #cautiousUntilMs = -Infinity;
   #lastWriteAtMs = -Infinity;
   #longestWait = { ms: 0, atMs: -Infinity };
 
@@ -107,6 +111,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   submit(request: Request, done: Done, source: RequestSource): void {
     const nowMs = this.#nowMs;
     if (nowMs - this.#roundTripAtMs > REPORT_INTERVAL_MS) this.#measureDistance(nowMs);
+    if (this.#queue.inFlightCount === 0 && nowMs - this.#lastFinishAtMs > this.#serviceMs) this.#serviceMs = 0;
     let connection = this.#connections.get(source.connection);
     if (connection === undefined)
       this.#connections.set(source.connection, (connection = new Connection(source, nowMs)));
@@ -118,6 +123,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const full = this.deps.admission.take(item.bytes, source.connection);
     if (full !== undefined) return this.#refuse(item, refusals.overloaded(full));
     this.#queue.enqueue(item, item.flow);
+    if (this.#queue.waitingCount > DEEP_QUEUE.requests) this.#cautiousUntilMs = nowMs + DEEP_QUEUE.memoryMs;
     this.#startTimer();
   }
 
@@ -128,7 +134,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   resume(item: ClientRequest, nowMs: number): boolean {
     const waitedMs = this.#endWait(item, nowMs);
     const leftMs = item.request.timeoutMs - waitedMs;
-    if (nowMs >= item.latestStartMs || leftMs < SERVICE_TIME_FACTOR * this.#serviceMs) {
+    const baseMs = baseLatencyMs(item.request, this.#floor.roundTripMs);
+    const queuedMs = nowMs < this.#cautiousUntilMs ? Math.max(0, this.#serviceMs - baseMs) : 0;
+    if (nowMs >= item.latestStartMs || leftMs < SERVICE_TIME_FACTOR * (this.#serviceMs + queuedMs)) {
       this.#refuse(item, refusals.queuedTooLong(waitedMs));
       return false;
     }
@@ -163,9 +171,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     item.done(reply);
     // A quick refusal is no evidence of spare capacity.
     const isSample = item.cost > 0 && (!hasFailed || queuedMs > LIMIT.targetMs);
-    const { inFlightCount } = this.#queue;
-    if (inFlightCount + this.#queue.waitingCount === 1) this.#serviceMs = 0;
-    else if (!hasFailed && isSample) this.#serviceMs += (latencyMs - this.#serviceMs) / inFlightCount;
+    if (!hasFailed && isSample) this.#serviceMs += (latencyMs - this.#serviceMs) / this.#queue.inFlightCount;
+    this.#lastFinishAtMs = nowMs;
     this.#queue.finish(item, item.flow, nowMs, isSample ? { latencyMs, queuedMs } : undefined);
   }
 
@@ -205,8 +212,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
 
   #adaptFloor(lagMs: number): void {
     const { waitingCount, inFlightCost, limit } = this.#queue;
+    const load = waitingCount > 0 ? 'queued' : inFlightCost > limit.initial / 4 ? 'high' : 'low';
     if (this.#connections.size === 0) this.#floor.reset();
-    else this.#floor.adapt(lagMs, waitingCount > 0 ? 'queued' : inFlightCost > limit.initial / 4 ? 'high' : 'low');
+    else this.#floor.adapt(lagMs, load, this.#nowMs < this.#cautiousUntilMs);
     limit.setScale(this.#floor.scale);
     this.#queue.admit();
   }
@@ -227,13 +235,23 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       const queuedMs = Math.max(connection.waitedMs, nowMs - (connection.ordinary.first?.sinceMs ?? nowMs));
       connection.waitedMs = 0;
       if (queuedMs >= this.delayMs) this.#longestWait = { ms: queuedMs, atMs: nowMs };
-      this.#report(connection, { queuedMs: Math.floor(queuedMs), isWriting }, nowMs);
+      this.#report(
+        connection,
+        { queuedMs: Math.floor(Math.max(queuedMs, this.#expectedWaitMs(connection))), isWriting },
+        nowMs,
+      );
       if (connection.requests === 0 && connection.reportedMs === 0) this.#connections.delete(name);
     }
     this.#adaptFloor(lagMs);
     this.#timer = undefined;
     if (this.#connections.size > 0) this.#startTimer();
   };
+
+  /** Estimates the wait of the newest request by Little's law. It shows a spike long before the oldest request does. */
+  #expectedWaitMs({ ordinary }: Connection): number {
+    const fairShare = this.#queue.inFlightCost / this.#connections.size;
+    return (this.#serviceMs * ordinary.waitingCost) / Math.max(1, ordinary.inFlightCost, fairShare);
+  }
 
   #report(connection: Connection, report: LoadReport, nowMs: number): void {
     const isDue = connection.requests > 0 && nowMs - connection.reportedAtMs >= REPORT_INTERVAL_MS;

@@ -1,6 +1,7 @@
 /**
  * Raises the floor of a node's limit on work in flight when requests are slow for a reason that more of them do not
  * make worse: the distance to the replicas, or waits for locks and disk syncs while the event loops have time to spare.
+ * Lowers it when overloaded event loops are so slow, as after a restart, that the nodes could miss each other's heartbeats.
  */
 import type { PeerLinks } from '../peers/peer-links.js';
 
@@ -10,6 +11,10 @@ const DISTANCE_STEP_MS = 20;
 const ROUND_TRIP_PER_FLOOR_MS = 25;
 /** Event loops that run timers and answer heartbeats within this time are not saturated. */
 const IDLE_LAG_MS = 4;
+/** Above this lag the floor shrinks in proportion, and below it the floor recovers. */
+const SLOW_LAG_MS = 100;
+const SLOW_SCALE_MIN = 1 / 4;
+const SLOW_RECOVERY = 1.1;
 const IDLE_GROWTH = 2;
 const IDLE_SCALE_MAX = 16;
 
@@ -17,27 +22,34 @@ export class LimitFloor {
   /** The round-trip time to the farthest peer, without any queueing. */
   roundTripMs = 0;
   #idleScale = 1;
+  #slowScale = 1;
   #usedMeasurements: readonly unknown[] = [];
 
   constructor(private readonly links: PeerLinks) {}
 
   get scale(): number {
-    return Math.max(this.#idleScale, 1 + this.roundTripMs / ROUND_TRIP_PER_FLOOR_MS);
+    return this.#slowScale * Math.max(this.#idleScale, 1 + this.roundTripMs / ROUND_TRIP_PER_FLOOR_MS);
   }
 
+  /** Only steady round trips raise the distance. Otherwise overload would raise the floor, and so increase itself. */
   measureDistance(): void {
-    const farthestMs = Math.max(0, ...this.#peers.map((id) => this.links.clocks.baseRoundTripMs(id)));
+    const { clocks } = this.links;
+    const distanceMs = (id: string): number =>
+      Math.min(clocks.baseRoundTripMs(id), clocks.isRoundTripSteady(id) ? Infinity : this.roundTripMs);
+    const farthestMs = Math.max(0, ...this.#peers.map(distanceMs));
     this.roundTripMs = Math.floor(farthestMs / DISTANCE_STEP_MS) * DISTANCE_STEP_MS;
   }
 
   /** @param lagMs - how late the timer that calls this has run */
-  adapt(lagMs: number, load: 'queued' | 'high' | 'low'): void {
+  adapt(lagMs: number, load: 'queued' | 'high' | 'low', isOverloaded: boolean): void {
     const { clocks } = this.links;
     const peerLagMs = (id: string): number =>
       ((clocks.measured(id)?.roundTripMs ?? 0) - clocks.baseRoundTripMs(id)) / 2;
     const peers = this.#peers;
-    if (load === 'low' || Math.max(lagMs, ...peers.map(peerLagMs)) > IDLE_LAG_MS)
-      this.#idleScale = Math.max(1, this.#idleScale / IDLE_GROWTH);
+    const worstLagMs = Math.max(lagMs, ...peers.map(peerLagMs));
+    const slowScale = this.#slowScale * Math.min(SLOW_RECOVERY, SLOW_LAG_MS / Math.max(1, worstLagMs));
+    this.#slowScale = isOverloaded ? Math.min(1, Math.max(SLOW_SCALE_MIN, slowScale)) : 1;
+    if (load === 'low' || worstLagMs > IDLE_LAG_MS) this.#idleScale = Math.max(1, this.#idleScale / IDLE_GROWTH);
     // A blocked peer shows its lag only afterwards, so each step needs a new heartbeat reply from every peer.
     else if (load === 'queued' && peers.every((id) => !this.#usedMeasurements.includes(clocks.measured(id))))
       this.#idleScale = Math.min(IDLE_SCALE_MAX, this.scale * IDLE_GROWTH);

@@ -8,6 +8,7 @@ import type { Log } from '../../ports/log.js';
 
 /** Heartbeats per peer from which the lowest round-trip time is taken: one second under load. */
 const ROUND_TRIPS_KEPT = 10;
+const STEADY_RATIO_MAX = 1.25;
 
 interface ClockMeasurement {
   readonly roundTripMs: number;
@@ -111,6 +112,13 @@ export class PeerClocks {
   /** Returns the lowest recent round-trip time, which a brief pause of either node does not raise. */
   baseRoundTripMs(peer: string): number {
     return Math.min(...(this.#roundTripsMs.get(peer) ?? [0]));
+  }
+
+  /** Whether most recent round trips took about the lowest time. Those to a saturated peer vary widely. */
+  isRoundTripSteady(peer: string): boolean {
+    const timesMs = this.#roundTripsMs.get(peer) ?? [];
+    const boundMs = STEADY_RATIO_MAX * this.baseRoundTripMs(peer);
+    return timesMs.filter((ms) => ms <= boundMs).length > timesMs.length / 2;
   }
 
   /**

@@ -105,3 +105,24 @@ for (const seed of [1, 2, 3])
     t.like(server.queue, { inFlightCount: 0, inFlightCost: 0, waitingCount: 0 });
     t.is(server.clock.timers, 0);
   });
+
+test('a slight overload is shed although its backlog grows in steps', async (t) => {
+  const [server, flow] = [new Server(2), new Flow<Job>()];
+  for (let step = 0; step < 30; step += 1) {
+    await server.run(100, () => server.submit(flow, 5));
+    await server.run(700, () => server.submit(flow, 2));
+  }
+  t.true(server.shed.length > 0);
+  t.true(server.finished.every(({ sinceMs, startedMs }) => startedMs - sinceMs < 1_500));
+});
+
+test('nothing is shed after the arrivals have stopped, even if the limit falls', async (t) => {
+  const [server, flow] = [new Server(20), new Flow<Job>()];
+  await server.run(2_000, () => server.submit(flow, 100));
+  server.perStep = 2;
+  await server.run(150);
+  const { length } = server.shed;
+  await server.run(3_000);
+  t.true(length > 0);
+  t.is(server.shed.length, length);
+});

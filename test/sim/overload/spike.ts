@@ -3,6 +3,7 @@ import type { ExecutionContext } from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
 import type { SdkSimulation } from '../updates/sdk-simulation.js';
+import type { CostlySimulation } from './costly-simulation.js';
 
 type Workload = (client: Client, index: number) => Promise<unknown>;
 
@@ -131,6 +132,24 @@ export async function checkSpike(t: ExecutionContext, simulation: SdkSimulation,
   t.deepEqual(codesOf(calls.filter(({ endedMs }) => endedMs > endMs + 1_000)), ['ok']);
   t.true(goodput >= 0.8);
   // The simulated nodes are several times slower than real ones, whose latency the benchmark measures.
-  t.true(p99Ms(calls) < 2_000);
-  t.true(p99Ms(lightCalls) < 1_000);
+  t.true(p99Ms(calls) < 1_500);
+  t.true(p99Ms(lightCalls) < 800);
+}
+
+/** Restarts all nodes under a load of many times what they can serve while they are cold. */
+export async function checkRestart(
+  t: ExecutionContext,
+  simulation: CostlySimulation,
+  { workload, clients }: Pick<Spike, 'workload' | 'clients'>,
+  slowdown = 8,
+): Promise<void> {
+  const load = new Load(simulation, await connectAll(simulation, clients), WORKLOADS[workload]);
+  const names = ['n1', 'n2', 'n3'];
+  await Promise.all(names.map((name) => simulation.stop(name)));
+  simulation.slowdown = slowdown;
+  const calls = load.openLoop([3_000, 5_000]);
+  await Promise.all(names.map((name) => simulation.start(name)));
+  const codes = codesOf(await calls);
+  t.true(codes.includes('ok'));
+  t.false(codes.includes('OUTCOME_UNKNOWN') || codes.includes('CIRCUIT_OPEN'), codes.join());
 }

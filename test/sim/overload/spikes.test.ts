@@ -6,7 +6,18 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import { CostlySimulation } from './costly-simulation.js';
-import { checkSpike, codesOf, connectAll, lightLoad, Load, p99Ms, titleOf, WORKLOADS, type Spike } from './spike.js';
+import {
+  checkRestart,
+  checkSpike,
+  codesOf,
+  connectAll,
+  lightLoad,
+  Load,
+  p99Ms,
+  titleOf,
+  WORKLOADS,
+  type Spike,
+} from './spike.js';
 
 function simulate(
   title: string,
@@ -48,17 +59,9 @@ simulate('callers that wait for their replies are never refused, however many th
   t.true(p99Ms(calls) > 1_500, 'the calls wait in a queue');
 });
 
-simulate('a spike on nodes that have all just restarted leaves no outcome unknown', async (t, simulation) => {
-  const load = new Load(simulation, await connectAll(simulation, 8), WORKLOADS.inserts);
-  const names = ['n1', 'n2', 'n3'];
-  await Promise.all(names.map((name) => simulation.stop(name)));
-  simulation.slowdown = 4;
-  const calls = load.openLoop([3_000, 5_000]);
-  await Promise.all(names.map((name) => simulation.start(name)));
-  const codes = codesOf(await calls);
-  t.true(codes.includes('ok'));
-  t.false(codes.includes('OUTCOME_UNKNOWN') || codes.includes('CIRCUIT_OPEN'), codes.join());
-});
+simulate('a spike on nodes that have all just restarted leaves no outcome unknown', (t, simulation) =>
+  checkRestart(t, simulation, { workload: 'inserts', clients: 8 }),
+);
 
 simulate('a client keeps its lock and resolves writes during its own spike', async (t, simulation) => {
   const [client] = (await connectAll(simulation, 1)) as [Client];
