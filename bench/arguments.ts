@@ -308,7 +308,7 @@ function withOverloadOptions(command: Command): Command {
     .option('--clients <numbers>', 'with --overload: client counts (default: 1,8,32)', listOf(integer(1, 1_000)))
     .option(
       '--processes <number>',
-      "with --overload: generator processes for Fulcrum's clients (default: as needed, up to 4)",
+      "with --overload: generator processes for Fulcrum's clients (default: one per 4 clients, up to 4)",
       integer(1, 64),
     );
 }

@@ -31,9 +31,8 @@ const generator: Generator = {
     operations = chosen === undefined ? load.lightMix() : load.operations(chosen.call);
   },
   closedLoop: async (concurrency, measureMs) => {
-    const utilization = utilizationDuring(0, measureMs);
     const { opsPerSecond } = await measure(operations, { concurrency, measureMs, warmupMs: 0, processes: [] });
-    return { opsPerSecond, utilization: await utilization };
+    return { opsPerSecond };
   },
   spike: async (plan) => {
     const utilization = utilizationDuring(plan.beforeMs, plan.spikeMs);

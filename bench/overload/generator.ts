@@ -19,7 +19,7 @@ interface Utilization {
 export interface Generator {
   /** Replaces the process's clients with new ones, which take the calls in turn. */
   connect(connection: Connection): Promise<unknown>;
-  closedLoop(concurrency: number, measureMs: number): Promise<{ readonly opsPerSecond: number } & Utilization>;
+  closedLoop(concurrency: number, measureMs: number): Promise<{ readonly opsPerSecond: number }>;
   spike(plan: SpikePlan): Promise<SpikeCounts & Utilization>;
 }
 

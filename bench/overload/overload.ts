@@ -22,8 +22,7 @@ const CLIENTS = [1, 8, 32];
 const LIGHT_RATE = 20;
 /** More generator processes would mostly take CPU time from the servers. */
 const PROCESSES_MAX = 4;
-/** The event loop utilization that a generator should not exceed. */
-const UTILIZATION_MAX = 0.8;
+const CLIENTS_PER_PROCESS = 4;
 /** Far more than the calls of one step. */
 const SERIALS_PER_STEP = 1e9;
 
@@ -62,7 +61,7 @@ export async function measureOverload(options: OverloadOptions): Promise<Overloa
   const stores = wanted.filter((name) => name === FULCRUM || 'version' in etcd);
   const machine = machineFacts(tmpdir(), currentLoad());
   const rows: OverloadRow[] = [];
-  const progress = new Progress(workloads.length * stores.length * (1 + multiples.length * clients.length));
+  const progress = new Progress(workloads.length * stores.length * (1 + (1 + multiples.length) * clients.length));
   for (const workload of workloads) {
     for (const name of stores) {
       try {
@@ -76,6 +75,12 @@ export async function measureOverload(options: OverloadOptions): Promise<Overloa
   }
   progress.stop();
   return { machine, seconds, etcdVersion: 'version' in etcd ? etcd.version : undefined, rows, failures };
+}
+
+async function closedLoop(generators: readonly Generator[], seconds: number): ReturnType<Generator['closedLoop']> {
+  const callers = Math.ceil(CAPACITY_CALLERS / generators.length);
+  const parts = await Promise.all(generators.map((one) => one.closedLoop(callers, seconds * 1_000)));
+  return { opsPerSecond: parts.reduce((sum, { opsPerSecond }) => sum + opsPerSecond, 0) };
 }
 
 /** The steps of one workload on one cluster. */
@@ -93,41 +98,28 @@ class WorkloadRun {
   async *rows(): AsyncGenerator<OverloadRow> {
     const { store, subject, options, progress } = this;
     const name = `${subject.store} ${subject.workload}`;
-    progress.begins(`${name}, capacity`);
+    progress.begins(`${name}, warm-up`);
     if (OVERLOAD_WORKLOADS[subject.workload].needsKeys) await store.preload();
-    const capacity = await this.#measureCapacity();
-    progress.ended(`${name}, capacity`, capacity);
-    if (capacity.opsPerSecond === 0) throw new Error('no call succeeded while the capacity was measured');
+    progress.ended(`${name}, warm-up`, await closedLoop(await this.#connect(1, 1), options.warmup));
     const light = store.startGenerator();
-    for (const multiple of options.multiples) {
-      for (const clients of options.clients) {
-        const title = `${name}, ${multiple} times capacity, ${clients} client${clients === 1 ? '' : 's'}`;
-        // The generator's work grows with the rate. If it would exceed one event loop, more processes share it.
-        const wanted =
-          options.processes ?? Math.max(1, Math.ceil((multiple * (capacity.utilization ?? 0)) / UTILIZATION_MAX));
-        const shape = { multiple, clients, processes: Math.min(wanted, this.#processesMax(clients)) };
-        progress.begins(title);
-        const row = await this.#measureSpike(capacity.opsPerSecond, shape, light);
-        progress.ended(title, { opsPerSecond: row.goodputPerSecond });
+    for (const clients of options.clients) {
+      const title = `${name}, ${clients} client${clients === 1 ? '' : 's'}`;
+      const wanted = options.processes ?? Math.min(PROCESSES_MAX, Math.ceil(clients / CLIENTS_PER_PROCESS));
+      const processes = store.isSingleThreaded ? Math.min(clients, wanted) : 1;
+      // Each client count has its own capacity, because more clients send smaller batches.
+      progress.begins(`${title}, capacity`);
+      const generators = await this.#connect(clients, processes);
+      await closedLoop(generators, options.warmup / 2);
+      const capacity = await closedLoop(generators, options.seconds);
+      progress.ended(`${title}, capacity`, capacity);
+      if (capacity.opsPerSecond === 0) throw new Error('no call succeeded while the capacity was measured');
+      for (const multiple of options.multiples) {
+        progress.begins(`${title}, ${multiple} times capacity`);
+        const row = await this.#measureSpike(capacity.opsPerSecond, { multiple, clients, processes }, light);
+        progress.ended(`${title}, ${multiple} times capacity`, { opsPerSecond: row.goodputPerSecond });
         yield row;
       }
     }
-  }
-
-  #processesMax(clients: number): number {
-    return this.store.isSingleThreaded ? Math.min(clients, this.options.processes ?? PROCESSES_MAX) : 1;
-  }
-
-  /** Warms up the servers and every generator, and then measures with one process and the median client count. */
-  async #measureCapacity(): ReturnType<Generator['closedLoop']> {
-    const { clients, warmup, seconds } = this.options;
-    const sorted = clients.toSorted((a, b) => a - b);
-    const processes = this.#processesMax(sorted.at(-1)!);
-    const all = await this.#connect(processes, processes);
-    await Promise.all(all.map((one) => one.closedLoop(Math.ceil(CAPACITY_CALLERS / processes), warmup * 750)));
-    const [first] = await this.#connect(sorted[Math.floor(sorted.length / 2)]!, 1);
-    await first!.closedLoop(CAPACITY_CALLERS, warmup * 250);
-    return first!.closedLoop(CAPACITY_CALLERS, seconds * 1_000);
   }
 
   async #measureSpike(
