@@ -31,7 +31,7 @@ const SPARE_WRITE_BUFFERS = 4;
 /** Extra disk space for the pointers that value file garbage collection rewrites in one batch. */
 const STEP_SPARE_BYTES = 512 * 1024;
 const PERIOD_MS = 2_000;
-/** The pause after each range, as a multiple of the time that the range took. */
+/** The pause after each step of the work, as a multiple of the time that the step took. */
 const PAUSE_FACTOR = 3;
 /** The time between passes, as a multiple of the time that the last pass spent on ranges where it freed nothing. */
 const PASS_DELAY_FACTOR = { afterDeletions: 30, afterWrites: 200, full: 4 };
@@ -176,11 +176,15 @@ export class LevelCompactor {
     let overheadMs = await this.#collectValueGarbage(PAUSE_FACTOR);
     for (const range of ranges) {
       if (collector.isDue) await this.#collectValueGarbage(0);
-      const startedMs = performance.now();
-      const reclaimed = await this.#reclaim(range, sampleBytes);
-      const tookMs = performance.now() - startedMs;
+      let [resumedMs, tookMs] = [performance.now(), 0];
+      const pause = (): Promise<boolean> => {
+        const stepMs = performance.now() - resumedMs;
+        tookMs += stepMs;
+        return this.#pause(PAUSE_FACTOR * stepMs).finally(() => (resumedMs = performance.now()));
+      };
+      const reclaimed = await this.#reclaim(range, sampleBytes, pause);
+      if (!(await pause())) break;
       if (reclaimed < this.#garbageBytesMin / 2) overheadMs += tookMs;
-      if (!(await this.#pause(PAUSE_FACTOR * tookMs))) break;
     }
     return overheadMs;
   }
@@ -220,10 +224,10 @@ export class LevelCompactor {
   }
 
   /** Compacts the range if that is worthwhile, and returns the number of bytes freed. */
-  async #reclaim(range: ByteRange, sampleBytes: number): Promise<number> {
+  async #reclaim(range: ByteRange, sampleBytes: number, pause: () => Promise<unknown>): Promise<number> {
     const { database, listener } = this.#deps;
     if ((await diskBytesOf(database, range)) < this.#garbageBytesMin) return 0;
-    const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes);
+    const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes, pause);
     if (diskBytes - liveBytes < Math.max(this.#garbageBytesMin, GARBAGE_SHARE_MIN[this.#diskSpaceMode] * diskBytes))
       return 0;
     const { writeBufferBytes, storedBytes = () => Infinity } = this.#deps;

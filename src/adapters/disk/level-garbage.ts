@@ -55,12 +55,14 @@ export async function estimateGarbage(
   database: LevelDatabase,
   range: ByteRange,
   sampleBytes: number,
+  beforeStep?: () => Promise<unknown>,
 ): Promise<GarbageEstimate> {
   const diskBytes = await diskBytesOf(database, range);
   const bounds = { gte: range.from, lt: range.to, highWaterMarkBytes: STEP_BYTES };
   const iterator = database.iterator<Buffer, Uint8Array>({ ...BYTE_KEYS, ...bounds });
   try {
     for (let readBytes = 0, liveBytes = 0; ;) {
+      await beforeStep?.();
       const entries = await iterator.nextv(STEP_ENTRIES);
       if (entries.length === 0) return { diskBytes, liveBytes };
       const parts = entries.flat();

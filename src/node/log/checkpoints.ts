@@ -7,13 +7,15 @@ import type { CopiedPage, MetadataChange, Store, StoreBatch } from '../../ports/
 import { storedCopyEntry } from './bulk-copy-loss-check.js';
 import type { Journal, JournalExtent, JournalUpdate } from './journal.js';
 import type { KeyFilter } from './key-filter.js';
-import type { PendingChanges, FlushBatches } from './pending-changes.js';
+import { SLICE_CHANGES, type PendingChanges, type FlushBatches } from './pending-changes.js';
 import type { StoreRetries } from './store-retries.js';
 import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
 
 /** Delay from the first unflushed change to a checkpoint, unless the size of the WAL triggers one earlier. */
 const PERIOD_MS = 10_000;
 const CHUNKS_PER_WRITE = 4;
+/** Limits the pause after a slice that waited for a stalled disk. */
+const PAUSE_MAX_MS = 500;
 
 type Done = (error: Error | null) => void;
 
@@ -26,6 +28,8 @@ export interface StoredCheckpoint extends Checkpoint {
 interface FlushJob {
   readonly slices: FlushBatches;
   readonly done: Done;
+  /** Set if nothing waits for the job. It then pauses after each full slice, which leaves time for requests. */
+  readonly isPeriodic?: boolean;
 }
 
 interface CheckpointsOptions {
@@ -53,6 +57,7 @@ export class Checkpoints {
   readonly #jobs: FlushJob[] = [];
   #isFlushing = false;
   #isRunning = false;
+  #mayPause = true;
   /**
    * The first write error that was not retried. Later flushes fail with it, because the backing store lacks changes.
    */
@@ -77,7 +82,7 @@ export class Checkpoints {
   changed(): void {
     if (this.#isRunning || !this.isNeeded) return;
     if (this.#options.log.isLong) this.begin();
-    else this.#timer ??= this.#options.clock.setTimer(PERIOD_MS, () => this.begin());
+    else this.#timer ??= this.#options.clock.setTimer(PERIOD_MS, () => this.begin({ isPeriodic: true }));
   }
 
   get isRunning(): boolean {
@@ -88,7 +93,11 @@ export class Checkpoints {
     this.#timer?.cancel();
   }
 
-  begin(): void {
+  stopPausing(): void {
+    this.#mayPause = false;
+  }
+
+  begin({ isPeriodic = false } = {}): void {
     const { log, pending, onEnd } = this.#options;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -104,10 +113,8 @@ export class Checkpoints {
       this.changed();
       onEnd(null);
     };
-    this.flush(pending.all(), (error) => {
-      if (error === null) this.#commit(checkpoint, summary, marked);
-      else onEnd(error);
-    });
+    const done: Done = (error) => (error === null ? this.#commit(checkpoint, summary, marked) : onEnd(error));
+    this.#enqueue({ slices: pending.all(), done, isPeriodic });
   }
 
   /** Writes the journals, then the checkpoint entry that makes them valid. */
@@ -150,7 +157,11 @@ export class Checkpoints {
 
   /** Writes these changes to the backing store, then calls `done`, possibly synchronously. */
   flush(slices: FlushBatches, done: Done): void {
-    this.#jobs.push({ slices, done });
+    this.#enqueue({ slices, done });
+  }
+
+  #enqueue(job: FlushJob): void {
+    this.#jobs.push(job);
     if (!this.#isFlushing) this.#flushNext();
   }
 
@@ -162,12 +173,13 @@ export class Checkpoints {
     const job = this.#jobs.shift();
     this.#isFlushing = job !== undefined;
     if (job === undefined) return;
+    const { store, pending, filter, log, clock, retries, onFailure } = this.#options;
+    const startedMs = clock.monotonicMs();
     const slice = this.#failure === null ? job.slices.next().value : undefined;
     if (slice === undefined) {
       job.done(this.#failure);
       return this.#flushNext();
     }
-    const { store, pending, filter, log, retries, onFailure } = this.#options;
     const batch = { ...slice, metadata: [...slice.metadata, flushedPositionEntry(log.durable)] };
     // No other slice is written between the attempts, and the WAL keeps the changes until the checkpoint is complete.
     const write = (done: Done): void => store.write(batch, done);
@@ -175,7 +187,10 @@ export class Checkpoints {
       filter.flushed(slice);
       if (error === null) pending.written(slice);
       else onFailure((this.#failure = error));
-      this.#jobs.push(job);
+      const isFull = slice.records.length + slice.metadata.length >= SLICE_CHANGES;
+      if (isFull && job.isPeriodic === true && this.#mayPause && !log.isLong)
+        clock.setTimer(Math.min(PAUSE_MAX_MS, clock.monotonicMs() - startedMs), () => this.#enqueue(job));
+      else this.#jobs.push(job);
       this.#flushNext();
     });
   }

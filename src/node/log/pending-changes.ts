@@ -22,7 +22,7 @@ import type { UnflushedChanges } from './range-overlay.js';
  * Maximum changes flushed to the backing store in one write, which costs one disk sync. Collecting this many takes a
  * few milliseconds.
  */
-const SLICE_CHANGES = 2_048;
+export const SLICE_CHANGES = 2_048;
 /** Metadata entries need no decoding and most are tiny, so more of them share one disk sync. */
 const SLICE_METADATA_ENTRIES = 8_192;
 const SLICE_BYTES = 4 * 1024 * 1024;

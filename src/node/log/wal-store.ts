@@ -221,6 +221,7 @@ export class WalStore implements LoggedStore {
   close(): Promise<void> {
     this.limitRetries();
     this.#probeTimer?.cancel();
+    this.#checkpoints.stopPausing();
     this.#closing ??= new Promise<void>((resolve) => {
       this.#onEnd = () => {
         if (this.#isWriting || this.#waiting.length > 0) return;
