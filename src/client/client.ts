@@ -104,6 +104,7 @@ const NO_OPTIONS: GetOptions = Object.freeze({});
 export const INTERNAL = {
   withTap: 'withTap',
   localNodeId: 'localNodeId',
+  queuedCalls: 'queuedCalls',
   clusterTimeMs: 'clusterTimeMs',
   readLocal: 'readLocal',
   subscribeToKeys: 'subscribeToKeys',
@@ -693,6 +694,11 @@ export class Client {
   /** Internal: the ID of the node that embeds this client, if any. */
   get [INTERNAL.localNodeId](): string | undefined {
     return this.#settings.localNodeId;
+  }
+
+  /** Internal: the number of calls that wait for admission, which is cheaper to read than the metrics. */
+  get [INTERNAL.queuedCalls](): number {
+    return this.#engine.queuedCalls;
   }
 
   /** Internal: the cluster's time, for converting between a TTL and an expiry time. */

@@ -4,12 +4,14 @@ import type { AddressInfo, Server as TcpServer } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 
 export const JSON_TYPE = 'application/json; charset=utf-8';
+/** A spike opens many connections at once. The kernel drops or resets those beyond the backlog, by default 511. */
+const LISTEN_BACKLOG = 4_096;
 
 /** Starts listening and resolves with the port. Rejects with the socket error, such as EADDRINUSE. */
 export function listen(server: TcpServer, port: number, host: string): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen({ port, host, exclusive: true }, () => {
+    server.listen({ port, host, exclusive: true, backlog: LISTEN_BACKLOG }, () => {
       server.removeListener('error', reject);
       resolve((server.address() as AddressInfo).port);
     });

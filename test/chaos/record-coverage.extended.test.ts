@@ -118,6 +118,7 @@ covers(
     // These members are internal to the SDK.
     ...['dispatch', 'updater', 'incrementer', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
     'clusterTimeMs',
+    'queuedCalls',
     'transactionRunner',
     // These members are deprecated aliases of internal ones.
     ...['own', 'atHand', 'followKeys', 'tapped'],

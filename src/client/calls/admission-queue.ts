@@ -19,7 +19,7 @@ import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
 /** The limit keeps the time that calls wait in a node's queue near the target. */
 const LIMIT = { initial: 2_048, min: 8, targetMs: 100 };
-/** While the load is not growing, a delay of this share of the timeout is harmless, and throttling only shrinks batches. */
+/** Under a steady load, a delay of this share of the timeout is harmless, and throttling only shrinks batches. */
 const STEADY_DELAY_SHARE = 0.1;
 /** Bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;

@@ -46,7 +46,8 @@ import {
   type ObserverOptions,
 } from './observers.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
-import { recordRefusal, Retries, type FailureReason } from './retries.js';
+import { NODE_POLL_MS, recordRefusal, Retries, type FailureReason } from './retries.js';
+import { SlowStart } from './slow-start.js';
 import { SlowTransfers } from './slow-transfers.js';
 import * as failures from '../failures.js';
 
@@ -70,6 +71,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   readonly #clusterClock: ClusterClock;
   readonly #deadlines: TimerWheel<Call | Straggler>;
   readonly #admission: AdmissionQueue;
+  readonly #slowStart = new SlowStart();
   readonly #clock: CachedClock;
   readonly #observers: Observers;
   readonly #aborts = new Aborts((call, reason) => this.#handleAbort(call, reason));
@@ -138,6 +140,10 @@ export class Engine implements AttemptListener, AdmissionHandler {
     }
     if (now >= call.deadlineMs) this.rejectUnsent(call, failures.queueTimeoutError(call));
     else this.#admission.enter(call);
+  }
+
+  get queuedCalls(): number {
+    return this.#admission.waiting;
   }
 
   metrics(): ClientMetrics {
@@ -222,10 +228,22 @@ export class Engine implements AttemptListener, AdmissionHandler {
   /** @param granted - the node at which the call's turn has come, after a wait for its rate limit */
   #startAttempt(call: Call, now = this.now(), granted?: AttemptChannel): void {
     const channel = granted ?? this.nodes.route(call, now);
-    if (granted === undefined && channel !== undefined && this.pacing.holds(call, channel, now)) return;
+    if (channel === undefined) return this.#handleNoNode(call, now);
+    if (granted === undefined && this.pacing.holds(call, channel, now)) return;
+    const verdict = this.#slowStart.admit(call, now, this.#admission.inFlight);
+    if (verdict !== 'send') {
+      const failure = call.failure ?? failures.queueTimeoutError(call);
+      if (verdict === 'wait') return this.#startBackoff(call, failure, now + NODE_POLL_MS);
+      return this.#reject(call, failures.finalCallError(call, failure));
+    }
     call.tries += 1;
-    if (channel !== undefined && !call.isSupportedBy(channel)) return this.#reject(call, failures.unsupported(call));
-    if (channel !== undefined) return void this.#send(call, channel, now);
+    if (!call.isSupportedBy(channel)) return this.#reject(call, failures.unsupported(call));
+    this.#send(call, channel, now);
+  }
+
+  #handleNoNode(call: Call, now: number): void {
+    call.tries += 1;
+    if (this.nodes.hasLostAll) this.#slowStart.restart(now);
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
     if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.continuesBatch) {
@@ -403,6 +421,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#deadlines.cancel(call);
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#retries.ended(call);
+    this.#slowStart.ended(call, error === undefined || failures.isFinalErrorCode(error.code));
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#releaseAttempt(attempt);
     this.#admission.left(call, error !== undefined && !failures.isFinalErrorCode(error.code), this.now());
     this.#checkDrained();

@@ -29,7 +29,7 @@ export type FailureReason =
 /** The least remaining time for which a retry is sent, beyond the reserve of a write. */
 const RETRY_MIN_TIME_MS = 30;
 /** The polling interval of a call that is waiting for any node to become available. */
-const NODE_POLL_MS = 50;
+export const NODE_POLL_MS = 50;
 
 export class Retries {
   readonly #budget: RetryBudget;
@@ -50,6 +50,7 @@ export class Retries {
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
     const leftMs = this.waits.latestRetryMs(call) - nowMs;
     if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
+    if (why === 'refused' && expectedWaitMs(call, failure, nowMs) > leftMs) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
     const isWithinBudget = isExemptFromBudget(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
@@ -126,4 +127,9 @@ function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boole
   if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'connectionLost') return tries === 1;
   return why === 'unsent' || why === 'noNode' || why === 'cutOff';
+}
+
+/** A write that one overloaded node has refused probably waits as long at the next, and could then end unknown. */
+function expectedWaitMs({ mutates, unresolved, last }: Call, { code }: FulcrumError, nowMs: number): number {
+  return code === 'OVERLOADED' && mutates && unresolved === 0 && last !== null ? nowMs - last.sentMs : 0;
 }

@@ -23,6 +23,12 @@ export class WaitDeadlines {
     if (call.wasRateLimited) this.#lastProgressAtMs = nowMs;
   }
 
+  /** A call that an overloaded node refused would have taken at least as long to succeed. */
+  refused({ call, sentMs }: CallAttempt, nowMs: number): void {
+    const peak = this.#peaks[call.classIndex]!;
+    if (nowMs - sentMs >= peak.ms) [peak.ms, peak.atMs] = [nowMs - sentMs, nowMs];
+  }
+
   /** Returns the time that must remain to send the call, with this share of the margin above its expected latency. */
   reserveMs({ classIndex, deadlineMs, startedMs }: Call, marginShare = 1): number {
     const peak = this.#peaks[classIndex]!;

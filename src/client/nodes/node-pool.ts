@@ -125,6 +125,11 @@ export class NodePool implements NodeChannelOwner {
     return this.#requireClusterInfo().membersEpoch;
   }
 
+  /** Whether the client has been connected, and has lost every connection. */
+  get hasLostAll(): boolean {
+    return this.#clusterInfo !== undefined && !this.#channels.some(({ open }) => open);
+  }
+
   /** Returns the node for the call's next attempt, or undefined if none is usable (see `refusal`). */
   route(call: Call, nowMs: number): AttemptChannel | undefined {
     if (call.target !== null) return isUsable(call.target, nowMs) ? call.target : undefined;

@@ -47,7 +47,7 @@ export class AdaptiveLimit {
   /** Multiplies the initial and the minimum limit. */
   setScale(scale: number): void {
     this.#scale = scale;
-    this.value = Math.max(this.value, this.settings.min * scale);
+    this.value = Math.max(Math.min(this.value, this.#testedMax), this.settings.min * scale);
   }
 
   /** Records a request of this `cost` that ran while `concurrency` units of work were in flight. */
@@ -61,14 +61,18 @@ export class AdaptiveLimit {
     let { value } = this;
     if (goal > value) value = Math.min(goal, value + cost * (this.#wasCongested(nowMs) ? CAUTIOUS_GROWTH : 1));
     else if (isLate) value = Math.max(min * this.#scale, goal, Math.min(value, concurrency) - cost);
-    // A limit that the load no longer reaches is no longer tested.
     this.#peakConcurrency = Math.max(concurrency, this.#peakConcurrency - PEAK_DECAY * cost);
-    this.value = Math.min(value, Math.max(this.initial, 2 * this.#peakConcurrency));
+    this.value = Math.min(value, this.#testedMax);
   }
 
   /** Returns to the initial limit if the congestion that lowered it is over. */
   restore(nowMs: number): void {
     if (!this.#wasCongested(nowMs)) this.value = Math.max(this.value, this.initial);
+  }
+
+  /** A limit that the load no longer reaches is no longer tested. */
+  get #testedMax(): number {
+    return Math.max(this.initial, 2 * this.#peakConcurrency);
   }
 
   #wasCongested(nowMs: number): boolean {

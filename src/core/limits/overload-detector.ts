@@ -14,8 +14,27 @@ const GROWING_INTERVALS_MIN = 3;
 const CALM_MS = 500;
 /** A backlog that merely fluctuates can set a few maxima, but they add less than this share of the waiting requests. */
 const GROWTH_SHARE_MIN = 0.4;
+/** Work that arrives more slowly than the last overload was served is not shed, because such a slowdown passes. */
+const RATE_MEMORY_MS = { arrivals: 200, completions: 5_000 };
+
+/** A moving average of work per millisecond. */
+class Rate {
+  perMs = 0;
+  /** The work since the last update. */
+  pending = 0;
+
+  constructor(private readonly memoryMs: number) {}
+
+  update(elapsedMs: number): void {
+    this.perMs += (this.pending / elapsedMs - this.perMs) * (1 - Math.exp(-elapsedMs / this.memoryMs));
+    this.pending = 0;
+  }
+}
 
 export class OverloadDetector {
+  readonly #arrivalRate = new Rate(RATE_MEMORY_MS.arrivals);
+  readonly #completionRate = new Rate(RATE_MEMORY_MS.completions);
+  #ratesAtMs = -Infinity;
   #backlog = 0;
   #maxBacklog = 0;
   /** The backlogs after the first interval of the current growth, which may have been a burst. */
@@ -40,12 +59,15 @@ export class OverloadDetector {
     this.#intervalEndsAtMs = nowMs + INTERVAL_MS;
   }
 
-  arrived(): void {
+  arrived(cost: number): void {
+    this.#arrivalRate.pending += cost;
     this.#backlog += 1;
     this.shared.count += 1;
   }
 
-  completed(): void {
+  completed(cost: number, nowMs: number): void {
+    this.#updateRates(nowMs);
+    if (this.#isOverloaded) this.#completionRate.pending += cost;
     this.#backlog -= 1;
     this.shared.count -= 1;
     this.#completions += 1;
@@ -56,6 +78,7 @@ export class OverloadDetector {
    * @param isOverdue - whether one of the `waiting` requests has waited long enough for an overload to count as lasting
    */
   check(nowMs: number, waiting: number, isOverdue: boolean): boolean {
+    this.#updateRates(nowMs);
     const isAtMaximum = this.#backlog > this.#maxBacklog;
     // Growth without any completion is an outage, which may end before the deadlines. It extends the interval.
     if (nowMs >= this.#intervalEndsAtMs && (this.#completions > 0 || !isAtMaximum)) {
@@ -68,7 +91,15 @@ export class OverloadDetector {
     const growth = Math.min(this.#maxBacklog - this.#base.own, this.shared.count - this.#base.shared);
     this.#isOverloaded ||=
       isOverdue && this.#growingIntervals >= GROWING_INTERVALS_MIN && growth >= GROWTH_SHARE_MIN * waiting;
-    return this.#isOverloaded && isAtMaximum;
+    return this.#isOverloaded && isAtMaximum && this.#arrivalRate.perMs > this.#completionRate.perMs;
+  }
+
+  #updateRates(nowMs: number): void {
+    const elapsedMs = nowMs - this.#ratesAtMs;
+    if (elapsedMs < INTERVAL_MS) return;
+    this.#ratesAtMs = nowMs;
+    this.#arrivalRate.update(elapsedMs);
+    this.#completionRate.update(elapsedMs);
   }
 
   #recordGrowth(nowMs: number): void {

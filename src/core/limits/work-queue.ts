@@ -57,7 +57,7 @@ export class WorkQueue<T extends Work> {
 
   /** Starts the request and returns true, unless it has to wait. */
   tryStart(item: T, flow: Flow<T>): boolean {
-    this.#detector.arrived();
+    this.#detector.arrived(item.cost);
     if (flow.waitingCount > 0) return false;
     if (this.waitingCount === 0 && this.inFlightCost >= this.limit.value) this.limit.restore(this.clock.monotonicMs());
     if (!this.#hasRoomFor(item, flow)) return false;
@@ -84,7 +84,7 @@ export class WorkQueue<T extends Work> {
   finish(item: T, flow: Flow<T>, nowMs: number, sample?: LatencySample): void {
     if (sample !== undefined)
       this.limit.record(item.cost, Math.max(item.concurrency, this.inFlightCost), sample, nowMs);
-    this.#detector.completed();
+    this.#detector.completed(item.cost, nowMs);
     flow.inFlightCount -= 1;
     this.inFlightCount -= 1;
     // Start again from 0, so that rounding errors cannot add up.

@@ -193,7 +193,8 @@ export class Connection {
       this.#runningBarrier !== undefined ||
       (this.#waitingBarrier !== undefined && this.#firstPending !== undefined) ||
       this.#session.isEnding ||
-      this.#inFlight >= IN_FLIGHT_MAX ||
+      // Under overload, the longest pipelines pause first. Refusals would not slow them down.
+      this.#inFlight * (1 + this.#session.queuedCalls) >= IN_FLIGHT_MAX ||
       this.#inFlight * this.#estimatedReplyBytes > IN_FLIGHT_BYTES ||
       this.#socket.writableNeedDrain
     );

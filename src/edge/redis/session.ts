@@ -79,6 +79,11 @@ export class RedisSession {
     return this.#userEntry?.user;
   }
 
+  /** The calls of all of this user's connections that wait for the cluster to have room. */
+  get queuedCalls(): number {
+    return this.#userEntry?.store.queuedCalls ?? 0;
+  }
+
   get store(): KeyStore {
     return this.#requiredUserEntry.store;
   }

@@ -26,12 +26,23 @@ const TICK_MS = 50;
 const REPORT_INTERVAL_MS = 100;
 /** A request that has waited starts only with this much time left, or half of its timeout. */
 const SERVICE_RESERVE_MS = 1_000;
-/** It also needs this multiple of the recent time in service. After a deep queue, queueing within that time counts twice. */
+/**
+ * It also needs this multiple of the recent time in service. After a deep queue and during slow start, that time is
+ * likely to rise, so the queueing within it counts twice, up to the request's own wait.
+ */
 const SERVICE_TIME_FACTOR = 2;
+/** During slow start, the time in service is averaged over at most this many requests. */
+const SLOW_START_SAMPLES = 4;
 /** Lasting overload is shed once a request has waited for this share of its timeout. An SDK slows down well before. */
 const OVERDUE_SHARE = 0.4;
-/** A deep queue shows overload. A slow node with a shorter one still serves all of it, and needs large batches to do so. */
+/** A deep queue shows overload. A slow node serves all of a shorter one, but needs large batches to do so. */
 const DEEP_QUEUE = { requests: 256, memoryMs: 5_000 };
+/**
+ * A connection with few requests and a small share of the heaviest one's arrivals is not asked to slow down. Such
+ * connections may together exceed the limit by `extraCost`.
+ */
+const LIGHT_CONNECTION = { requests: 16, share: 1 / 8, extraCost: 48 };
+const ARRIVALS_DECAY = 0.95;
 /** The period over which the longest wait is reported as a metric. */
 const METRIC_PERIOD_MS = 1_000;
 
@@ -40,6 +51,8 @@ class Connection {
   /** A flow of its own lets these requests pass the connection's backlog. */
   readonly urgent = new Flow<ClientRequest>();
   requests = 0;
+  /** The work that has arrived lately. It decays with each tick. */
+  arrivedCost = 0;
   /** The longest wait of a request that has left the queue since the last tick. */
   waitedMs = 0;
   reportedMs = 0;
@@ -94,6 +107,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   #serviceMs = 0;
   #lastFinishAtMs = -Infinity;
   #cautiousUntilMs = -Infinity;
+  #heaviestCost = 0;
   #lastWriteAtMs = -Infinity;
   #longestWait = { ms: 0, atMs: -Infinity };
 
@@ -119,6 +133,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     connection.requests += 1;
     if (source.onLoad !== undefined) this.#startTimer();
     const item = new ClientRequest(request, done, source, connection, nowMs);
+    connection.arrivedCost += item.cost;
     if (this.#queue.tryStart(item, item.flow)) return;
     const full = this.deps.admission.take(item.bytes, source.connection);
     if (full !== undefined) return this.#refuse(item, refusals.overloaded(full));
@@ -127,15 +142,19 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     this.#startTimer();
   }
 
-  mayStart(_item: ClientRequest, fits: boolean): boolean {
-    return fits || this.#queue.inFlightCount < REQUESTS_MIN;
+  mayStart({ connection, cost }: ClientRequest, fits: boolean): boolean {
+    const { inFlightCount, inFlightCost, limit } = this.#queue;
+    if (fits || inFlightCount < REQUESTS_MIN) return true;
+    const hasExtraRoom = !this.#floor.isStarting && inFlightCost + cost <= limit.value + LIGHT_CONNECTION.extraCost;
+    return hasExtraRoom && this.#isLight(connection);
   }
 
   resume(item: ClientRequest, nowMs: number): boolean {
     const waitedMs = this.#endWait(item, nowMs);
     const leftMs = item.request.timeoutMs - waitedMs;
     const baseMs = baseLatencyMs(item.request, this.#floor.roundTripMs);
-    const queuedMs = nowMs < this.#cautiousUntilMs ? Math.max(0, this.#serviceMs - baseMs) : 0;
+    const isCautious = nowMs < this.#cautiousUntilMs || this.#floor.isStarting;
+    const queuedMs = isCautious ? Math.min(waitedMs, Math.max(0, this.#serviceMs - baseMs)) : 0;
     if (nowMs >= item.latestStartMs || leftMs < SERVICE_TIME_FACTOR * (this.#serviceMs + queuedMs)) {
       this.#refuse(item, refusals.queuedTooLong(waitedMs));
       return false;
@@ -161,6 +180,10 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     return this.deps.context.clock.monotonicMs();
   }
 
+  #isLight({ requests, arrivedCost }: Connection): boolean {
+    return requests <= LIGHT_CONNECTION.requests && arrivedCost < LIGHT_CONNECTION.share * this.#heaviestCost;
+  }
+
   #finish(item: ClientRequest, reply: Reply): void {
     const nowMs = this.#nowMs;
     const latencyMs = nowMs - item.sinceMs;
@@ -171,7 +194,11 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     item.done(reply);
     // A quick refusal is no evidence of spare capacity.
     const isSample = item.cost > 0 && (!hasFailed || queuedMs > LIMIT.targetMs);
-    if (!hasFailed && isSample) this.#serviceMs += (latencyMs - this.#serviceMs) / this.#queue.inFlightCount;
+    if (!hasFailed && isSample) {
+      const samples = this.#floor.isStarting ? SLOW_START_SAMPLES : Infinity;
+      this.#serviceMs += (latencyMs - this.#serviceMs) / Math.min(samples, this.#queue.inFlightCount);
+      this.#floor.finished(item.cost);
+    }
     this.#lastFinishAtMs = nowMs;
     this.#queue.finish(item, item.flow, nowMs, isSample ? { latencyMs, queuedMs } : undefined);
   }
@@ -231,15 +258,17 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const lagMs = nowMs - this.#tickDueAtMs;
     const hasWritten = nowMs - this.#lastWriteAtMs < REPORT_INTERVAL_MS;
     const isWriting = hasWritten || lagMs > TICK_MS || this.deps.context.intents.hasWaiters;
+    this.#heaviestCost = 0;
+    for (const one of this.#connections.values())
+      this.#heaviestCost = Math.max(this.#heaviestCost, (one.arrivedCost *= ARRIVALS_DECAY));
     for (const [name, connection] of this.#connections) {
       const queuedMs = Math.max(connection.waitedMs, nowMs - (connection.ordinary.first?.sinceMs ?? nowMs));
       connection.waitedMs = 0;
       if (queuedMs >= this.delayMs) this.#longestWait = { ms: queuedMs, atMs: nowMs };
-      this.#report(
-        connection,
-        { queuedMs: Math.floor(Math.max(queuedMs, this.#expectedWaitMs(connection))), isWriting },
-        nowMs,
-      );
+      const reportedMs = this.#isLight(connection)
+        ? 0
+        : Math.floor(Math.max(queuedMs, this.#expectedWaitMs(connection)));
+      this.#report(connection, { queuedMs: reportedMs, isWriting }, nowMs);
       if (connection.requests === 0 && connection.reportedMs === 0) this.#connections.delete(name);
     }
     this.#adaptFloor(lagMs);

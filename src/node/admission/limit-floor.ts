@@ -1,7 +1,8 @@
 /**
  * Raises the floor of a node's limit on work in flight when requests are slow for a reason that more of them do not
  * make worse: the distance to the replicas, or waits for locks and disk syncs while the event loops have time to spare.
- * Lowers it when overloaded event loops are so slow, as after a restart, that the nodes could miss each other's heartbeats.
+ * Lowers it until the node has measured its first requests, and while overloaded event loops are so slow that the nodes
+ * could miss each other's heartbeats.
  */
 import type { PeerLinks } from '../peers/peer-links.js';
 
@@ -15,6 +16,9 @@ const IDLE_LAG_MS = 4;
 const SLOW_LAG_MS = 100;
 const SLOW_SCALE_MIN = 1 / 4;
 const SLOW_RECOVERY = 1.1;
+/** Slow start: the floor of a new node grows by its full size over this much finished work. */
+const SLOW_START_COST = 256;
+const PEAK_LAG_DECAY = 0.8;
 const IDLE_GROWTH = 2;
 const IDLE_SCALE_MAX = 16;
 
@@ -23,19 +27,36 @@ export class LimitFloor {
   roundTripMs = 0;
   #idleScale = 1;
   #slowScale = 1;
+  #peakLagMs = 0;
+  #startScale = SLOW_SCALE_MIN;
   #usedMeasurements: readonly unknown[] = [];
 
   constructor(private readonly links: PeerLinks) {}
 
   get scale(): number {
-    return this.#slowScale * Math.max(this.#idleScale, 1 + this.roundTripMs / ROUND_TRIP_PER_FLOOR_MS);
+    const localScale = Math.min(this.#slowScale, this.#startScale);
+    const distanceScale = (this.#slowScale * this.roundTripMs) / ROUND_TRIP_PER_FLOOR_MS;
+    return Math.max(localScale * this.#idleScale, localScale + distanceScale);
   }
 
-  /** Only steady round trips raise the distance. Otherwise overload would raise the floor, and so increase itself. */
+  get isStarting(): boolean {
+    return this.#startScale < 1;
+  }
+
+  finished(cost: number): void {
+    if (this.isStarting) this.#startScale += cost / SLOW_START_COST;
+  }
+
+  /**
+   * The distance rises only with steady round trips, which the node's own lag does not explain. Otherwise overload would
+   * raise the floor, and so increase itself.
+   */
   measureDistance(): void {
     const { clocks } = this.links;
-    const distanceMs = (id: string): number =>
-      Math.min(clocks.baseRoundTripMs(id), clocks.isRoundTripSteady(id) ? Infinity : this.roundTripMs);
+    const distanceMs = (id: string): number => {
+      const baseMs = clocks.baseRoundTripMs(id);
+      return clocks.isRoundTripSteady(id) && this.#peakLagMs < baseMs / 4 ? baseMs : Math.min(baseMs, this.roundTripMs);
+    };
     const farthestMs = Math.max(0, ...this.#peers.map(distanceMs));
     this.roundTripMs = Math.floor(farthestMs / DISTANCE_STEP_MS) * DISTANCE_STEP_MS;
   }
@@ -46,19 +67,21 @@ export class LimitFloor {
     const peerLagMs = (id: string): number =>
       ((clocks.measured(id)?.roundTripMs ?? 0) - clocks.baseRoundTripMs(id)) / 2;
     const peers = this.#peers;
+    this.#peakLagMs = Math.max(lagMs, PEAK_LAG_DECAY * this.#peakLagMs);
     const worstLagMs = Math.max(lagMs, ...peers.map(peerLagMs));
     const slowScale = this.#slowScale * Math.min(SLOW_RECOVERY, SLOW_LAG_MS / Math.max(1, worstLagMs));
     this.#slowScale = isOverloaded ? Math.min(1, Math.max(SLOW_SCALE_MIN, slowScale)) : 1;
     if (load === 'low' || worstLagMs > IDLE_LAG_MS) this.#idleScale = Math.max(1, this.#idleScale / IDLE_GROWTH);
     // A blocked peer shows its lag only afterwards, so each step needs a new heartbeat reply from every peer.
     else if (load === 'queued' && peers.every((id) => !this.#usedMeasurements.includes(clocks.measured(id))))
-      this.#idleScale = Math.min(IDLE_SCALE_MAX, this.scale * IDLE_GROWTH);
+      this.#idleScale = Math.min(IDLE_SCALE_MAX, Math.max(this.scale, this.#idleScale) * IDLE_GROWTH);
     else if (load === 'queued') return;
     this.#usedMeasurements = peers.map((id) => clocks.measured(id));
   }
 
   reset(): void {
     this.#idleScale = 1;
+    this.#peakLagMs = 0;
   }
 
   get #peers(): string[] {

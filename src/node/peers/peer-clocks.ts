@@ -8,6 +8,7 @@ import type { Log } from '../../ports/log.js';
 
 /** Heartbeats per peer from which the lowest round-trip time is taken: one second under load. */
 const ROUND_TRIPS_KEPT = 10;
+const STEADY_SAMPLES_MIN = 3;
 const STEADY_RATIO_MAX = 1.25;
 
 interface ClockMeasurement {
@@ -118,7 +119,7 @@ export class PeerClocks {
   isRoundTripSteady(peer: string): boolean {
     const timesMs = this.#roundTripsMs.get(peer) ?? [];
     const boundMs = STEADY_RATIO_MAX * this.baseRoundTripMs(peer);
-    return timesMs.filter((ms) => ms <= boundMs).length > timesMs.length / 2;
+    return timesMs.filter((ms) => ms <= boundMs).length > Math.max(STEADY_SAMPLES_MIN - 1, timesMs.length / 2);
   }
 
   /**

@@ -126,3 +126,15 @@ test('nothing is shed after the arrivals have stopped, even if the limit falls',
   t.true(length > 0);
   t.is(server.shed.length, length);
 });
+
+test('a slowdown after an overload sheds nothing, unless it lasts', async (t) => {
+  const [server, flow] = [new Server(40), new Flow<Job>()];
+  await server.run(4_000, () => server.submit(flow, 80));
+  server.perStep = 4;
+  await server.run(1_000, () => server.submit(flow, 10));
+  const { length } = server.shed;
+  await server.run(2_000, () => server.submit(flow, 10));
+  t.is(server.shed.length, length);
+  await server.run(8_000, () => server.submit(flow, 10));
+  t.true(server.shed.length > length);
+});

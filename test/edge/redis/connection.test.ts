@@ -103,3 +103,19 @@ test('closing the endpoint delivers pending replies', async (t) => {
   await closed;
   await redis.ended;
 });
+
+test('a pipeline pauses while the cluster is behind, and other connections are still served', async (t) => {
+  const { redis, store, another } = await startTestEndpoint(t);
+  const { put } = store;
+  let [inFlight, queuedMax] = [0, 0];
+  store.put = (...args) => {
+    store.queuedCalls = Math.max(0, ++inFlight - 50);
+    queuedMax = Math.max(queuedMax, store.queuedCalls);
+    return put(...args).finally(() => (store.queuedCalls = Math.max(0, --inFlight - 50)));
+  };
+  redis.socket.write(Buffer.concat(Array.from({ length: 5_000 }, (_, i) => encoded(['SET', `k${i}`, i]))));
+  for (let i = 0; i < 5_000; i += 1) t.is(await redis.next(), 'OK');
+  t.true(queuedMax > 0 && queuedMax < 200, `${queuedMax} calls were queued`);
+  store.queuedCalls = 100_000;
+  t.is(await (await another()).ask('GET', 'k4999'), '4999');
+});

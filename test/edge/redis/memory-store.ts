@@ -28,6 +28,7 @@ export class MemoryStore implements KeyStore {
   readonly nearCache = undefined;
   readonly onEvent = () => (): void => undefined;
   readonly localNodeId = undefined;
+  queuedCalls = 0;
   readonly clusterTimeMs = (): number => this.clock.physicalMicros() / 1_000;
   readonly readLocal = (): undefined => undefined;
   readonly cluster = { name: 'memory', policy: 'PC/EC', replicas: 3, nodes: [] } as const;

@@ -15,9 +15,11 @@ for (const workload of Object.keys(WORKLOADS) as Spike['workload'][])
 
 for (const workload of ['inserts', 'idempotent puts', 'commits', '8 KiB values'] as const)
   for (const clients of [1, 32])
-    test.serial(`${workload} from ${clients} clients on restarted nodes leave no outcome unknown`, (t) => {
-      const simulation = new CostlySimulation();
-      // On nodes 8 times slower, one of these puts takes over half of its timeout in service, and ends unknown.
-      const slowdown = workload === 'idempotent puts' && clients === 32 ? 4 : 8;
-      return simulation.run(() => checkRestart(t, simulation, { workload, clients }, slowdown));
-    });
+    for (const outageMs of [0, 3_300])
+      test.serial(
+        `${workload} from ${clients} clients on nodes restarted after ${outageMs} ms leave no outcome unknown`,
+        (t) => {
+          const simulation = new CostlySimulation();
+          return simulation.run(() => checkRestart(t, simulation, { workload, clients }, { outageMs }));
+        },
+      );

@@ -141,13 +141,14 @@ export async function checkRestart(
   t: ExecutionContext,
   simulation: CostlySimulation,
   { workload, clients }: Pick<Spike, 'workload' | 'clients'>,
-  slowdown = 8,
+  { perSecond = 3_000, outageMs = 0 } = {},
 ): Promise<void> {
   const load = new Load(simulation, await connectAll(simulation, clients), WORKLOADS[workload]);
   const names = ['n1', 'n2', 'n3'];
   await Promise.all(names.map((name) => simulation.stop(name)));
-  simulation.slowdown = slowdown;
-  const calls = load.openLoop([3_000, 5_000]);
+  simulation.slowdown = 8;
+  const calls = load.openLoop([perSecond, 5_000]);
+  if (outageMs > 0) await simulation.sleep(outageMs);
   await Promise.all(names.map((name) => simulation.start(name)));
   const codes = codesOf(await calls);
   t.true(codes.includes('ok'));

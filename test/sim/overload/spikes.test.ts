@@ -60,7 +60,11 @@ simulate('callers that wait for their replies are never refused, however many th
 });
 
 simulate('a spike on nodes that have all just restarted leaves no outcome unknown', (t, simulation) =>
-  checkRestart(t, simulation, { workload: 'inserts', clients: 8 }),
+  checkRestart(t, simulation, { workload: 'idempotent puts', clients: 32 }, { perSecond: 2_500 }),
+);
+
+simulate('the writes that waited through an outage leave no outcome unknown', (t, simulation) =>
+  checkRestart(t, simulation, { workload: 'inserts', clients: 8 }, { perSecond: 6_000, outageMs: 3_300 }),
 );
 
 simulate('a client keeps its lock and resolves writes during its own spike', async (t, simulation) => {

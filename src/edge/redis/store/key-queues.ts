@@ -25,6 +25,7 @@ import {
 export type KeyStore = Pick<
   Client,
   | 'localNodeId'
+  | 'queuedCalls'
   | 'clusterTimeMs'
   | 'readLocal'
   | 'get'
