@@ -110,8 +110,8 @@ class RunningServer implements GrpcServer {
       uploads,
     };
     this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
-    const { kv, hello, mint, chooseSlot } = options;
-    const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, chooseSlot, ...shared });
+    const { kv, clock, hello, mint, chooseSlot } = options;
+    const unary = new UnaryServer({ kv, clock, policy: () => hello().policy, mint, chooseSlot, ...shared });
     this.#server.addService(withDeferredParsing(KV_SERVICE), {
       ...unary.handlers,
       Pipe: this.#createPipeHandler(),

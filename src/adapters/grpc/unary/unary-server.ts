@@ -14,6 +14,7 @@ import {
 import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import type { KeyUse } from '../../../core/access/required-rights.js';
 import type { Identity } from '../../../ports/access.js';
+import type { Clock } from '../../../ports/clock.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 import { CLIENT_HEADER, callerOf } from '../client-identity.js';
 import { CodecError } from '../../wire/codec-error.js';
@@ -40,6 +41,7 @@ import {
   type UnaryIncrement,
   type UnaryPut,
 } from './unary-messages.js';
+import { withPacedRefusals } from './paced-refusals.js';
 import { executeHidingLockQueues } from './unary-lock-queues.js';
 import { executeNewWrite } from './unary-write-retry.js';
 import { interpretLookupReply, toResolveLookup, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
@@ -74,6 +76,7 @@ type ListKeyUses = (message: AnyMessage) => readonly (readonly [use: KeyUse, key
 
 interface UnaryServerOptions {
   readonly kv: Kv;
+  readonly clock: Clock;
   readonly policy: () => Policy;
   readonly mint: (key: string) => Ballot;
   readonly chooseSlot: ChooseSlot;
@@ -83,15 +86,15 @@ interface UnaryServerOptions {
 }
 
 export class UnaryServer {
-  readonly #kv: Kv;
+  readonly #kv: Pick<Kv, 'execute'>;
   readonly #operationDefaults: OperationDefaults;
   readonly #scheduler: FairScheduler;
   readonly #unreadReplies: UnreadReplies;
   readonly #guard: AuthGuard;
 
-  constructor({ kv, policy, mint, chooseSlot, turns, unread, guard }: UnaryServerOptions) {
+  constructor({ kv, clock, policy, mint, chooseSlot, turns, unread, guard }: UnaryServerOptions) {
     this.#guard = guard;
-    this.#kv = kv;
+    this.#kv = withPacedRefusals(kv, clock);
     this.#scheduler = turns;
     this.#unreadReplies = unread;
     this.#operationDefaults = {
