@@ -27,7 +27,7 @@ const REPORT_INTERVAL_MS = 100;
 /** A request that has waited starts only with this much time left, or half of its timeout. */
 const SERVICE_RESERVE_MS = 1_000;
 /**
- * It also needs this multiple of the recent time in service. After a deep queue and during slow start, that time is
+ * It also needs this multiple of the recent time in service. After a deep queue or slow start, that time is
  * likely to rise, so the queueing within it counts twice, up to the request's own wait.
  */
 const SERVICE_TIME_FACTOR = 2;
@@ -90,6 +90,8 @@ class ClientRequest implements Work {
 
 interface ClientQueueDeps {
   readonly context: CoordinatorContext;
+  /** Whether an earlier process of this node has been a voter. */
+  readonly hasRestarted: boolean;
   /** The node's memory budget, against which waiting requests count. */
   readonly admission: Admission;
   readonly execute: (request: Request, done: Done, source: RequestSource) => void;
@@ -113,7 +115,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
 
   constructor(private readonly deps: ClientQueueDeps) {
     this.#queue = new WorkQueue(LIMIT, deps.context.clock, this);
-    this.#floor = new LimitFloor(deps.context.links);
+    this.#floor = new LimitFloor(deps.context.links, deps.hasRestarted);
   }
 
   /** The longest time that a request has waited lately. */
@@ -138,7 +140,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const full = this.deps.admission.take(item.bytes, source.connection);
     if (full !== undefined) return this.#refuse(item, refusals.overloaded(full));
     this.#queue.enqueue(item, item.flow);
-    if (this.#queue.waitingCount > DEEP_QUEUE.requests) this.#cautiousUntilMs = nowMs + DEEP_QUEUE.memoryMs;
+    if (this.#queue.waitingCount > DEEP_QUEUE.requests || this.#floor.isStarting)
+      this.#cautiousUntilMs = nowMs + DEEP_QUEUE.memoryMs;
     this.#startTimer();
   }
 
@@ -153,7 +156,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const waitedMs = this.#endWait(item, nowMs);
     const leftMs = item.request.timeoutMs - waitedMs;
     const baseMs = baseLatencyMs(item.request, this.#floor.roundTripMs);
-    const isCautious = nowMs < this.#cautiousUntilMs || this.#floor.isStarting;
+    const isCautious = nowMs < this.#cautiousUntilMs;
     const queuedMs = isCautious ? Math.min(waitedMs, Math.max(0, this.#serviceMs - baseMs)) : 0;
     if (nowMs >= item.latestStartMs || leftMs < SERVICE_TIME_FACTOR * (this.#serviceMs + queuedMs)) {
       this.#refuse(item, refusals.queuedTooLong(waitedMs));

@@ -1,7 +1,7 @@
 /**
  * Raises the floor of a node's limit on work in flight when requests are slow for a reason that more of them do not
  * make worse: the distance to the replicas, or waits for locks and disk syncs while the event loops have time to spare.
- * Lowers it until the node has measured its first requests, and while overloaded event loops are so slow that the nodes
+ * Lowers it after a restart, when clients may be waiting, and while overloaded event loops are so slow that the nodes
  * could miss each other's heartbeats.
  */
 import type { PeerLinks } from '../peers/peer-links.js';
@@ -16,7 +16,7 @@ const IDLE_LAG_MS = 4;
 const SLOW_LAG_MS = 100;
 const SLOW_SCALE_MIN = 1 / 4;
 const SLOW_RECOVERY = 1.1;
-/** Slow start: the floor of a new node grows by its full size over this much finished work. */
+/** Slow start: the floor of a restarted node grows by its full size over this much finished work. */
 const SLOW_START_COST = 256;
 const PEAK_LAG_DECAY = 0.8;
 const IDLE_GROWTH = 2;
@@ -28,10 +28,15 @@ export class LimitFloor {
   #idleScale = 1;
   #slowScale = 1;
   #peakLagMs = 0;
-  #startScale = SLOW_SCALE_MIN;
+  #startScale: number;
   #usedMeasurements: readonly unknown[] = [];
 
-  constructor(private readonly links: PeerLinks) {}
+  constructor(
+    private readonly links: PeerLinks,
+    hasRestarted: boolean,
+  ) {
+    this.#startScale = hasRestarted ? SLOW_SCALE_MIN : 1;
+  }
 
   get scale(): number {
     const localScale = Math.min(this.#slowScale, this.#startScale);

@@ -25,6 +25,7 @@ function startQueue() {
   const [clock, running, reportedMs] = [new FakeClock(), [] as ((reply: Reply) => void)[], new Map<string, number>()];
   const queue = new ClientQueue({
     context: { clock, links: linksOf(0), intents: {} },
+    hasRestarted: true,
     admission: { take: nothing, release: nothing },
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
   } as unknown as ConstructorParameters<typeof ClientQueue>[0]);
@@ -39,7 +40,7 @@ function startQueue() {
   return { clock, running, reportedMs, submit, finishAfter };
 }
 
-test('a new node starts with a quarter of its limit, and reaches all of it even if requests are slow', async (t) => {
+test('a restarted node starts with a quarter of its limit, and reaches all of it even if requests are slow', async (t) => {
   const { running, submit, finishAfter } = startQueue();
   submit('a', 2_000);
   t.is(running.length, 32);
@@ -63,7 +64,7 @@ test('a heavy connection is told its expected wait, and a light one is not asked
 
 test("round trips count as distance only if they are steady and the node's own lag is small", (t) => {
   const distanceMs = (lagMs: number, isSteady: boolean): number => {
-    const floor = new LimitFloor(linksOf(200, isSteady));
+    const floor = new LimitFloor(linksOf(200, isSteady), false);
     floor.adapt(lagMs, 'queued', true);
     floor.measureDistance();
     return floor.roundTripMs;

@@ -17,8 +17,8 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     name: 'a WAL segment reused before its records are in the store',
     file: 'node/log/checkpoints',
-    find: 'this.flush(pending.all(),',
-    by: 'log.release(checkpoint.position); this.flush(pending.all(),',
+    find: 'this.#enqueue({ slices: pending.all(),',
+    by: 'log.release(checkpoint.position); this.#enqueue({ slices: pending.all(),',
   },
   {
     name: 'a key filter saved without its newest keys',
