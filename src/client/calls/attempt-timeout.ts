@@ -30,7 +30,7 @@ export function setTimeouts(attempt: CallAttempt, attemptTimeoutMs: number, call
   const isCommit = call.waitsAtPrimary && call.mutates;
   // A node that does not report its load shows that it is alive only by answering within the attempt's timeout. A
   // commit would lose its place in the queue for a lock if it were retried, and a delayed call has no time for a retry.
-  const isDelayed = (call.wasQueued || call.tries > 1) && leftMs - longMs < attemptTimeoutMs;
+  const isDelayed = (call.wasQueued || call.tries > 1 || call.failure !== null) && leftMs - longMs < attemptTimeoutMs;
   const workingMs = isCommit || isDelayed ? leftMs : longMs;
   const nodeMs = Math.min(leftMs, channel.activity.reportsLoad ? workingMs : attempt.waitLimitMs);
   const margin = isCommit ? COMMIT_ANSWER_MARGIN : ANSWER_MARGIN;

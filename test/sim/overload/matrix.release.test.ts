@@ -23,3 +23,10 @@ for (const workload of ['inserts', 'idempotent puts', 'commits', '8 KiB values']
           return simulation.run(() => checkRestart(t, simulation, { workload, clients }, { outageMs }));
         },
       );
+
+for (const workload of ['inserts', 'idempotent puts'] as const)
+  test.serial(`${workload} that waited for restarted nodes may use all of their remaining time`, (t) => {
+    const simulation = new CostlySimulation(3);
+    const load = { perSecond: 702, outageMs: 3_000 };
+    return simulation.run(() => checkRestart(t, simulation, { workload, clients: 32 }, load));
+  });
