@@ -2,7 +2,7 @@
  * Creates a certificate authority (CA) and issues RFC 5280 certificates in PEM format. Keys come from node:crypto. Node
  * cannot create certificates, so node-forge, which has no dependencies, does that.
  */
-import { generateKeyPair, randomBytes } from 'node:crypto';
+import { createPublicKey, generateKeyPair, randomBytes, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
 import forge from 'node-forge';
@@ -23,6 +23,13 @@ export interface Certificate {
   readonly key: string;
 }
 
+interface Subject {
+  readonly name: string;
+  readonly hosts: readonly string[];
+  /** An RSA key. node-forge supports no other type. */
+  readonly publicKey: KeyObject;
+}
+
 interface Extension {
   readonly name?: string;
   readonly [field: string]: unknown;
@@ -36,9 +43,9 @@ interface Attribute {
 }
 
 export async function newAuthority(name: string, days: number): Promise<Certificate> {
-  const keys = await newKeys();
-  const certificate = newUnsignedCertificate(name.slice(0, COMMON_NAME_LENGTH_MAX), keys.public, days);
-  return { cert: selfSign(certificate, keys.pem), key: keys.pem };
+  const key = await newPrivateKey();
+  const certificate = newUnsignedCertificate(name.slice(0, COMMON_NAME_LENGTH_MAX), createPublicKey(key), days);
+  return { cert: selfSign(certificate, key), key };
 }
 
 /**
@@ -57,14 +64,8 @@ export function upgradeAuthority({ cert, key }: Certificate): string | undefined
 }
 
 /** Issues a node certificate for `hosts`, or a client certificate if `hosts` is empty. */
-export async function newCertificate(
-  authority: Certificate,
-  name: string,
-  hosts: readonly string[],
-  days: number,
-): Promise<Certificate> {
-  const keys = await newKeys();
-  const certificate = newUnsignedCertificate(name, keys.public, days);
+export function newCertificate(authority: Certificate, { name, hosts, publicKey }: Subject, days: number): string {
+  const certificate = newUnsignedCertificate(name, publicKey, days);
   const isNode = hosts.length > 0;
   const altNames = hosts.map((host) => (isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host }));
   certificate.setExtensions([
@@ -72,7 +73,7 @@ export async function newCertificate(
     // Nodes act as both client and server. Clients get no serverAuth, so they cannot impersonate a node.
     { name: 'extKeyUsage', clientAuth: true, serverAuth: isNode },
   ]);
-  return { cert: issueCertificate(certificate, authority), key: keys.pem };
+  return issueCertificate(certificate, authority);
 }
 
 /** Reissues a certificate with the same key and a new validity period. Adds whatever RFC 5280 requires and it lacks. */
@@ -83,9 +84,9 @@ export function renewCertificate(authority: Certificate, cert: string, days: num
   return issueCertificate(certificate, authority);
 }
 
-function newUnsignedCertificate(name: string, key: forge.pki.rsa.PublicKey, days: number): forge.pki.Certificate {
+function newUnsignedCertificate(name: string, key: KeyObject, days: number): forge.pki.Certificate {
   const certificate = forge.pki.createCertificate();
-  certificate.publicKey = key;
+  certificate.publicKey = forge.pki.publicKeyFromPem(key.export({ type: 'spki', format: 'pem' }).toString());
   certificate.setSubject(asCertificateFields([{ name: COMMON_NAME, value: name, valueTagClass: UTF8 }]));
   setValidityPeriod(certificate, days);
   return certificate;
@@ -154,9 +155,7 @@ function signCertificate(certificate: forge.pki.Certificate, key: string): strin
   return forge.pki.certificateToPem(certificate).replaceAll('\r', '');
 }
 
-async function newKeys(): Promise<{ readonly pem: string; readonly public: forge.pki.rsa.PublicKey }> {
+export async function newPrivateKey(): Promise<string> {
   const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: RSA_BITS });
-  const pem = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
-  const { n, e } = forge.pki.privateKeyFromPem(pem);
-  return { pem, public: forge.pki.setRsaPublicKey(n, e) };
+  return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
 }

@@ -32,7 +32,7 @@ test('a CA whose certificate cannot be looked up is not replaced by a new one', 
   const folder = await newFolder(t);
   await writeFile(join(folder.path, 'ca.key'), 'the only copy');
   await symlink('ca.pem', join(folder.path, 'ca.pem'));
-  await t.throwsAsync(folder.authority('new'), { code: 'ELOOP' });
+  await t.throwsAsync(folder.authority('new'), { message: /ELOOP/ });
   t.is(await readFile(join(folder.path, 'ca.key'), 'utf8'), 'the only copy');
 });
 
@@ -45,7 +45,7 @@ test('new certificates pass strict verification, whatever characters their names
   await conforms(t, folder, 'node_1', 'sslserver');
   await conforms(t, folder, 'ada@example.org', 'sslclient');
   await t.throwsAsync(conforms(t, folder, 'ada@example.org', 'sslserver'), { message: /purpose/ });
-  t.deepEqual(await folder.renew(2), ['ada@example.org', 'node_1']);
+  t.deepEqual(await folder.renew(2), { renewed: ['ada@example.org', 'node_1'], failed: [] });
   await conforms(t, folder, 'node_1', 'sslclient');
 });
 
@@ -59,7 +59,7 @@ for (const name of ['plain', 'underscore']) {
     await folder.addClient('ada', 1);
     t.regex(await verify(join(recorded, 'ca.pem'), 'ada.pem'), /OK/);
 
-    t.deepEqual(await folder.renew(1), ['ca', 'ada', 'n1', 'shop_api']);
+    t.deepEqual(await folder.renew(1), { renewed: ['ca', 'ada', 'n1', 'shop_api'], failed: [] });
     await conforms(t, folder, 'n1', 'sslserver');
     await conforms(t, folder, 'shop_api', 'sslclient');
     t.regex(await verify(join(recorded, 'ca.pem'), 'n1.pem'), /OK/);
@@ -70,7 +70,7 @@ for (const name of ['plain', 'underscore']) {
     t.true(after.publicKey.equals(before.publicKey));
     t.like(after, { subject: before.subject, subjectAltName: before.subjectAltName });
     t.is((await read(folder.path, 'ca.pem')).validTo, (await read(recorded, 'ca.pem')).validTo);
-    t.deepEqual(await folder.renew(1), ['ada', 'n1', 'shop_api']);
+    t.deepEqual(await folder.renew(1), { renewed: ['ada', 'n1', 'shop_api'], failed: [] });
   });
 }
 
@@ -83,6 +83,6 @@ test("another tool's CA keeps its certificate, and issues under its own name and
     ...extensions.flatMap((extension) => ['-addext', extension]),
   );
   await folder.addClient('ada', 1);
-  t.deepEqual(await folder.renew(1), ['ada']);
+  t.deepEqual(await folder.renew(1), { renewed: ['ada'], failed: [] });
   await conforms(t, folder, 'ada', 'sslclient');
 });
