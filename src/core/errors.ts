@@ -56,7 +56,7 @@ export interface ValueIssue {
 }
 
 /** The refusals that have no error code of their own, because older releases cannot decode a new code. */
-type RefusalReason = 'stopping' | 'scan-unsupported' | 'increment-unsupported' | 'op-of-other-key';
+type RefusalReason = 'starting' | 'stopping' | 'scan-unsupported' | 'increment-unsupported' | 'op-of-other-key';
 
 /** The serializable fields of a {@link FulcrumError}. */
 export interface ErrorDetails {

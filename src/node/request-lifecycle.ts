@@ -1,6 +1,5 @@
 /** Validates and admits each request, passes it to the router, and releases its capacity when it is answered. */
 import type { Level } from '../core/level.js';
-import type { MemberStatus } from '../core/members/member-status.js';
 import { defaultLevel, servesWithoutMajority, type PolicyState } from '../core/policy.js';
 import {
   isRangeRequest,
@@ -27,6 +26,7 @@ import {
   type RequestSource,
 } from './requests/request-check.js';
 import { reachesMajority, type CoordinatorContext } from './requests/coordinator-context.js';
+import type { MemberLifecycle } from './members/member-lifecycle.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';
 import type { ScanService } from './scan/scan-service.js';
@@ -41,7 +41,7 @@ interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store' | 'mem
   readonly node: NodeClock & { readonly epochs: Epochs; readonly policyState: PolicyState };
   readonly context: CoordinatorContext;
   readonly ring: Ring;
-  readonly members: { readonly votes: boolean; readonly memberStatus: MemberStatus };
+  readonly members: Pick<MemberLifecycle, 'votes' | 'refusal'>;
   readonly admission: Admission;
   readonly router: RequestRouter;
   readonly scans: ScanService;
@@ -76,7 +76,7 @@ export class RequestLifecycle implements RequestOwner {
     const { origin, connection } = source;
     const { members } = this.deps;
     if (!members.votes) {
-      const refusal = refusals.notVoting(members.memberStatus.reason);
+      const refusal = members.refusal();
       if (origin !== 'client' || isRangeRequest(request)) done(refusal);
       else this.#refuse(request, refusal, source, done);
     } else if (request.kind === 'list') listLocalKeys(this.deps, request, connection, done);

@@ -1,9 +1,9 @@
 /** Decides which node coordinates an admitted request, and starts it there. */
-import type { MemberStatus } from '../core/members/member-status.js';
 import * as refusals from '../core/requests/refusals.js';
 import type { GetRequest, MutateRequest } from '../core/requests/request.js';
 import type { Kv } from '../ports/kv.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
+import type { MemberLifecycle } from './members/member-lifecycle.js';
 import type { Coordinator } from './coordinator.js';
 import { ForwardCall } from './requests/forward-call.js';
 import { IdempotentWriteQueue } from './idempotency/idempotent-write-queue.js';
@@ -19,7 +19,7 @@ import { isTentative, isTransactional } from '../core/register/operation.js';
 interface RequestRouterDeps {
   readonly context: CoordinatorContext;
   readonly coordinator: Coordinator;
-  readonly members: { readonly votes: boolean; readonly memberStatus: MemberStatus };
+  readonly members: Pick<MemberLifecycle, 'votes' | 'refusal'>;
   readonly gate: {
     blocks(pending: PendingRequest): boolean;
     wait(pending: PendingRequest, start: () => void): void;
@@ -105,7 +105,7 @@ export class RequestRouter {
     const { request, source } = pending;
     const { members, coordinator } = this.deps;
     // This node can lose its vote while it waits for a forwarded write.
-    if (!members.votes) return pending.answer(refusals.notVoting(members.memberStatus.reason));
+    if (!members.votes) return pending.answer(members.refusal());
     if (request.idempotencyKey === null || source.origin === 'self') coordinator.mutate(pending);
     else this.#idempotentWrites.run(pending, request.idempotencyKey);
   }

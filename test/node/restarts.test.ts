@@ -75,6 +75,14 @@ test('a started node stops waiting for a link that works in one direction only',
   t.true((await timeUntil(cluster, () => cluster.of('n1').node.ready())) <= 10_100);
 });
 
+test('a node refuses as starting, until it finds that the peers that it needs are missing', (t) => {
+  const cluster = new TestCluster({ startsNodes: false });
+  cluster.of('n1').node.start();
+  t.like(cluster.error(cluster.get('n1', 'k')), { reason: 'starting', missing: undefined });
+  cluster.timeline.advance(2_500);
+  t.like(cluster.error(cluster.get('n1', 'k')), { reason: undefined, missing: ['n2', 'n3'] });
+});
+
 test('a ready node stays ready while a peer stops and returns', async (t) => {
   const cluster = new TestCluster();
   const { node } = cluster.of('n1');

@@ -47,6 +47,8 @@ export interface ClusterOptions {
   readonly forwardsWrites?: boolean;
   /** True makes the nodes ignore each other's clocks, as older releases do for ballots. */
   readonly trustsOwnClock?: boolean;
+  /** False leaves it to the test to start the nodes. */
+  readonly startsNodes?: boolean;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
@@ -86,6 +88,7 @@ export class TestCluster {
     const { nodes = ['n1', 'n2', 'n3'], replicas = 3, policy = 'PC/EC' } = options;
     this.#ring = new Ring(withInitialPlacement({ nodes, replicas, zones: options.zones }));
     for (const id of nodes) this.members.set(id, this.#member(id, { nodes, replicas, policy }, options));
+    if (options.startsNodes === false) return;
     for (const { node } of this.members.values()) node.start();
     this.timeline.settle();
     while (![...this.members.values()].every(({ node }) => node.canServe())) this.timeline.advance(5);

@@ -1,6 +1,6 @@
 /** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
 import { OPERATION_LIFETIME_MS, PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
-import { FulcrumError } from '../../core/errors.js';
+import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { type ErrorReply, type Reply, withoutValidation } from '../../core/requests/request.js';
 import { withoutReservation } from '../../core/requests/reservation.js';
@@ -46,7 +46,7 @@ import {
   type ObserverOptions,
 } from './observers.js';
 import { Pacing, isRateLimit, type PacingOptions } from './pacing.js';
-import { NODE_POLL_MS, recordRefusal, Retries, type FailureReason } from './retries.js';
+import { isRestartRefusal, NODE_POLL_MS, Retries, type FailureReason } from './retries.js';
 import { SlowStart } from './slow-start.js';
 import { SlowTransfers } from './slow-transfers.js';
 import * as failures from '../failures.js';
@@ -284,7 +284,19 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (error.code === 'TOO_OLD') return this.#restartWithNewId(call, new FulcrumError(error));
     // The reply has updated the cluster's time, so a new operation ID may be accepted.
     if (error.code === 'CLOCK_SKEW' && call.unresolved === 0) call.discardOperation();
-    this.#retryOrFail(call, new FulcrumError(error), recordRefusal(call, error, isCutOff));
+    this.#retryOrFail(call, new FulcrumError(error), this.#recordRefusal(call, error, isCutOff));
+  }
+
+  /**
+   * Classifies a refused attempt. A node that is starting or stopping counts like one that is not connected: its refusal
+   * uses up no attempt, and the call moves to any healthy node or waits for one.
+   */
+  #recordRefusal(call: Call, error: ErrorDetails, isCutOff: boolean): FailureReason {
+    if (!isRestartRefusal(call, error)) return isCutOff ? 'cutOff' : 'refused';
+    call.tries -= 1;
+    if (this.nodes.hasHealthyNode(call, this.now())) return 'cutOff';
+    this.#slowStart.restart(this.now());
+    return 'restarting';
   }
 
   /**

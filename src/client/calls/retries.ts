@@ -8,9 +8,10 @@ import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resili
 import type { WaitDeadlines } from './wait-deadlines.js';
 
 /**
- * Why an attempt failed. `refused` and `noNode` are retried after a delay, the others immediately.
+ * Why an attempt failed. `refused`, `restarting` and `noNode` are retried after a delay, the others immediately.
  * - `refused`: the node returned an error.
- * - `cutOff`: the node could not reach a majority.
+ * - `cutOff`: the node could not reach a majority, or is starting or stopping, and another node is available.
+ * - `restarting`: the node is starting or stopping, and no other node is available.
  * - `connectionLost`: the connection was lost after the attempt was sent.
  * - `timedOut`: the attempt timed out.
  * - `unsent`: the connection was lost before the attempt was sent, or went stale during a pause of this process.
@@ -20,6 +21,7 @@ import type { WaitDeadlines } from './wait-deadlines.js';
 export type FailureReason =
   | 'refused'
   | 'cutOff'
+  | 'restarting'
   | 'connectionLost'
   | 'timedOut'
   | 'unsent'
@@ -30,6 +32,8 @@ export type FailureReason =
 const RETRY_MIN_TIME_MS = 30;
 /** The polling interval of a call that is waiting for any node to become available. */
 export const NODE_POLL_MS = 50;
+/** The longest polling interval of a call that is waiting for a connected node to start serving. */
+const RESTART_POLL_MAX_MS = 500;
 
 export class Retries {
   readonly #budget: RetryBudget;
@@ -57,7 +61,7 @@ export class Retries {
     call.awaitsRetryBudget = !isWithinBudget;
     call.mayWaitForBudget &&= isWithinBudget;
     if (isWithinBudget && isImmediate(why)) return 0;
-    const pauseMs = why === 'noNode' ? NODE_POLL_MS : this.#pauseMs(call, failure);
+    const pauseMs = this.#pauseMs(call, failure, why, nowMs, leftMs);
     if (pauseMs + RETRY_MIN_TIME_MS > leftMs) return undefined;
     return pauseMs;
   }
@@ -92,20 +96,19 @@ export class Retries {
   }
 
   /** Returns the backoff delay. It is at least 1 ms, because 0 means an immediate retry. */
-  #pauseMs(call: Call, failure: FulcrumError): number {
-    return Math.max(1, pauseBefore(call.tries + 1, failure, this.random.unit()));
+  #pauseMs(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, leftMs: number): number {
+    if (why === 'noNode') return NODE_POLL_MS;
+    const unit = this.random.unit();
+    if (why !== 'restarting') return Math.max(1, pauseBefore(call.tries + 1, failure, unit));
+    // Each poll costs the node some work, so the interval grows. The last poll comes just before the time is up.
+    const pauseMs = ((1 + unit) / 2) * Math.min(nowMs - call.startedMs, RESTART_POLL_MAX_MS);
+    return Math.max(NODE_POLL_MS, Math.min(pauseMs, Math.floor(leftMs) - RETRY_MIN_TIME_MS));
   }
 }
 
-/**
- * Classifies a refused attempt. A refusal from a node that is shutting down does not use up an attempt: the node is
- * about to close the connection, and behind a load balancer the next connection reaches another node.
- */
-export function recordRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): FailureReason {
-  const isStopping = reason === 'stopping' && call.target === null;
-  if (isStopping) call.tries -= 1;
-  if (isCutOff) return 'cutOff';
-  return isStopping ? 'noNode' : 'refused';
+/** Returns whether a node that is starting or stopping has refused a call that any node may serve. */
+export function isRestartRefusal({ target }: Call, { reason }: ErrorDetails): boolean {
+  return (reason === 'starting' || reason === 'stopping') && target === null;
 }
 
 function causeOf(why: FailureReason, waits: boolean): RetryCause {
@@ -114,19 +117,19 @@ function causeOf(why: FailureReason, waits: boolean): RetryCause {
 }
 
 function isImmediate(why: FailureReason): boolean {
-  return why !== 'refused' && why !== 'noNode';
+  return why !== 'refused' && why !== 'restarting' && why !== 'noNode';
 }
 
 /**
  * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, or
- * the node had no quorum. The first retry after a lost connection is also exempt, because all calls on
- * the connection fail together and the budget would cover only a few.
+ * the node had no quorum or was restarting. The first retry after a lost connection is also exempt, because all calls
+ * on the connection fail together and the budget would cover only a few.
  * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
 function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boolean {
   if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'connectionLost') return tries === 1;
-  return why === 'unsent' || why === 'noNode' || why === 'cutOff';
+  return why === 'unsent' || why === 'noNode' || why === 'cutOff' || why === 'restarting';
 }
 
 /** A write that one overloaded node has refused probably waits as long at the next, and could then end unknown. */

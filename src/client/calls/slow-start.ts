@@ -16,7 +16,7 @@ export class SlowStart {
   /** Slow start lasts while writes wait for it. */
   #untilMs = -Infinity;
 
-  /** Call this while no node is connected. */
+  /** Call this while no node is connected, or none is serving. */
   restart(nowMs: number): void {
     this.#limit = INITIAL_LIMIT;
     this.#untilMs = nowMs + TOTAL_TIMEOUT_MS;

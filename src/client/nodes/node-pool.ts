@@ -15,7 +15,7 @@ import { viewOf, type ClusterView } from './cluster-view.js';
 import { PipeHeartbeat } from './heartbeat.js';
 import { InitialConnection } from './initial-connection.js';
 import { NodeChannel, type NodeChannelOwner, type NodeChannelDeps, type NodeEndpoint } from './node-channel.js';
-import { openBreakersOf, describeProblems, isUsable, retryAfterMs } from './node-health.js';
+import { openBreakersOf, describeProblems, isHealthy, isUsable, retryAfterMs } from './node-health.js';
 import * as failures from '../failures.js';
 
 export interface SeedNode {
@@ -158,6 +158,10 @@ export class NodePool implements NodeChannelOwner {
   /** Returns whether a node may soon be available for the call. After a long outage, calls fail fast instead. */
   mayRecoverSoon({ target }: Call, nowMs: number): boolean {
     return target === null && this.#channels.some((pipe) => pipe.mayRecoverSoon(nowMs));
+  }
+
+  hasHealthyNode(call: Call, nowMs: number): boolean {
+    return this.#channels.some((pipe) => isHealthy(pipe, nowMs) && call.isSupportedBy(pipe));
   }
 
   /** The state of each node's circuit breaker. */

@@ -261,10 +261,16 @@ export function stopping(): ErrorReply {
   return retryableReply('UNAVAILABLE', STOPPING, { received: 0, reason: 'stopping' });
 }
 
-/** Refuses a request while the node is not a voter. `received: 0` makes the client fail over immediately. */
-export function notVoting(why: string): ErrorReply {
-  const message = `this node cannot serve requests yet: ${why}. Nothing was done; ask another node`;
-  return retryableReply('UNAVAILABLE', message, { received: 0 });
+/** Clients recognize this start of a message, so it must not change. */
+export const STARTING_PREFIX = 'this node cannot serve requests yet: ';
+
+/**
+ * Refuses a request while the node is starting. `received: 0` makes the client fail over immediately.
+ * @param missing - the unavailable peers without which the node cannot start. A client does not wait for such a node.
+ */
+export function starting(why: string, missing?: readonly string[]): ErrorReply {
+  const message = `${STARTING_PREFIX}${why}. Nothing was done; ask another node`;
+  return retryableReply('UNAVAILABLE', message, { received: 0, ...(missing ? { missing } : { reason: 'starting' }) });
 }
 
 export function invalid(message: string): ErrorReply {

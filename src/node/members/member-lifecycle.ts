@@ -17,6 +17,8 @@ import {
 import { memberStatusOf, type MemberPhase, type MemberStatus } from '../../core/members/member-status.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import { isVoterOrLeaving, type Arc } from '../../core/placement/ring.js';
+import { starting } from '../../core/requests/refusals.js';
+import type { ErrorReply } from '../../core/requests/request.js';
 import type { Timer } from '../../ports/clock.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import {
@@ -121,6 +123,21 @@ export class MemberLifecycle {
       peers,
       remainingMs,
     });
+  }
+
+  /** Returns the reply to a request that arrives before this node votes. */
+  refusal(): ErrorReply {
+    return starting(this.memberStatus.reason, this.#blockingPeers);
+  }
+
+  /** The unavailable peers that keep this node from becoming a voter, or undefined if it only needs time. */
+  get #blockingPeers(): string[] | undefined {
+    const [{ ring }, { node }] = [this.#deps, this.voterId];
+    const { silent, voters, isWaiting } = this.#reports;
+    if (isWaiting || ring.hasMajorities(node, voters)) return undefined;
+    if (this.#phase === 'in doubt' || this.#phase === 'learning')
+      return ring.othersThan(node).filter((peer) => !voters.includes(peer));
+    return this.#isDiskTrusted || silent.length === 0 ? undefined : silent;
   }
 
   /** Whether no node of the cluster is known to have run a release without transactions (rule T13). */

@@ -66,7 +66,7 @@ export class RangeReader {
     const { context, chooser, spans } = this.deps;
     const { level, asksAll, withValues, graceMs, deadlineMs } = this.options;
     const epochs = this.deps.epochs();
-    if (epochs === undefined) return done(refusals.notVoting('the node stopped voting during the scan'));
+    if (epochs === undefined) return done(refusals.starting('the node stopped voting during the scan'));
     if (context.clock.monotonicMs() >= deadlineMs)
       return done(refusals.timeout('the replicas did not return the range'));
     const usable = this.#usableNodes();

@@ -1,6 +1,7 @@
 /** Errors for authentication, authorization and user management. */
 import type { ErrorDetails } from '../../core/errors.js';
 import { hasPermission, RIGHTS, type Grants, type Right } from '../../core/access/permissions.js';
+import { starting } from '../../core/requests/refusals.js';
 
 function definiteError(code: ErrorDetails['code'], message: string, retryable = false): ErrorDetails {
   return { code, message, definite: true, retryable };
@@ -39,10 +40,9 @@ export function permissionError(
   );
 }
 
-export function usersNotLoaded(): ErrorDetails {
-  const message =
-    'This node has just been started and does not know yet whether the cluster has users. Nothing was done.';
-  return definiteError('UNAVAILABLE', message, true);
+/** @param missing - the nodes for lack of which the user list could not be read */
+export function usersNotLoaded(missing?: readonly string[]): ErrorDetails {
+  return starting('it does not know yet whether the cluster has users', missing).error;
 }
 
 function describePrefix(prefix: string): string {

@@ -82,8 +82,8 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   readonly #deps: UserRegistryDeps;
   #timer: Timer | undefined;
   #isReloading = false;
-  /** Whether the last quorum read of the user list failed. */
-  #isUnconfirmed = false;
+  /** The error of the last quorum read of the user list, if it failed. */
+  #reloadError: ErrorDetails | null = null;
   #isStopped = false;
 
   constructor(deps: UserRegistryDeps) {
@@ -135,7 +135,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   refusal({ name, grants }: Identity, right: Right, prefix: string): ErrorDetails | undefined {
     if (grants !== undefined)
       return refusals.permissionError(grants, name, right, prefix, this.#unconfirmedDurationText);
-    return this.isKnown ? refusals.unknownUser(name, false) : refusals.usersNotLoaded();
+    return this.isKnown ? refusals.unknownUser(name, false) : refusals.usersNotLoaded(this.#reloadError?.missing);
   }
 
   /** Returns the user's permissions if authenticated. `token` is a hash, or undefined for a client certificate. */
@@ -157,7 +157,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
 
   /** How long the user list has been unconfirmed, as text for an error. Undefined if it is confirmed. */
   get #unconfirmedDurationText(): string | undefined {
-    if (!this.#isUnconfirmed) return undefined;
+    if (this.#reloadError === null) return undefined;
     if (this.confirmedAtMs === 0) return 'since before the node started';
     return `for ${Math.round((this.#nowMs - this.confirmedAtMs) / 1_000)} s`;
   }
@@ -178,7 +178,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     this.#timer?.cancel();
     this.#read(this.#version, (error) => {
       this.#isReloading = false;
-      this.#isUnconfirmed = error !== null;
+      this.#reloadError = error;
       if (!this.#isStopped) this.#timer = this.#deps.clock.setTimer(this.#reloadDelayMs, () => this.#reload());
     });
   }

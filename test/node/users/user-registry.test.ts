@@ -78,7 +78,10 @@ test('until the user list is loaded, a node serves only root and returns retryab
     new AuthorizedKv(inner, users).execute(get, (reply) => (answer = reply), { client: '', connection: '', who });
     return answer;
   };
-  t.like(ask(), { error: { code: 'UNAVAILABLE', definite: true, retryable: true } });
+  t.like(ask(), { error: { code: 'UNAVAILABLE', definite: true, retryable: true, reason: 'starting' } });
+  own.override = { kind: 'error', error: { ...error, missing: ['n2', 'n3'] } };
+  await clock.pass(100);
+  t.like(ask(), { error: { missing: ['n2', 'n3'], reason: undefined } }, 'clients do not wait for a cut-off node');
   t.is(ask('root:secret')?.kind, 'value');
   t.false(users.isKnown);
   own.override = undefined;

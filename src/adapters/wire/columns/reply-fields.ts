@@ -1,5 +1,11 @@
 /** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
-import { incrementUnsupported, opOfOtherKey, scanUnsupported, stopping } from '../../../core/requests/refusals.js';
+import {
+  incrementUnsupported,
+  opOfOtherKey,
+  scanUnsupported,
+  STARTING_PREFIX,
+  stopping,
+} from '../../../core/requests/refusals.js';
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -137,7 +143,8 @@ function readError(reader: FrameReader): ErrorDetails {
     floor: reader.optionalUint(BALLOT_TIME_MAX),
   };
   for (const { message, reason } of REFUSALS_WITH_REASON) if (error.message === message) return { ...error, reason };
-  return error;
+  const isStarting = error.message.startsWith(STARTING_PREFIX) && error.missing === undefined;
+  return isStarting ? { ...error, reason: 'starting' } : error;
 }
 
 /**
