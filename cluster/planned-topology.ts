@@ -157,7 +157,8 @@ export function topologyAfter(topology: Topology, change: MemberChange, replicas
     .filter(({ id }) => stays(id))
     .map((node) => (change.kind === 'zones' ? { ...node, zone: zoneOf(change.zones, node.id) ?? node.zone } : node))
     .map((node) => (node.dial === undefined ? node : { ...node, dial: withoutLeft(node.dial) }));
-  return { ...topology, replicas, nodes };
+  // The file may lack members that joined from another folder, and is valid only with a node for each replica.
+  return { ...topology, replicas: Math.min(replicas, nodes.length), nodes };
 }
 
 /** Returns the ID for a new node, such as n4 after n3. */

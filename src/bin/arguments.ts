@@ -32,9 +32,10 @@ export function addJsonOption(command: Command): Command {
 export function addClusterOptions(command: Command): Command {
   return addJsonOption(
     command.addOption(
-      new Option('--cluster <file>', 'cluster file, or the folder that holds cluster.json (default: .fulcrum)').env(
-        'FULCRUM_CLUSTER',
-      ),
+      new Option(
+        '--cluster <file>',
+        'cluster file, or the folder that holds cluster.json (default: .fulcrum, else .)',
+      ).env('FULCRUM_CLUSTER'),
     ),
   );
 }

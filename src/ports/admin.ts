@@ -178,6 +178,8 @@ export interface NodeReport extends ClusterVersions {
   /** Counts of damaged records since the node started. Nodes before 0.4.0 omit this and `scrub`. */
   readonly damage?: DamageStats | undefined;
   readonly scrub?: ScrubStats | undefined;
+  /** When the node's certificate and its CA's expire. Absent without TLS, and on nodes before 0.5.0. */
+  readonly certificateExpiresAtMs?: NodeStats['certificateExpiresAtMs'];
 }
 
 /** A progress report of a policy change. The final one has the phase `done` or `refused`. */

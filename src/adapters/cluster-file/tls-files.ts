@@ -9,7 +9,7 @@ import { invalidArgument } from '../../core/errors.js';
 import { ROOT } from '../../core/access/permissions.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ClusterFile } from './cluster-file.js';
@@ -114,13 +114,29 @@ export async function loadNodeTls({ file, topology: { tls } }: ClusterFile, id: 
   return readTls({ ca: tls.ca, cert: own(tls.cert), key: own(tls.key), name: tls.name }, dirname(file));
 }
 
-/** Loads client credentials from a cluster file. A client that can read the cluster secret authenticates as root. */
-export async function clientCredentials({ file, topology: { tls } }: ClusterFile): Promise<Credentials> {
-  const shown = tls && (await readTls({ ca: tls.ca, ...tls.client, name: tls.name }, dirname(file)));
+/** Returns the first node certificate whose key is on this machine, if any. */
+export async function loadAnyNodeTls(cluster: ClusterFile): Promise<Tls | undefined> {
+  for (const { id } of cluster.topology.nodes) {
+    const tls = await loadNodeTls(cluster, id).catch(() => undefined);
+    if (tls !== undefined) return tls;
+  }
+  return undefined;
+}
+
+/**
+ * Loads client credentials from a cluster file. A client that can read the cluster secret authenticates as root. A
+ * node's machine has the secret but no client key, so there the client presents the node's certificate.
+ */
+export async function clientCredentials(cluster: ClusterFile): Promise<Credentials> {
+  const { file } = cluster;
+  const { tls } = cluster.topology;
+  const secret = await readSecret(file).catch(() => undefined);
+  const lacksClientKey = tls !== undefined && !existsSync(resolve(dirname(file), tls.client.key));
+  const ofNode = lacksClientKey && secret !== undefined ? await loadAnyNodeTls(cluster) : undefined;
+  const shown = ofNode ?? (tls && (await readTls({ ca: tls.ca, ...tls.client, name: tls.name }, dirname(file))));
   // Authenticate with the root user's client certificate if there is one. A token derived from the local cluster secret
   // may be rejected, because TLS clusters need not share one secret.
   if (shown !== undefined && new X509Certificate(shown.cert).subject === `CN=${ROOT}`) return { tls: shown };
-  const secret = await readSecret(file).catch(() => undefined);
   return { tls: shown, token: secret && rootToken(secret) };
 }
 
@@ -186,7 +202,7 @@ async function read(path: string): Promise<Uint8Array> {
   } catch (cause) {
     const why =
       (cause as NodeJS.ErrnoException).code === 'ENOENT' ? 'the file does not exist' : (cause as Error).message;
-    const message = `TLS needs ${path}, which cannot be read: ${why}. No connection was attempted. Create certificates with "npx fulcrum certs create".`;
+    const message = `TLS needs ${path}, which cannot be read: ${why}. No connection was attempted. Copy the file from the machine that has the CA. For a new cluster, run "npx fulcrum certs create".`;
     throw invalidArgument(message, cause);
   }
 }

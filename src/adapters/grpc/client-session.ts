@@ -37,7 +37,7 @@ export class GrpcStatusError extends Error {
   }
 }
 
-interface GrpcClientStreamEvents {
+export interface GrpcClientStreamEvents {
   /** Handles one message. Throwing a CodecError ends the stream. */
   readonly received: (message: Buffer) => void;
   /** Called repeatedly while the bytes of a slow message arrive. */
@@ -109,7 +109,12 @@ export class GrpcClientSession {
     else this.#session.unref();
   }
 
-  open(path: string, wireVersion: number, events: GrpcClientStreamEvents): GrpcClientStream {
+  open(
+    path: string,
+    wireVersion: number,
+    events: GrpcClientStreamEvents,
+    headers?: Readonly<Record<string, string>>,
+  ): GrpcClientStream {
     const stream = this.#session.request({
       [constants.HTTP2_HEADER_METHOD]: constants.HTTP2_METHOD_POST,
       [constants.HTTP2_HEADER_PATH]: path,
@@ -118,6 +123,7 @@ export class GrpcClientSession {
       [constants.HTTP2_HEADER_TE]: 'trailers',
       [WIRE_VERSION_HEADER]: String(wireVersion),
       ...this.#authorization,
+      ...headers,
     });
     return new GrpcClientStream(stream, events, (reason) => {
       const what = this.#isUp ? 'Connection dropped' : 'No connection established';

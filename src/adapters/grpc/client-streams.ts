@@ -1,5 +1,5 @@
 /** A connection to one server with two streams of frames, one for small values and one for large ones. */
-import { GrpcClientSession } from './client-session.js';
+import { GrpcClientSession, type GrpcClientStreamEvents } from './client-session.js';
 import { FrameSender } from './frame-stream.js';
 import { fromGrpc } from './grpc-errors.js';
 import { CallerProof } from './peer-auth.js';
@@ -13,6 +13,7 @@ interface DialOptions {
   /** Defaults to plaintext. */
   readonly dialer?: Dialer | undefined;
   readonly path: string;
+  readonly headers?: Readonly<Record<string, string>>;
   /** The highest wire version to offer. Defaults to the highest supported. */
   readonly wireVersion?: number | undefined;
   /** The cluster secret, for a peer link without TLS. Both sides prove that they know it before sending any frame. */
@@ -71,9 +72,9 @@ export class ClientStreams {
   }
 
   #open(hello: Buffer): FrameSender {
-    const { path, secret, wireVersion = WIRE_VERSION_MAX } = this.#options;
+    const { path, headers, secret, wireVersion = WIRE_VERSION_MAX } = this.#options;
     let proof = secret === undefined ? undefined : new CallerProof(secret);
-    const stream = this.#session.open(path, wireVersion, {
+    const events: GrpcClientStreamEvents = {
       received: (frame) => {
         if (this.#isClosed) return;
         if (proof === undefined) return this.#options.received(frame);
@@ -87,8 +88,8 @@ export class ClientStreams {
       ended: (why) => {
         this.#onStreamEnded(why);
       },
-    });
-    const frames = new FrameSender(stream, ignoreDrain);
+    };
+    const frames = new FrameSender(this.#session.open(path, wireVersion, events, headers), ignoreDrain);
     frames.send(proof?.greeting() ?? hello);
     return frames;
   }

@@ -8,8 +8,10 @@ import { WIRE_VERSION_MIN, type SoftwareVersion, type ClusterVersions } from '..
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Epochs, Heartbeat, LinkReceiver, PeerTransport, RequestFrame } from '../../ports/peers.js';
+import type { PeerAddresses } from '../../ports/peer-addresses.js';
 import type { Random } from '../../ports/random.js';
 import type { Tls } from '../../ports/tls.js';
+import { addressHeader, announcedAddresses } from './address-header.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import type { DuplexFrameStream } from './frame-stream.js';
 import { InboundLinks } from './inbound-links.js';
@@ -28,8 +30,7 @@ interface GrpcLinksOptions {
   readonly members: () => Membership;
   /** Returns whether transactions are enabled, which excludes older nodes. */
   readonly hasTransactions: () => boolean;
-  /** Returns address overrides for connecting to particular peers. */
-  readonly dial: () => Readonly<{ [node: string]: string }>;
+  readonly addresses: PeerAddresses;
   /** This node's certificate. Undefined for plaintext connections. */
   readonly tls?: Tls | undefined;
   /** The cluster secret, which authenticates peers on plaintext connections. */
@@ -41,7 +42,7 @@ interface GrpcLinksOptions {
 
 export class GrpcLinks implements PeerTransport {
   readonly #options: GrpcLinksOptions;
-  readonly #addresses = new Map<string, string>();
+  readonly #storedAddresses = new Map<string, MemberAddress>();
   readonly #dialer: Dialer;
   readonly #inbound: InboundLinks;
   #outbound = new Map<string, OutboundLink>();
@@ -52,10 +53,10 @@ export class GrpcLinks implements PeerTransport {
     this.#dialer = createDialer({ tls: options.tls });
     this.#inbound = new InboundLinks({
       ...options,
-      isPeer: (node) => this.#addresses.has(node),
+      isPeer: (node) => this.#storedAddresses.has(node),
       secret: options.tls === undefined ? options.secret : undefined,
       certificateProblem: (node, call) => this.#certificateProblem(node, call),
-      onAccepted: ({ node, incarnation }) => this.#outbound.get(node)?.peerIsRunning(incarnation),
+      onAccepted: (peer, call) => this.#onAccepted(peer, call),
       log: new RateLimitedLog(options.log, options.clock),
     });
   }
@@ -96,20 +97,18 @@ export class GrpcLinks implements PeerTransport {
 
   setPeers(members: Readonly<{ [node: string]: MemberAddress }>): void {
     const { process } = this.#options;
-    const dial = this.#options.dial();
     for (const [peer, link] of this.#outbound) {
       if (members[peer] !== undefined) continue;
       link.stop();
       this.#outbound.delete(peer);
-      this.#addresses.delete(peer);
+      this.#storedAddresses.delete(peer);
     }
-    for (const [peer, { address }] of Object.entries(members)) {
+    for (const [peer, stored] of Object.entries(members)) {
       if (peer === process.node) continue;
-      const dialled = dial[peer] ?? address;
-      this.#addresses.set(peer, dialled);
+      this.#storedAddresses.set(peer, stored);
       const known = this.#outbound.get(peer);
-      if (known !== undefined) known.setAddress(dialled);
-      else if (this.#receiver !== undefined) this.#open(peer, dialled, this.#receiver);
+      if (known !== undefined) known.checkAddress();
+      else if (this.#receiver !== undefined) this.#open(peer, this.#receiver);
     }
   }
 
@@ -146,16 +145,39 @@ export class GrpcLinks implements PeerTransport {
     return Promise.resolve();
   }
 
-  /** Checks that the caller's certificate matches the host of the node it claims to be, to prevent impersonation. */
+  /**
+   * Checks that the caller's certificate matches a host of the node it claims to be, to prevent impersonation. A newly
+   * announced host counts only if the certificate's common name is that node's id.
+   */
   #certificateProblem(node: string | undefined, call: DuplexFrameStream): string | undefined {
     const { tls } = this.#options;
-    const address = node === undefined ? undefined : this.#addresses.get(node);
     if (tls === undefined) return undefined;
-    const name = address === undefined ? undefined : (tls.name ?? hostOf(address));
-    return certificateProblem(name, call.getAuthContext().sslPeerCertificate);
+    const certificate = call.getAuthContext().sslPeerCertificate;
+    if (node === undefined || !this.#storedAddresses.has(node)) return certificateProblem(undefined, certificate);
+    const announced = certificate?.subject?.CN === node ? announcedAddresses(call) : undefined;
+    const problems = this.#candidates(node)
+      .concat(announced?.address ?? [])
+      .map((address) => certificateProblem(tls.name ?? hostOf(address), certificate));
+    return problems.includes(undefined) ? undefined : problems.at(-1);
   }
 
-  #open(peer: string, address: string, receiver: LinkReceiver): void {
+  #onAccepted({ node, incarnation }: ProcessId, call: DuplexFrameStream): void {
+    const announced = announcedAddresses(call);
+    if (announced !== undefined) this.#options.addresses.announced(node, announced);
+    this.#reportReached(node);
+    this.#outbound.get(node)?.peerIsRunning(incarnation);
+  }
+
+  #candidates(peer: string): readonly string[] {
+    return this.#options.addresses.candidates(peer, this.#storedAddresses.get(peer)!);
+  }
+
+  #reportReached(peer: string): void {
+    const address = this.#outbound.get(peer)?.reachedAt;
+    if (address !== undefined) this.#options.addresses.reached(peer, this.#storedAddresses.get(peer)!, address);
+  }
+
+  #open(peer: string, receiver: LinkReceiver): void {
     const { cluster, process, epochs, members, hasTransactions, tls, clock, random, log } = this.#options;
     const secret = tls === undefined ? this.#options.secret : undefined;
     const identity = (): LinkIdentity => ({
@@ -165,7 +187,14 @@ export class GrpcLinks implements PeerTransport {
       members: members(),
       log: receiver.log,
     });
-    const about = { peer, address, dialer: this.#dialer, wireVersion: this.#options.software.wireVersion };
+    const about = {
+      peer,
+      addresses: () => this.#candidates(peer),
+      onOpened: () => this.#reportReached(peer),
+      headers: addressHeader(this.#options.addresses.own),
+      dialer: this.#dialer,
+      wireVersion: this.#options.software.wireVersion,
+    };
     const link = new OutboundLink({ ...about, secret, identity, hasTransactions, receiver, clock, random, log });
     this.#outbound.set(peer, link);
     link.start();

@@ -34,7 +34,7 @@ interface InboundLinksOptions {
    */
   readonly certificateProblem: (node: string | undefined, call: DuplexFrameStream) => string | undefined;
   /** Called when a peer's handshake has been accepted. */
-  readonly onAccepted: (peer: ProcessId) => void;
+  readonly onAccepted: (peer: ProcessId, call: DuplexFrameStream) => void;
   readonly log: RateLimitedLog;
 }
 
@@ -79,6 +79,7 @@ export class InboundLinks {
           served,
           negotiateWireVersion(call, this.options.software.wireVersion),
         );
+        if (link !== undefined) this.options.onAccepted(frame.hello.process, call);
       },
       progressed: () => link?.reportProgress(),
       drained: () => link?.resume(),
@@ -115,7 +116,6 @@ export class InboundLinks {
     const identity = { cluster, process, epochs: epochs(), members: members(), log: this.#receiver.log };
     const software = { ...this.options.software, wireVersion };
     call.send(encodeLinkHello({ ...identity, to: hello.process.node, link: hello.link, bulk: hello.bulk, software }));
-    this.options.onAccepted(hello.process);
     return link;
   }
 

@@ -20,6 +20,7 @@ export interface LinkConnectionOptions {
   readonly peer: string;
   readonly address: string;
   readonly dialer: Dialer;
+  readonly headers: Readonly<Record<string, string>>;
   /** The cluster secret for mutual authentication. Undefined if certificates are used. */
   readonly secret: Uint8Array | undefined;
   /** The highest wire version that this node supports. */
@@ -70,6 +71,10 @@ export class LinkConnection {
     );
   }
 
+  get address(): string {
+    return this.#options.address;
+  }
+
   get queuedBytes(): number {
     return this.#streams?.queuedBytes ?? 0;
   }
@@ -86,12 +91,13 @@ export class LinkConnection {
 
   #connect(link: number): void {
     if (this.#isClosed) return;
-    const { address, clock, identity, peer, dialer, secret, wireVersion } = this.#options;
+    const { address, clock, identity, peer, dialer, headers, secret, wireVersion } = this.#options;
     this.#timer?.cancel();
     this.#streams = new ClientStreams({
       address,
       dialer,
       path: LINK_PATH,
+      headers,
       secret,
       wireVersion,
       hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, software: UNKNOWN_SOFTWARE_VERSION }),

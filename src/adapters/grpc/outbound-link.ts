@@ -14,7 +14,10 @@ import type { LinkHello } from '../wire/link-frames.js';
 import { LinkConnection, type LinkConnectionEvents, type LinkConnectionOptions } from './link-connection.js';
 import { PLAINTEXT_DIALER, tlsProblem } from './tls.js';
 
-interface OutboundLinkOptions extends LinkConnectionOptions {
+interface OutboundLinkOptions extends Omit<LinkConnectionOptions, 'address'> {
+  /** Returns the addresses at which the peer may listen. Each failed attempt moves on to the next one. */
+  readonly addresses: () => readonly string[];
+  readonly onOpened: () => void;
   readonly random: Random;
   readonly log: Log;
 }
@@ -24,7 +27,8 @@ const DRAIN_POLL_MS = 100;
 
 export class OutboundLink {
   readonly #options: OutboundLinkOptions;
-  #address: string;
+  /** The address of the latest attempt. */
+  #address = '';
   /** The open connection that carries new frames. */
   #activeConnection: LinkConnection | undefined;
   /** The connection that is being opened, or the backoff before it. */
@@ -48,11 +52,15 @@ export class OutboundLink {
 
   constructor(options: OutboundLinkOptions) {
     this.#options = options;
-    this.#address = options.address;
   }
 
   get isUp(): boolean {
     return this.#activeConnection !== undefined;
+  }
+
+  /** The address at which the peer has answered, while the link is up. */
+  get reachedAt(): string | undefined {
+    return this.#activeConnection?.address;
   }
 
   /** The peer's reason for rejecting the link, or undefined if it has not rejected it. */
@@ -74,10 +82,9 @@ export class OutboundLink {
     this.#dial();
   }
 
-  setAddress(address: string): void {
-    if (address === this.#address) return;
-    this.#address = address;
-    this.reset();
+  /** Reconnects if the address in use is no longer one of the peer's. */
+  checkAddress(): void {
+    if (!this.#options.addresses().includes(this.#address)) this.reset();
   }
 
   /** Closes the current connection and reconnects immediately. */
@@ -88,12 +95,12 @@ export class OutboundLink {
     this.#dial();
   }
 
-  /** Skips the backoff when a process of the peer first connects to this node. */
+  /** Skips the backoff, or an attempt at an old address, when a process of the peer first connects to this node. */
   peerIsRunning(incarnation: string): void {
     if (incarnation === this.#lastPeerIncarnation) return;
     this.#lastPeerIncarnation = incarnation;
     this.#failures = 0;
-    if (this.#activeConnection === undefined && this.#pendingConnection === undefined) this.#dial();
+    if (!this.isUp && this.#pendingConnection?.address !== this.#options.addresses()[0]) this.#dial();
   }
 
   stop(): void {
@@ -110,9 +117,12 @@ export class OutboundLink {
     connectProblem: (problem) => this.#warnOnce(problem, problem),
   };
 
-  #dial(): void {
+  /** Dials the peer's first address, or the one after `failedAddress`. */
+  #dial(failedAddress = ''): void {
     this.#cancelDial();
     if (!this.#isStarted) return;
+    const addresses = this.#options.addresses();
+    this.#address = addresses[(addresses.indexOf(failedAddress) + 1) % addresses.length]!;
     this.#lastLinkId += 1;
     this.#pendingConnection = new LinkConnection(
       { ...this.#options, address: this.#address },
@@ -138,6 +148,7 @@ export class OutboundLink {
     this.#warnings.clear();
     this.#refusal = undefined;
     this.software = hello.software;
+    this.#options.onOpened();
     if (!isSameProcess) return receiver.up(hello);
     log.info({ peer, address: this.#address }, 'Moved the link to a new connection after GOAWAY');
     this.#closeWhenAnswered(old, receiver.outstanding(peer));
@@ -166,7 +177,8 @@ export class OutboundLink {
     log.debug({ peer, address: this.#address, reason, backoffMs }, 'The peer link is down; reconnecting');
     const problem = (dialer === PLAINTEXT_DIALER ? undefined : tlsProblem(reason)) ?? this.#refusal;
     if (problem !== undefined) this.#warnOnce(problem, reason);
-    if (this.#isStarted) this.#backoff = clock.setTimer(backoffMs, () => this.#dial());
+    const failedAddress = connection.hello === undefined ? connection.address : undefined;
+    if (this.#isStarted) this.#backoff = clock.setTimer(backoffMs, () => this.#dial(failedAddress));
   }
 
   #recordRefusal({ code, cause }: FulcrumError): void {

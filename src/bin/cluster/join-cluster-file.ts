@@ -2,20 +2,32 @@
 import { existsSync } from 'node:fs';
 import { connect as dial } from 'node:net';
 import { once } from 'node:events';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { claimPort, isInRandomRange, portsForNewNode } from '../../../cluster/processes/ports.js';
 import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files.js';
-import { readClusterFile, writeClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import {
+  folderOf,
+  readClusterFile,
+  writeClusterFile,
+  type ClusterFile,
+} from '../../adapters/cluster-file/cluster-file.js';
 import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
-import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
+import { clientCredentials, loadNodeTls } from '../../adapters/cluster-file/tls-files.js';
+import { ownerOf } from '../../adapters/disk/data-folder.js';
 import { latestReport } from '../../client/admin/members.js';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
-import { parseTopology, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
+import {
+  parseTopology,
+  zonesIn,
+  type NodeTopology,
+  type TlsFiles,
+  type Topology,
+} from '../../core/cluster-file/topology.js';
 import { invalidArgument, messageOf, retryableRefusal, type FulcrumError } from '../../core/errors.js';
-import type { MemberReport } from '../../ports/admin.js';
+import { zoneOf } from '../../core/placement/zones.js';
 import { connectAdmin } from '../../index.js';
 import { newNodeZoneProblem } from '../../core/members/requested-membership.js';
-import { zoneOf, type Zones } from '../../core/placement/zones.js';
+import { entriesOfMembers } from './cluster-file-update.js';
 
 interface JoinOptions {
   /** Address of any existing node. */
@@ -28,30 +40,68 @@ interface JoinOptions {
 }
 
 /**
- * Returns the cluster file from an earlier join, or writes a new one. Throws INVALID_ARGUMENT if neither the cluster
- * secret nor certificates have been copied to this machine.
+ * Returns the cluster file of a node that has run before, or writes one. Throws INVALID_ARGUMENT if the credentials
+ * have not been copied to this machine, or if the node already runs elsewhere.
  */
-export async function clusterFileForJoin({ at, id, host, zone, file }: JoinOptions): Promise<ClusterFile> {
-  const path = resolve(file);
+export async function clusterFileForJoin(options: JoinOptions): Promise<ClusterFile> {
+  const { at, id, host } = options;
+  const path = resolve(options.file);
   const before = await readClusterFile(path);
-  if (before?.topology.nodes.some((node) => node.id === id) === true) return before;
-  const hasCertificates = existsSync(join(dirname(path), CERTIFICATE_FILES.ca));
-  const tls = before?.topology.tls ?? (hasCertificates ? CERTIFICATE_FILES : undefined);
-  if (tls === undefined && (await readSecret(path)) === undefined) throw missingSecretError(path);
-  const draft = { file: path, topology: { tls } as Topology };
+  const listed = before?.topology.nodes.find((node) => node.id === id);
+  if (listed !== undefined) return refreshedIfEmpty(before!, listed, at);
+  const running = await runningTopology(path, before?.topology.tls, at, id);
+  const zones = zonesIn(running);
+  const zone = zoneOf(zones, id) ?? options.zone;
+  const problem = newNodeZoneProblem(zones, id, zone);
+  if (problem !== undefined) throw cannotJoin(problem);
+  const others = running.nodes.filter((node) => node.id !== id);
+  const joined = withNode(running, { ...(await newNode(id, host ?? (await localAddressTo(at)), others)), zone });
+  return writeClusterFile(path, before === undefined ? joined : withSettingsOf(before, joined));
+}
+
+/** A node with an empty data folder knows only its cluster file, which must therefore list a current member. */
+async function refreshedIfEmpty(before: ClusterFile, self: NodeTopology, at: HostPort): Promise<ClusterFile> {
+  const { file, topology } = before;
+  const listsSeed = topology.nodes.some((node) => [node.address, node.advertise].includes(formatAddress(at)));
+  if (listsSeed || (await ownerOf(folderOf(before, self))) !== undefined) return before;
+  const running = await runningTopology(file, topology.tls, at, self.id);
+  const isListed = ({ id, address }: NodeTopology): boolean =>
+    topology.nodes.some((node) => node.id === id && node.address === address);
+  if (running.nodes.some((node) => node.id !== self.id && isListed(node))) return before;
+  const zone = zoneOf(zonesIn(running), self.id) ?? self.zone;
+  return writeClusterFile(file, withSettingsOf(before, withNode(running, { ...self, dial: undefined, zone })));
+}
+
+/** Describes the running cluster, using the credentials that lie beside `file`. */
+async function runningTopology(
+  file: string,
+  configured: TlsFiles | undefined,
+  at: HostPort,
+  id: string,
+): Promise<Topology> {
+  const isPresent = (path: string): boolean => existsSync(resolve(dirname(file), path));
+  const tls = configured ?? (isPresent(CERTIFICATE_FILES.ca) ? CERTIFICATE_FILES : undefined);
+  const hasClientKey = tls !== undefined && isPresent(tls.client.key);
+  if (!hasClientKey && (await readSecret(file)) === undefined) throw missingSecretError(file);
+  const draft = { file, topology: { tls, nodes: [{ id }] } as unknown as Topology };
+  // Report a missing node certificate by its own name.
+  await loadNodeTls(draft, id);
   const admin = await connectAdmin({ nodes: [formatAddress(at)], ...(await clientCredentials(draft)) });
-  try {
-    const { cluster: name, policy, replicas, members } = latestReport(await admin.status())!;
-    const zones = (members.goal ?? members).zones && { ...members.zones, ...members.goal?.zones };
-    const problem = newNodeZoneProblem(zones, id, zone);
-    if (problem !== undefined) throw invalidArgument(`The node cannot join: ${problem}. Nothing was started.`);
-    const others = existingNodes(members, zones);
-    const node = await newNode(id, host ?? (await localAddressTo(at)), others);
-    const joined = parseTopology({ name, policy, replicas, tls, nodes: [...others, { ...node, zone }] });
-    return await writeClusterFile(path, before === undefined ? joined : withSettingsOf(before, joined));
-  } finally {
-    admin.close();
-  }
+  const statuses = await admin.status().finally(() => admin.close());
+  const sameId = statuses.find(({ report }) => report?.node === id);
+  if (sameId !== undefined) throw cannotJoin(`${id} is already running at ${sameId.address}`);
+  const { cluster: name, policy, replicas, members } = latestReport(statuses)!;
+  return { name, policy, replicas, tls, nodes: entriesOfMembers(members) };
+}
+
+/** Adds the node's entry, or replaces that of the member whose place it takes. */
+function withNode(topology: Topology, added: NodeTopology): Topology {
+  const nodes = new Map([...topology.nodes, added].map((node) => [node.id, node]));
+  return parseTopology({ ...topology, nodes: [...nodes.values()] });
+}
+
+function cannotJoin(problem: string): FulcrumError {
+  return invalidArgument(`The node cannot join: ${problem}. Nothing was started.`);
 }
 
 /**
@@ -70,17 +120,6 @@ export function withSettingsOf({ file, topology: before }: ClusterFile, joined: 
     return { ...known, ...node, zone: node.zone, dial, folder: known?.folder ?? node.folder };
   });
   return parseTopology({ ...before, ...joined, nodes });
-}
-
-function existingNodes({ addresses }: MemberReport, zones: Zones | undefined): NodeTopology[] {
-  return Object.entries(addresses).map(([id, { address, clients, http }]) => ({
-    id,
-    zone: zoneOf(zones, id),
-    address,
-    ...(clients === address ? {} : { advertise: clients }),
-    http,
-    folder: id,
-  }));
 }
 
 async function newNode(id: string, host: string, others: readonly NodeTopology[]): Promise<NodeTopology> {
@@ -106,7 +145,7 @@ async function localAddressTo(at: HostPort): Promise<string> {
 
 function missingSecretError(file: string): FulcrumError {
   const message =
-    `Joining requires the cluster's credentials: copy ${SECRET_FILE} from another node into ${dirname(file)}, or copy ` +
-    'certificates into certs/ in that folder. Nothing was started.';
+    `Joining requires the cluster's credentials: copy ${SECRET_FILE} from another node into ${dirname(file)}. ` +
+    'Nothing was started.';
   return invalidArgument(message);
 }

@@ -1,25 +1,39 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { CLUSTER_FILE, readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
 import { isConnectionString, readConnectionString } from '../../adapters/cluster-file/connection-string.js';
-import { clientCredentials, loadNodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
+import { clientCredentials, loadAnyNodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 import type { ClusterOptions, NodesOptions } from '../arguments.js';
-import type { Output } from '../terminal/output.js';
+import { Output } from '../terminal/output.js';
 
 export const FOLDER_DEFAULT = '.fulcrum';
 
-/** Reads the cluster file at --cluster, FULCRUM_CLUSTER or .fulcrum. Throws INVALID_ARGUMENT if it is missing. */
+let hasWarnedOfTwoFiles = false;
+
+/** Returns the path of the cluster file: from --cluster or FULCRUM_CLUSTER, else in .fulcrum, else in this folder. */
+export function clusterFilePath({ cluster }: ClusterOptions): string {
+  const path = clusterPath(cluster ?? FOLDER_DEFAULT);
+  if (cluster !== undefined || !existsSync(CLUSTER_FILE)) return path;
+  if (!existsSync(path)) return CLUSTER_FILE;
+  if (!hasWarnedOfTwoFiles)
+    new Output(false).warning(`This command uses ${path}. For the other cluster, add --cluster ${CLUSTER_FILE}.`);
+  hasWarnedOfTwoFiles = true;
+  return path;
+}
+
+/** Reads the cluster file. Throws INVALID_ARGUMENT if it is missing. */
 export async function locateCluster(options: ClusterOptions): Promise<ClusterFile> {
-  const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
+  const path = clusterFilePath(options);
   const cluster = await readClusterFile(path);
   if (cluster !== undefined) return cluster;
   throw invalidArgument(
     `There is no cluster at ${relative('', path) || path}. ` +
-      'Start one with `npx fulcrum up`, or name one with --cluster FILE or --nodes host:port,…',
+      `Run the command in the folder that holds ${CLUSTER_FILE}, or name the cluster with --cluster FILE or ` +
+      '--nodes host:port,… Start a local one with `npx fulcrum up`.',
   );
 }
 
@@ -61,13 +75,11 @@ export async function locateStore(options: NodesOptions): Promise<ConnectionTarg
 
 /** Returns the first node certificate found on this machine, if any, for use as a server certificate. */
 export async function loadServerTls(options: NodesOptions): Promise<Tls | undefined> {
-  const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
-  const cluster = options.nodes === undefined ? await readClusterFile(path) : undefined;
-  for (const { id } of cluster?.topology.nodes ?? []) {
-    const tls = await loadNodeTls(cluster!, id).catch(() => undefined);
-    if (tls !== undefined) return tls;
-  }
-  return undefined;
+  if (options.nodes !== undefined) return undefined;
+  const cluster = await readClusterFile(
+    usesClusterFile(options) ? clusterFilePath(options) : clusterPath(FOLDER_DEFAULT),
+  );
+  return cluster && loadAnyNodeTls(cluster);
 }
 
 /**

@@ -18,6 +18,7 @@ import { retryableRefusal } from '../../core/errors.js';
 import type { ClusterOptions } from '../arguments.js';
 import { createWaitReporter } from '../terminal/wait-notice.js';
 import { locateCluster } from './locate-cluster.js';
+import { nodesOnThisMachine, processOfNode } from './this-machine.js';
 
 interface LocalNode {
   readonly cluster: ClusterFile;
@@ -28,7 +29,8 @@ interface LocalNode {
 export async function findNode(id: string, options: ClusterOptions): Promise<LocalNode> {
   const cluster = await locateCluster(options);
   const node = nodeNamed(cluster.topology, id);
-  return { cluster, node, run: runningNode(folderOf(cluster, node)) };
+  await nodesOnThisMachine(cluster, [node]);
+  return { cluster, node, run: processOfNode(cluster, node) };
 }
 
 /**

@@ -1,13 +1,14 @@
 /** Runs a command on one local node, or on all nodes of a zone at the same time. */
 import type { Command } from 'commander';
 import { allFinished, selectNodes } from '../../../cluster/node-selection.js';
-import { runningNode, type RunFile } from '../../../cluster/processes/run-file.js';
-import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import type { RunFile } from '../../../cluster/processes/run-file.js';
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
 import { addClusterOptions, type ClusterOptions } from '../arguments.js';
 import type { Output } from '../terminal/output.js';
 import { locateCluster } from './locate-cluster.js';
+import { nodesOnThisMachine, processOfNode } from './this-machine.js';
 
 interface NodeSelection {
   readonly cluster: ClusterFile;
@@ -30,8 +31,8 @@ export function addNodeOrZone(command: Command): Command {
 /** Finds the processes of a node or zone. Throws INVALID_ARGUMENT if the name is neither. */
 export async function findNodes(name: string, options: ClusterOptions): Promise<NodeSelection> {
   const cluster = await locateCluster(options);
-  const selected = selectNodes(cluster.topology.nodes, name);
-  const nodes = selected.map((node) => ({ node, run: runningNode(folderOf(cluster, node)) }));
+  const selected = await nodesOnThisMachine(cluster, selectNodes(cluster.topology.nodes, name));
+  const nodes = selected.map((node) => ({ node, run: processOfNode(cluster, node) }));
   return { cluster, zone: selected[0]!.id === name ? undefined : name, nodes };
 }
 

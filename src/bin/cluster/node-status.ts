@@ -1,11 +1,11 @@
 /** Determines a node's status from its pid file, process state and /readyz response. */
 import { processState } from '../../../cluster/processes/process-state.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
-import { runningNode } from '../../../cluster/processes/run-file.js';
-import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientAddress, type NodeTopology } from '../../core/cluster-file/topology.js';
 import type { MemberPhase } from '../../core/members/member-status.js';
 import type { NodeReadiness, StartingReadiness } from '../../edge/status/readiness.js';
+import { processOfNode } from './this-machine.js';
 
 /**
  * `starting`: the node is opening its store. `paused`: the process is stopped by a signal. `silent`: it runs but does
@@ -36,16 +36,14 @@ export interface ProcessStatus {
   readonly scrub?: NodeReadiness['scrub'];
   readonly zones?: NodeReadiness['zones'];
   readonly transactions?: NodeReadiness['transactions'];
-}
-
-export interface ClusterStatus extends Pick<ClusterFile['topology'], 'name' | 'replicas' | 'policy'> {
-  readonly reports: readonly ProcessStatus[];
+  readonly members?: NodeReadiness['members'];
+  readonly certificateExpiresAtMs?: NodeReadiness['certificateExpiresAtMs'];
 }
 
 export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Promise<ProcessStatus> {
   const { id, http } = node;
   const address = clientAddress(node);
-  const pid = runningNode(folderOf(cluster, node))?.pid ?? null;
+  const pid = processOfNode(cluster, node)?.pid ?? null;
   if (pid !== null && processState(pid) === 'stopped') {
     return { id, address, http, pid, state: 'paused', ready: false, reason: 'paused by a signal', peers: [] };
   }
@@ -85,5 +83,7 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     scrub: readiness.scrub,
     zones,
     transactions,
+    members: readiness.members,
+    certificateExpiresAtMs: readiness.certificateExpiresAtMs,
   };
 }

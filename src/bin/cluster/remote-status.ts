@@ -3,15 +3,26 @@ import { latestReport, type NodeStatus } from '../../client/admin/members.js';
 import { zoneStatuses } from '../../core/members/zone-survival.js';
 import type { NodesOptions } from '../arguments.js';
 import { policyStatusFromReport } from './cluster-report.js';
-import type { ClusterStatus, ProcessStatus } from './node-status.js';
+import type { ProcessStatus } from './node-status.js';
 import { withAdmin } from './with-connection.js';
+
+export interface ClusterStatus {
+  readonly name: string;
+  /** Undefined if no node reports the membership. */
+  readonly members: ProcessStatus['members'];
+  readonly reports: readonly ProcessStatus[];
+}
 
 export async function remoteStatus(options: NodesOptions): Promise<ClusterStatus> {
   const nodes = await withAdmin(options, (admin) => admin.status());
   const latest = latestReport(nodes);
   if (latest === undefined) throw nodes[0]!.problem!;
-  const { cluster: name, replicas, policy, members } = latest;
-  return { name, replicas, policy, reports: nodes.map((node) => statusOf(node, members.addresses[node.id]?.http)) };
+  const { cluster: name, replicas, members } = latest;
+  return {
+    name,
+    members: { ...members, replicas },
+    reports: nodes.map((node) => statusOf(node, members.addresses[node.id]?.http)),
+  };
 }
 
 function statusOf({ id, address, report, problem }: NodeStatus, http = ''): ProcessStatus {
@@ -39,6 +50,7 @@ function statusOf({ id, address, report, problem }: NodeStatus, http = ''): Proc
     disk: report.disk,
     damage: report.damage,
     scrub: report.scrub,
+    certificateExpiresAtMs: report.certificateExpiresAtMs,
     zones: members.zones && zoneStatuses(members, available),
     transactions: members.transactions || undefined,
   };

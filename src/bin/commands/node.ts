@@ -17,9 +17,9 @@ const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 const HELP_DETAILS = `
 The node logs to standard error and to node.log in its data folder. Before using
---join, copy cluster.secret from another node, or certs/, into the folder of
---config. The cluster file is then written there. Use the same command to
-restart the node later.`;
+--join, copy cluster.secret into the folder of --config, and with TLS also
+certs/ca.pem and the node's own certificate and key. The cluster file is then
+written there. Once the node has joined, it restarts with or without --join.`;
 
 interface NodeOptions {
   readonly config: string;
@@ -34,7 +34,7 @@ interface NodeOptions {
 export function setup(command: Command): void {
   addJsonOption(command)
     .requiredOption('--id <node>', "this node's id in the cluster file")
-    .option('--config <file>', 'cluster file; use the same one on every machine', 'cluster.json')
+    .option('--config <file>', 'cluster file', 'cluster.json')
     .option('--join <host:port>', 'join a running cluster through the node at this address', parseHostPort)
     .option('--host <host>', 'with --join: the host at which peers reach this node (default: detected)')
     .option('--zone <zone>', 'with --join: the zone of this node, required if the cluster has zones')
@@ -65,7 +65,7 @@ async function node(options: NodeOptions, output: Output): Promise<void> {
 async function join(configFile: string, id: string, output: Output): Promise<void> {
   const { topology } = (await readClusterFile(configFile))!;
   const change = toAddNodeChange(nodeNamed(topology, id));
-  const members = await changeMembers(`join as ${id}`, change, { cluster: configFile });
+  const members = await changeMembers(`join as ${id}`, change, { cluster: configFile }, output);
   output.event({ node: id, ...members }, `${id} joined the cluster`, ...memberTable(members, output));
 }
 

@@ -1,12 +1,11 @@
 import type { Command } from 'commander';
-import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { Policy, PolicyState } from '../../core/policy.js';
 import { disagreementLines, policyAgreement, unreachedText } from '../../core/live/policy-agreement.js';
 import type { Admin, NodeReport, NodeStatus, PolicyStep } from '../../index.js';
 import { addConnectionOptions, parsePolicy, type NodesOptions } from '../arguments.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
 import { withAdmin } from '../cluster/with-connection.js';
-import { usesClusterFile, locateCluster } from '../cluster/locate-cluster.js';
+import { updateClusterFile } from '../cluster/cluster-file-update.js';
 import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
@@ -33,7 +32,9 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
   return withAdmin(options, async (admin) => {
     const before = policyOf(await admin.status());
     const last = wanted === undefined ? undefined : await applyPolicy(admin, wanted);
-    if (wanted !== undefined && usesClusterFile(options)) await savePolicy(options, wanted);
+    // The file's policy is for `up` and for new nodes. Existing nodes store theirs.
+    if (wanted !== undefined)
+      await updateClusterFile(options, output, ({ topology }) => ({ ...topology, policy: wanted }));
     const nodes = await admin.status();
     const agreement = policyAgreement(nodes.map(({ id, report }) => [id, report?.policy]));
     const document = { ...policyOf(nodes), ...agreement, nodes: nodes.map(rowOf) };
@@ -77,12 +78,6 @@ async function applyPolicy(admin: Admin, wanted: Policy): Promise<PolicyStep> {
   } finally {
     progress.stop();
   }
-}
-
-/** Saves the policy in the cluster file for `up` and for new nodes. Existing nodes persist it themselves. */
-async function savePolicy(options: NodesOptions, wanted: Policy): Promise<void> {
-  const { file, topology } = await locateCluster(options);
-  if (topology.policy !== wanted) await writeClusterFile(file, { ...topology, policy: wanted });
 }
 
 function headline({ policy: now, epoch, settled }: PolicyState, { style }: Output): string {

@@ -1,14 +1,17 @@
 import type { Command } from 'commander';
-import { readCertificateExpiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { startAdvice } from '../../core/cluster-file/start-advice.js';
 import { disagreementLines, policyAgreement } from '../../core/live/policy-agreement.js';
 import { addConnectionOptions, type NodesOptions } from '../arguments.js';
 import { latestPolicyStatus } from '../cluster/cluster-report.js';
-import { locateCluster, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
-import { nodeStatus, type ClusterStatus, type ProcessStatus } from '../cluster/node-status.js';
+import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
+import { bestConnected, missingLinksOf, statusOfMembers } from '../cluster/member-status.js';
+import type { ProcessStatus } from '../cluster/node-status.js';
+import type { ClusterStatus } from '../cluster/remote-status.js';
 import { example, commandAction } from '../program.js';
 import { damageLines } from '../terminal/damage-lines.js';
 import { diskLines } from '../terminal/disk-lines.js';
+import { expiryWarnings } from '../terminal/expiry-warnings.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
@@ -18,9 +21,19 @@ import { TRANSACTION_LINES, transactionStatusOf } from '../cluster/transaction-s
 
 const EXIT_CODES_OF_STATUS = `
 This command overrides the general exit codes:
-  0  every node is ready
-  1  only some nodes are ready
+  0  every member is ready and reaches all others
+  1  only some members are ready, or a link is missing
   3  no node is ready`;
+
+const UNKNOWN = 'unknown';
+/** The columns that only the node itself can fill. */
+const REPORTED_COLUMNS: readonly ((node: ProcessStatus, style: Style) => string)[] = [
+  formatReachablePeers,
+  formatNodePolicy,
+  formatRepairStatus,
+  formatHintCounts,
+  ({ repair }) => String(repair?.conflicts ?? UNKNOWN),
+];
 
 export function setup(command: Command): void {
   addConnectionOptions(command)
@@ -32,9 +45,11 @@ export function setup(command: Command): void {
 async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const options = preferLocalCluster(given, output);
   const cluster = usesClusterFile(options) ? await locateCluster(options) : undefined;
-  const { name, replicas, reports, policy: configured } = await clusterStatus(cluster, options, output);
+  const { name, members, reports } = await clusterStatus(cluster, options, output);
+  const replicas = members?.replicas ?? null;
+  const missingLinks = missingLinksOf(reports);
   const { zones } = bestConnected(reports);
-  const nodes = reports.map(({ zones: _zones, transactions: _transactions, ...node }) => ({
+  const nodes = reports.map(({ zones: _zones, transactions: _transactions, members: _members, ...node }) => ({
     ...node,
     zone: zoneOf(zones, node.id),
   }));
@@ -42,7 +57,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const transactions = running.length === 0 ? null : transactionStatusOf(running.map((node) => node.transactions));
   const survivesZoneLoss = zones?.every(({ survivesLoss }) => survivesLoss);
   const policyState = latestPolicyStatus(nodes.map(({ policy }) => policy));
-  const { policy, epoch, settled } = policyState ?? { policy: configured, epoch: null, settled: null };
+  const { policy, epoch, settled } = policyState ?? { policy: null, epoch: null, settled: null };
   const agreement = policyAgreement(nodes.map((node) => [node.id, node.policy?.policy]));
   output.result(
     {
@@ -54,29 +69,37 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
       replicas,
       file: cluster?.file ?? null,
       nodes,
+      missingLinks,
       zones,
       survivesZoneLoss,
       transactions,
     },
-    `${output.style.bold(name)}  ${policyText(policy, settled, agreement.policyDiffers, output.style)}, ${replicas} replicas of each key`,
+    `${output.style.bold(name)}  ${policyText(policy, settled, agreement.policyDiffers, output.style)}, ${replicasText(replicas)}`,
     table(nodes, output.style),
+    ...missingLinks.map(({ from, to }) => output.style.warning(`${from} cannot reach ${to}`)),
     ...disagreementLines(agreement).map((line) => output.style.warning(line)),
     ...diskLines(nodes, output.style),
     ...damageLines(nodes, output.style),
     ...zoneLines(zones, output.style),
     ...(transactions === 'enabled' || transactions === 'disabled' ? [TRANSACTION_LINES[transactions]] : []),
   );
-  if (cluster !== undefined) await warnAboutFile(cluster, bestConnected(reports), output);
+  if (cluster !== undefined) warnAboutZones(cluster, bestConnected(reports), output);
+  const client = await locateNodes(options).catch(() => undefined);
+  for (const warning of expiryWarnings(reports, client?.tls, Date.now())) output.warning(warning);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
-  const ready = nodes.filter((node) => node.ready).length;
   if (nodes.every(({ state }) => state === 'down'))
-    output.note('No node is running. Start the cluster with: npx fulcrum up');
-  return ready === nodes.length ? EXIT.done : ready === 0 ? EXIT.failed : EXIT.notFound;
+    output.note(`No node answers. ${startAdvice(nodes.map(({ address }) => address))}.`);
+  if (!nodes.some(({ ready }) => ready)) return EXIT.failed;
+  return nodes.every(({ ready }) => ready) && missingLinks.length === 0 ? EXIT.done : EXIT.notFound;
 }
 
-function policyText(policy: string, isSettled: boolean | null, differs: boolean, { warning }: Style): string {
+function replicasText(replicas: number | null): string {
+  return replicas === null ? 'replica count unknown' : `${replicas} replicas of each key`;
+}
+
+function policyText(policy: string | null, isSettled: boolean | null, differs: boolean, { warning }: Style): string {
   const claim = isSettled === false ? warning(' (change in progress: see fulcrum policy)') : '';
-  return `${differs ? warning('mixed policies') : policy}${claim}`;
+  return `${differs ? warning('mixed policies') : (policy ?? 'policy unknown')}${claim}`;
 }
 
 async function clusterStatus(
@@ -90,29 +113,19 @@ async function clusterStatus(
     output.warning(
       'With a cluster file, status reads /readyz and needs no certificate. Add --nodes to use the TLS flags.',
     );
-  const { name, replicas, policy, nodes } = cluster.topology;
-  return { name, replicas, policy, reports: await Promise.all(nodes.map((node) => nodeStatus(cluster, node))) };
+  return statusOfMembers(cluster, options);
 }
 
-/** Warns of zones in the cluster file that are not in effect, and of certificates that expire soon. */
-async function warnAboutFile(cluster: ClusterFile, { zones, state }: ProcessStatus, output: Output): Promise<void> {
+/** Warns of zones in the cluster file that are not in effect. */
+function warnAboutZones(cluster: ClusterFile, { zones, state }: ProcessStatus, output: Output): void {
   const isPending = ({ id, zone }: NodeTopology): boolean =>
     zone !== undefined && (zones === undefined || zone !== (zoneOf(zones, id) ?? zone));
   if (state === 'up' && cluster.topology.nodes.some(isPending))
     output.warning('The zones in the cluster file are not in effect. Apply them with: npx fulcrum zones --apply');
-
-  for (const warning of expiryWarnings(await readCertificateExpiries(cluster), Date.now())) output.warning(warning);
 }
 
 function zoneOf(zones: ProcessStatus['zones'], id: string): string | undefined {
   return zones?.find((zone) => zone.nodes.includes(id))?.zone;
-}
-
-/** Returns the node that reaches the most peers. In a partition, its view is that of the larger side. */
-function bestConnected(nodes: readonly ProcessStatus[]): ProcessStatus {
-  const reach = ({ state, peers }: ProcessStatus): number =>
-    state === 'up' ? peers.filter(({ reachable }) => reachable).length : -1;
-  return nodes.reduce((best, node) => (reach(node) > reach(best) ? node : best));
 }
 
 function table(nodes: readonly (ProcessStatus & Pick<NodeTopology, 'zone'>)[], style: Style): string {
@@ -123,12 +136,8 @@ function table(nodes: readonly (ProcessStatus & Pick<NodeTopology, 'zone'>)[], s
     formatNodeState(node, style),
     node.address,
     node.http,
-    node.pid === null ? '-' : String(node.pid),
-    formatReachablePeers(node),
-    formatNodePolicy(node, style),
-    formatRepairStatus(node, style),
-    formatHintCounts(node),
-    String(node.repair?.conflicts ?? '-'),
+    String(node.pid ?? UNKNOWN),
+    ...REPORTED_COLUMNS.map((format) => (node.state === 'up' ? format(node, style) : UNKNOWN)),
   ]);
   const head = ['state', 'gRPC', 'HTTP', 'pid', 'reaches', 'policy', 'repair', 'hints', 'conflicts'];
   return textTable(['node', ...(hasZones ? ['zone'] : []), ...head], rows, style);

@@ -9,12 +9,13 @@ import { isServing } from '../../adapters/grpc/admin/health-check.js';
 import { isStoreInUse } from '../../adapters/salvage/store-lock.js';
 import type { Topology } from '../../core/cluster-file/topology.js';
 import { permanentRefusal } from '../../core/errors.js';
+import type { Layout } from '../../core/members/rebalance-plan.js';
 import { Ring, type Membership } from '../../core/placement/ring.js';
 import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { membershipIn } from '../salvage/replica-vote.js';
 import { surveySource } from '../salvage/source-survey.js';
-import { membershipConfigFromFile, peerAddressesFor } from './initial-membership.js';
+import type { MemberDirectory } from './member-directory.js';
 
 const POLL_MS = 500;
 const PROBE_TIMEOUT_MS = 2_000;
@@ -30,6 +31,7 @@ interface DamagedStoreOptions {
   readonly folder: string;
   /** Returns the current contents of the cluster file. */
   readonly present: () => Topology;
+  readonly directory: MemberDirectory;
   readonly tls?: Tls | undefined;
   readonly log: Log;
   /** Receives the reason for the wait, with the operator's options. */
@@ -67,18 +69,21 @@ export async function openStoreOrAwaitPeers<Store>(
  * Returns whether it had to wait.
  */
 async function awaitIntactMajority(damage: Error, options: DamagedStoreOptions): Promise<boolean> {
-  const { node, present, tls, log, signal } = options;
-  const ring = new Ring(await membershipOf(options));
+  const { node, directory, tls, log, signal } = options;
+  const membership = await membershipOf(options);
+  const ring = new Ring(membership);
   const peers = ring.othersThan(node);
   const salvage = salvageAdvice(ring, options);
   if (!ring.hasMajorities(node, peers))
     throw permanentRefusal('UNAVAILABLE', `${damage.message} ${noMajorityAdvice(ring, node, salvage)}`, damage);
+  const isPeerServing = async (peer: string): Promise<boolean> => {
+    // A health check does not name the node that answers, so an address that the peer has left must not count.
+    const [address] = directory.candidates(peer, membership.addresses?.[peer]);
+    return address !== undefined && isServing(address, { tls }, PROBE_TIMEOUT_MS);
+  };
   let logAtMs = performance.now() + FIRST_LOG_DELAY_MS;
   for (let hasWaited = false; ; hasWaited = true) {
-    const addresses = peerAddressesFor(node, present());
-    const answers = await Promise.all(
-      peers.map(async (peer) => peer in addresses && isServing(addresses[peer]!, { tls }, PROBE_TIMEOUT_MS)),
-    );
+    const answers = await Promise.all(peers.map(isPeerServing));
     const serving = peers.filter((_, index) => answers[index]);
     if (ring.hasMajorities(node, serving)) return hasWaited;
     const absent = peers.filter((peer) => !serving.includes(peer)).join(', ');
@@ -96,26 +101,16 @@ async function awaitIntactMajority(damage: Error, options: DamagedStoreOptions):
   }
 }
 
-/**
- * Reads the membership from the damaged store if possible, and otherwise from the cluster file. The file may be stale,
- * because a membership change does not update every copy of it.
- */
-async function membershipOf({ folder, present, log }: DamagedStoreOptions): Promise<Membership> {
+/** Reads the membership from the damaged store if possible, and otherwise returns the last known one. */
+async function membershipOf({ folder, directory, log }: DamagedStoreOptions): Promise<Membership & Partial<Layout>> {
   const stored = await surveySource(folder).then(
     ({ metadata }) => membershipIn(metadata),
     (error: unknown) => {
-      log.warn({ error }, 'The stored membership cannot be read; using the cluster file');
+      log.warn({ error }, 'The stored membership cannot be read; using the last known one');
       return undefined;
     },
   );
-  const topology = present();
-  return (
-    stored ??
-    membershipConfigFromFile(topology).layout ?? {
-      nodes: topology.nodes.map(({ id }) => id),
-      replicas: topology.replicas,
-    }
-  );
+  return stored ?? directory.layout;
 }
 
 function noMajorityAdvice(ring: Ring, node: string, salvage: string): string {

@@ -44,6 +44,12 @@ export function membershipConfigFromFile({ nodes, replicas }: Topology): Members
   return initialConfigOf({ nodes: ids, replicas, zones: zonesIn({ nodes }), addresses: addressesIn(nodes) });
 }
 
+export function layoutFromFile(topology: Topology): Layout {
+  const { nodes, replicas } = topology;
+  const plain = { nodes: nodes.map(({ id }) => id), replicas, addresses: addressesIn(nodes), goal: null, move: null };
+  return membershipConfigFromFile(topology).layout ?? plain;
+}
+
 /** Reads the node's stored metadata, and completes it for a node that starts for the first time. */
 export async function loadStartupMetadata(
   store: Store,
@@ -67,7 +73,7 @@ async function startingConfig(
   store: Store,
 ): Promise<MembershipConfig> {
   const isStored = membershipConfig !== INITIAL_MEMBERSHIP_CONFIG;
-  if (isStored || zonesIn(topology) === undefined) return withListedAddresses(membershipConfig, topology);
+  if (isStored || zonesIn(topology) === undefined) return membershipConfig;
   // Store format 2 has records but no membership configuration.
   return (await isEmpty(store)) ? membershipConfigFromFile(topology) : membershipConfig;
 }
@@ -85,39 +91,25 @@ function isEmpty(store: Store): Promise<boolean> {
   });
 }
 
-/** Replaces stored addresses with the cluster file's, because a joining node writes its own file from them. */
-function withListedAddresses(config: MembershipConfig, { nodes }: Topology): MembershipConfig {
-  const { layout } = config;
-  if (layout === null) return config;
-  const listed = addressesIn(nodes.filter(({ id }) => layout.nodes.includes(id)));
-  return { ...config, layout: { ...layout, addresses: { ...layout.addresses, ...listed } } };
-}
-
-/** Returns the address that this node dials for each peer, applying its `dial` overrides. */
-export function peerAddressesFor(self: string, topology: Topology): { readonly [node: string]: string } {
-  const addresses = topology.nodes.map(({ id, address }) => [id, address] as const);
-  return { ...Object.fromEntries(addresses), ...topology.nodes.find(({ id }) => id === self)?.dial };
-}
-
 function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
   return Object.fromEntries(nodes.map((node) => [node.id, memberAddress(node)]));
 }
 
 /** Builds the handshake message for clients: the members, their addresses and the policy. */
 export function buildClientHello(
-  { layout, lost, epochs, policyState, now }: Node,
+  { lost, epochs, policyState, now }: Node,
+  layout: Layout,
   self: ProcessId,
   topology: Topology,
 ): Hello {
   const { nodes, replicas, addresses, move, zones, placement } = layout;
-  const own = addressesIn(topology.nodes);
   return {
     cluster: topology.name,
     process: self,
     policy: policyState.policy,
     policyEpoch: policyState.epoch,
     clock: now(),
-    nodes: nodes.map((id) => ({ id, address: (own[id] ?? addresses[id]!).clients })),
+    nodes: nodes.map((id) => ({ id, address: addresses[id]!.clients })),
     replicas: Math.min(replicas, nodes.length),
     zones,
     placement,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { runningNode, writeRunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
-import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
+import { certificateExpiries } from '../../adapters/cluster-file/certificate-files.js';
 import { readDamageMarker, openDataFolder, quarantineDamagedData } from '../../adapters/disk/data-folder.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
 import {
@@ -27,6 +27,7 @@ import type { ProcessId } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../core/defaults.js';
 import { InvariantViolation } from '../../core/invariants.js';
 import { FULL_RECOVERY_ADVICE } from '../../core/live/damage-stats.js';
+import { INITIAL_MEMBERSHIP_CONFIG } from '../../core/members/membership-config.js';
 import type { NodeStats } from '../../core/live/node-stats.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
@@ -51,17 +52,12 @@ import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { createFrameReplay } from '../../node/replica/owner-path.js';
 import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-version.js';
+import { MemberDirectory } from './member-directory.js';
 import { NodeDisk } from './node-disk.js';
 import { openNodeStore } from './node-store.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
-import {
-  clusterOf,
-  peerAddressesFor,
-  buildClientHello,
-  loadStartupMetadata,
-  type Cluster,
-} from './initial-membership.js';
+import { clusterOf, buildClientHello, loadStartupMetadata, type Cluster } from './initial-membership.js';
 import { wrapListenErrors, wrapDataFolderErrors } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
 
@@ -97,8 +93,6 @@ interface CreateNodeDeps {
   readonly links: GrpcLinks;
   readonly memory: PersistentMetadata;
   readonly cluster: Cluster;
-  /** Notifies clients of a policy or membership change. */
-  readonly announce: () => void;
 }
 
 interface GrpcServiceDeps {
@@ -124,6 +118,7 @@ export class NodeAssembly {
   /** Log of recent key changes, streamed to clients that watch keys. */
   readonly #changes: ChangeLog;
   readonly #disk: NodeDisk;
+  readonly #directory: MemberDirectory;
   readonly #startup: StartupReporter;
   readonly #memoryScale = memoryScale();
   readonly #abortWaiting = new AbortController();
@@ -137,6 +132,8 @@ export class NodeAssembly {
   /** Transport for in-process clients. Undefined until the node listens. */
   pipes: InProcessTransport | undefined;
   #getPeerRefusals = (): ReadonlyMap<string, string> => new Map();
+  /** Saves a change of policy, members or addresses, and notifies the clients. */
+  #announce = (): void => undefined;
 
   constructor(options: AssemblyOptions) {
     const { self, topology } = options;
@@ -144,6 +141,7 @@ export class NodeAssembly {
     this.restartRequest = new Promise((resolve) => (this.#requestRestart = () => resolve(undefined)));
     this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
+    this.#directory = new MemberDirectory({ ...options, node: self.node, onMove: () => this.#announce() });
     this.#startup = new StartupReporter(systemClock, options.log);
     const { measureSpace } = this.#platform;
     this.#disk = new NodeDisk(options.folder, options.log, measureSpace, this.#startup, topology.diskReserveBytes);
@@ -193,13 +191,13 @@ export class NodeAssembly {
     const cluster = clusterOf(topology, memory, folder);
     const links: GrpcLinks = this.#createLinks(() => node);
     this.#getPeerRefusals = () => links.refusals;
-    let announce = (): void => undefined;
     let usersChanged = (): void => undefined;
-    const node: Node = this.#createNode({ store, links, memory, cluster, announce: () => announce() });
+    const node: Node = this.#createNode({ store, links, memory, cluster });
     const { clock } = this.#platform;
     const users = await wrapDataFolderErrors(this.#loadUserRegistry(node, () => usersChanged()));
     const kv = new RateLimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
-    const hello = (): Hello => buildClientHello(node, self, topology);
+    const hello = (): Hello =>
+      buildClientHello(node, this.#directory.withCurrentAddresses(node.layout), self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
     const pipes = (this.pipes = new InProcessTransport({
       kv,
@@ -210,7 +208,10 @@ export class NodeAssembly {
     }));
     this.#cleanupSteps.push(() => pipes.stop());
     const served = [grpc, pipes];
-    announce = () => served.forEach((one) => one.announce());
+    this.#announce = () => {
+      if (node.epochs.config > INITIAL_MEMBERSHIP_CONFIG.epoch) this.#directory.recordLayout(node.layout);
+      for (const one of served) one.announce();
+    };
     usersChanged = () => served.forEach((one) => one.usersChanged());
     if (this.damage !== undefined) throw this.damage;
     // Clients are cut off first, so that they repeat their calls elsewhere instead of getting this node's errors.
@@ -240,7 +241,10 @@ export class NodeAssembly {
     const dataFolder = await wrapDataFolderErrors(this.#disk.withSpace(() => openDataFolder(owner)));
     const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
     const system = { clock: systemClock, random: systemRandom, ...format, ...this.#storeOptions() };
-    const isOnlyCopy = Math.min(topology.replicas, topology.nodes.length) === 1;
+    const directory = this.#directory;
+    await directory.load();
+    const { replicas, nodes } = directory.layout;
+    const isOnlyCopy = Math.min(replicas, nodes.length) === 1;
     const wal = {
       frames: createFrameReplay(replicationCodec),
       took: this.#changes.took,
@@ -252,7 +256,7 @@ export class NodeAssembly {
     const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
     const openUnmarked = damage === undefined ? open : () => Promise.reject(damage);
     const onWait = (step: string): void => void (this.#startup.progress = { step });
-    const lastCopy = { ...this.#options, node: self.node, onWait, signal: this.#abortWaiting.signal };
+    const lastCopy = { ...this.#options, node: self.node, directory, onWait, signal: this.#abortWaiting.signal };
     const real = await wrapDataFolderErrors(
       openStoreOrAwaitPeers(openUnmarked, lastCopy).then((found) =>
         found instanceof DamagedStore ? this.#replaceCorruptStore(open, found) : found,
@@ -327,7 +331,7 @@ export class NodeAssembly {
       epochs: () => node().epochs,
       members: () => node().layout,
       hasTransactions: () => node().transactionStatus === 'enabled',
-      dial: () => peerAddressesFor(self.node, this.#options.present()),
+      addresses: this.#directory,
       tls,
       secret,
       clock: this.#platform.clock,
@@ -336,7 +340,7 @@ export class NodeAssembly {
     });
   }
 
-  #createNode({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
+  #createNode({ store, links, memory, cluster }: CreateNodeDeps): Node {
     const { self, topology, log, onRemoved } = this.#options;
     return new Node({
       self,
@@ -365,8 +369,8 @@ export class NodeAssembly {
       metadataCodec,
       ownerWriteCodec: replicationCodec,
       recordCodec,
-      onPolicyState: announce,
-      onLayout: announce,
+      onPolicyState: () => this.#announce(),
+      onLayout: () => this.#announce(),
       onRemoved,
       transferLimits: {
         activeMs: () => performance.eventLoopUtilization().active,
@@ -403,9 +407,8 @@ export class NodeAssembly {
   }
 
   #reportStatus(http: StatusServer, node: Node, kv: RateLimitedKv, users: UserRegistry): void {
-    const { tls } = this.#options;
     http.report({
-      readiness: () => readinessOf(this.#identity, node.stats(), this.#stopping, this.#getPeerRefusals()),
+      readiness: () => readinessOf(this.#identity, this.#stats(node), this.#stopping, this.#getPeerRefusals()),
       live: node.live,
       refusal: (headers) => {
         const who = users.identify({ token: tokenIn(headers), certificate: undefined });
@@ -415,11 +418,16 @@ export class NodeAssembly {
       metrics: createMetrics(() => [
         ...nodeMetrics(this.#withRecoveryState(node.stats())),
         throttledRequests(kv.throttled),
-        certificateExpiry(
-          tls === undefined ? {} : { node: certificateExpiryMs(tls.cert), authority: certificateExpiryMs(tls.ca) },
-        ),
+        certificateExpiry({ ...certificateExpiries(this.#options.tls) }),
       ]),
     });
+  }
+
+  /** Adds what only the process knows to the node's statistics. */
+  #stats(node: Node): NodeStats {
+    const stats = node.stats();
+    const members = { ...stats.members, layout: this.#directory.withCurrentAddresses(stats.members.layout) };
+    return { ...stats, members, certificateExpiresAtMs: certificateExpiries(this.#options.tls) };
   }
 
   /** Reports a damaged store for as long as the node that has replaced it does not vote. */
@@ -442,6 +450,7 @@ export class NodeAssembly {
       versions: () => links.versions,
       now: node.now,
       admin: node,
+      stats: () => this.#stats(node),
       live: node.live,
       changes: this.#changes,
       memoryScale: this.#memoryScale,

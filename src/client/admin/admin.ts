@@ -1,4 +1,5 @@
 /** The admin client, for a cluster's node status, policy, membership, users and log of write conflicts. */
+import { startAdvice } from '../../core/cluster-file/start-advice.js';
 import { deepCopy } from '../calls/copy-arguments.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 import { FulcrumError, isAccessDenied, retryableRefusal } from '../../core/errors.js';
@@ -111,8 +112,10 @@ export class Admin {
     this.#lastStatusReport = known;
     return Promise.all(
       known.nodes.map(async ({ id, address }) => {
-        const given = asked.find((one) => one.report?.node === id || one.id === id);
-        return given === undefined ? this.#queryStatus({ id, address }) : { ...given, id };
+        const given = asked.find((one) => one.report?.node === id);
+        // A seed that is silent at another address than the member's may be out of date.
+        const status = given ?? asked.find((one) => one.address === address && one.report === undefined);
+        return status === undefined ? this.#queryStatus({ id, address }) : { ...status, id };
       }),
     );
   }
@@ -352,7 +355,7 @@ export class Admin {
 
 function noNodeReachable(asked: readonly NodeStatus[]): FulcrumError {
   const who = asked.map(({ id, problem }) => `${id} (${problem?.message ?? 'no answer'})`).join('; ');
-  const message = `No node of the cluster answers, and nothing was changed. Start it with "fulcrum up", or check these addresses: ${who}`;
+  const message = `No node of the cluster answers, and nothing was changed. ${startAdvice(asked.map(({ address }) => address))}, or check these addresses: ${who}`;
   return retryableRefusal('UNAVAILABLE', message);
 }
 

@@ -1,4 +1,5 @@
 /** Decides when `connect` resolves or fails, based on the first connection attempt to each node. */
+import { startAdvice } from '../../core/cluster-file/start-advice.js';
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { unreachableError } from '../failures.js';
@@ -50,7 +51,7 @@ export class InitialConnection {
 
   #rejectConnect(): void {
     const pipes = this.pipes();
-    const message = `no node of the cluster could be reached. Start it with "fulcrum up", or check these addresses: ${describeProblems(pipes)}`;
+    const message = `no node of the cluster could be reached. ${startAdvice(pipes.map(({ address }) => address))}, or check these addresses: ${describeProblems(pipes)}`;
     const cause = pipes.find((pipe) => pipe.problem !== undefined)?.problem;
     this.#waiter?.timer.cancel();
     this.#waiter?.reject(unreachableError(message, cause));

@@ -60,6 +60,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   tried = false;
   /** If true, the address that the cluster advertises is ignored, because the given one may be a proxy. */
   readonly fixed: boolean;
+  /** The address that the node advertised when it last answered here. A different one means that it has moved. */
+  advertised: string | undefined;
   /** The error that closed the connection, or undefined while it is open. */
   problem: Error | undefined;
   readonly breaker: CircuitBreaker;
@@ -105,6 +107,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.id = place.id;
     this.address = place.address;
     this.fixed = place.fixed;
+    this.advertised = place.address;
     this.#deps = deps;
     this.#owner = owner;
     this.breaker = new CircuitBreaker({ ...deps.breaker, onChange: (change) => this.#onBreakerChange(change) });

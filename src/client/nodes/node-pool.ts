@@ -207,6 +207,7 @@ export class NodePool implements NodeChannelOwner {
       return;
     }
     if (!this.#registerChannel(pipe, hello.process.node)) return;
+    pipe.advertised = hello.nodes.find(({ id }) => id === pipe.id)?.address;
     this.#clusterClock.learn(hello.process.node, exchange);
     this.#applyClusterInfo(hello);
     this.#emitConnection(pipe, true);
@@ -292,7 +293,14 @@ export class NodePool implements NodeChannelOwner {
       const known = this.#channelsByNodeId.get(id) ?? this.#channels.find((pipe) => pipe.address === address);
       if (known === undefined) this.#add({ id, address, fixed: false }).start();
       else if (!known.fixed) known.address = address;
+      else if (known.tried && !known.open && known.advertised !== address) this.#tryNewAddress(address);
     }
+  }
+
+  /** Connects to where a given node may have moved. The connection replaces the given one if it opens first. */
+  #tryNewAddress(address: string): void {
+    if (this.#channels.every((pipe) => pipe.address !== address))
+      this.#add({ id: undefined, address, fixed: false }).start();
   }
 
   #add(place: NodeEndpoint): NodeChannel {

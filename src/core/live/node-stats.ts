@@ -77,6 +77,8 @@ export interface RepairStats extends LiveRepair {
 
 /** The node's status plus all metric counters. */
 export interface NodeStats extends NodeState {
+  /** When the certificates in use expire, in Unix milliseconds. Absent without TLS. */
+  readonly certificateExpiresAtMs?: { readonly node: number; readonly authority: number } | undefined;
   readonly requests: readonly RequestStats[];
   readonly live: LiveStats;
   readonly inFlightBytes: number;

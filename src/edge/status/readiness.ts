@@ -2,6 +2,7 @@
 import { majority } from '../../core/level.js';
 import type { MemberPhase, MemberStatus } from '../../core/members/member-status.js';
 import type { NodeState, NodeStats, PeerStats, RepairStats, SpaceStats } from '../../core/live/node-stats.js';
+import type { Layout } from '../../core/members/rebalance-plan.js';
 import { zoneStatuses, type ZoneStatus } from '../../core/members/zone-survival.js';
 
 export interface NodeReadiness extends NodeIdentity {
@@ -26,6 +27,9 @@ export interface NodeReadiness extends NodeIdentity {
   /** Statistics about damaged records. Releases before 0.4.0 report neither this field nor `scrub`. */
   readonly damage?: NodeStats['damage'];
   readonly scrub?: NodeStats['scrub'];
+  /** The membership as this node knows it, with joining and leaving nodes. Absent on nodes before 0.5.0. */
+  readonly members?: (Pick<Layout, 'replicas' | 'addresses'> & { readonly epoch: number }) | undefined;
+  readonly certificateExpiresAtMs?: NodeStats['certificateExpiresAtMs'];
 }
 
 /** Status of anti-entropy and hinted handoff. */
@@ -49,12 +53,14 @@ export interface NodeIdentity {
 /** Builds the readiness report. `refusals` maps each peer that rejects this node to its reason. */
 export function readinessOf(
   identity: NodeIdentity,
-  stats: NodeState & Pick<NodeStats, 'disk' | 'damage' | 'scrub'>,
+  stats: NodeState & Pick<NodeStats, 'disk' | 'damage' | 'scrub' | 'certificateExpiresAtMs'>,
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
   const { ready, notReadyReason, memberStatus, members, peers, policyState, repair, disk, damage, scrub } = stats;
   const { treesComplete, keysScanned, comparing = null, progress, mended, conflictsKept: conflicts } = repair;
+  const { certificateExpiresAtMs } = stats;
+  const { nodes, replicas, addresses } = members.layout;
   const hints = Object.fromEntries(peers.filter((peer) => peer.hints > 0).map((peer) => [peer.id, peer.hints]));
   const available = peers.filter(({ reachable }) => reachable).map(({ id }) => id);
   if (memberStatus.phase === 'voting') available.push(identity.node);
@@ -66,7 +72,7 @@ export function readinessOf(
     ...identity,
     phase: memberStatus.phase,
     learnt: memberStatus.learnt,
-    joining: !members.layout.nodes.includes(identity.node) && identity.node in members.layout.addresses,
+    joining: !nodes.includes(identity.node) && identity.node in addresses,
     peers: peers.map(({ id, reachable, roundTripMs, clockOffsetMs }) => ({
       id,
       reachable,
@@ -77,6 +83,8 @@ export function readinessOf(
     ...(members.transactions && { transactions: members.transactions }),
     ...(disk?.space && { disk: disk.space }),
     ...(damage && { damage, scrub }),
+    members: { epoch: members.epoch, replicas: Math.min(replicas, nodes.length), addresses },
+    ...(certificateExpiresAtMs && { certificateExpiresAtMs }),
     stand: policyState,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };

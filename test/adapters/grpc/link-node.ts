@@ -10,6 +10,7 @@ import type { GrpcServer } from '../../../src/adapters/grpc/grpc-server.js';
 import { CallerProof } from '../../../src/adapters/grpc/peer-auth.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
+import type { PeerAddresses } from '../../../src/ports/peer-addresses.js';
 import type { Tls } from '../../../src/ports/tls.js';
 import type { Heartbeat, LinkEnd, LinkReceiver, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import { FakeLog, startWire, type RawClient } from '../transport-harness.js';
@@ -64,6 +65,12 @@ export class LinkNode implements LinkReceiver {
   clock = systemClock;
   /** The node's certificate. Undefined for plaintext. */
   tls: Tls | undefined;
+  addresses: PeerAddresses = {
+    own: { address: '', clients: '', http: '' },
+    candidates: (_peer, { address }) => [address],
+    announced: () => undefined,
+    reached: () => undefined,
+  };
   links!: GrpcLinks;
   server!: GrpcServer;
 
@@ -85,7 +92,7 @@ export class LinkNode implements LinkReceiver {
       epochs: () => EPOCHS,
       members: () => this.members,
       hasTransactions: () => this.hasTransactions,
-      dial: () => ({}),
+      addresses: this.addresses,
       tls: this.tls,
       secret: this.secret,
       clock: this.clock,

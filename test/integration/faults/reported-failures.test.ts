@@ -12,7 +12,7 @@ import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file
 import { readTls } from '../../../src/adapters/cluster-file/tls-files.js';
 import { readDamageMarker } from '../../../src/adapters/disk/data-folder.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
-import { usersSaver } from '../../../src/bin/node-process/node-users.js';
+import { backgroundSaver } from '../../../src/adapters/disk/background-saver.js';
 import { RestoredNode } from '../../../src/bin/restoring/restored-node.js';
 import { runMemberChange, type MemberChangeDeps } from '../../../src/client/admin/member-change.js';
 import { until } from '../../until.js';
@@ -63,7 +63,7 @@ test.serial('a renewed certificate is loaded after a shortage of file descriptor
 test('a failure to save the users is logged, and the write is repeated', async (t) => {
   const folder = join(await tempFolder(t), 'missing');
   const file = join(folder, 'users.json');
-  await new Promise((error) => usersSaver(file, { error })('users'));
+  await new Promise((error) => backgroundSaver(file, { error })('users'));
   await mkdir(folder);
   await until(() => fs.existsSync(file));
   t.is(fs.readFileSync(file, 'utf8'), 'users');

@@ -32,7 +32,7 @@ test('fulcrum certs creates all certificates of a cluster and renews them withou
   const cluster = await startCluster({ tls });
   t.teardown(() => cluster.stop());
   const status = await run('status', '--cluster', cluster.file);
-  t.regex(status.err, /warning The certificate .*n1\.pem expires in \d days: renew it with `npx fulcrum certs renew`/);
+  t.regex(status.err, /warning The certificate of n1 expires in \d days: renew it with `npx fulcrum certs renew`/);
   // A copy of the cluster file has neither the data folders nor the secret beside it, as on another machine.
   await copyFile(cluster.file, join(folder, 'remote.json'));
   t.regex((await run('scrub', '--cluster', 'remote.json')).out, /No damage was found/);
@@ -43,11 +43,12 @@ test('fulcrum certs creates all certificates of a cluster and renews them withou
   const before = await readFile(certs('n1.pem'));
   t.is((await run('certs', 'renew', ...at)).code, 0);
   t.not(new X509Certificate(before).validTo, new X509Certificate(await readFile(certs('n1.pem'))).validTo);
-  const expiry = async (): Promise<number> => {
-    const page = await (await fetch(`http://${cluster.nodes[0]!.http}/metrics`)).text();
+  const expiry = async (http: string): Promise<number> => {
+    const page = await (await fetch(`http://${http}/metrics`)).text();
     return Number(/^fulcrum_certificate_expiry_timestamp_seconds\{certificate="node"\} (\S+)$/m.exec(page)?.[1]);
   };
-  await until(async () => (await expiry()) * 1_000 > Date.now() + 300 * 86_400_000);
+  for (const { http } of cluster.nodes)
+    await until(async () => (await expiry(http)) * 1_000 > Date.now() + 300 * 86_400_000);
   const again = await connect({ cluster: cluster.file });
   await again.put('key', 'new');
   load.isOver = true;

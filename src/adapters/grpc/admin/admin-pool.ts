@@ -28,7 +28,7 @@ export async function firstReply<T>(calls: Iterable<Promise<T>>): Promise<T> {
   } catch (error) {
     const errors: unknown[] = (error as AggregateError).errors;
     const refusal = errors.find((one): one is FulcrumError => one instanceof FulcrumError && !one.retryable);
-    const message = `No node answers. ${messageOf(errors[0])} Check the addresses and TLS options, or start the cluster with: npx fulcrum up`;
+    const message = `No node answers. ${messageOf(errors[0])} Check the addresses and TLS options, and that the nodes run.`;
     throw refusal ?? retryableRefusal('UNAVAILABLE', message, error);
   }
 }

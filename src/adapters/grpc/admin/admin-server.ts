@@ -37,14 +37,22 @@ export interface AdminHandlerDeps {
   readonly admin: AdminService;
   /** The source of the node's per-second statistics. */
   readonly live: LiveSource;
+  /** Default: the statistics of `admin`. */
+  readonly stats?: () => NodeStats;
   readonly hello: () => Hello;
   readonly versions: () => ClusterVersions;
 }
 
 /** Returns the gRPC handlers of the Admin service, keyed by method name. */
-export function adminHandlers({ admin, live, hello, versions }: AdminHandlerDeps): Record<string, UntypedHandleCall> {
+export function adminHandlers({
+  admin,
+  live,
+  stats,
+  hello,
+  versions,
+}: AdminHandlerDeps): Record<string, UntypedHandleCall> {
   const status = (_call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>): void => {
-    answer(null, { ...statusMessage(hello(), admin.stats()), ...versions() });
+    answer(null, { ...statusMessage(hello(), stats?.() ?? admin.stats()), ...versions() });
   };
   return {
     Status: status as UntypedHandleCall,
@@ -160,6 +168,7 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     disk: stats.disk?.space,
     damage: stats.damage,
     scrub: stats.scrub,
+    certificateExpiresAtMs: stats.certificateExpiresAtMs,
     memoryBytes: memoryUsage.rss(),
     peers,
     repair,

@@ -15,8 +15,7 @@ import type { Topology } from '../../../core/cluster-file/topology.js';
 import { ROOT } from '../../../core/access/permissions.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { addClusterOptions, integerParser, type ClusterOptions } from '../../arguments.js';
-import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
-import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
+import { clusterFilePath } from '../../cluster/locate-cluster.js';
 import { example, commandAction } from '../../program.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
@@ -209,10 +208,6 @@ function warnOfKey({ name, keyProblem }: IssuedCertificate, output: Output): voi
     `${keyProblem}. The certificate is for the key that ${name} had before. If that key is lost, use --new-key ` +
       'with `certs node` or `certs client`.',
   );
-}
-
-function clusterFilePath(options: ClusterOptions): string {
-  return clusterPath(options.cluster ?? FOLDER_DEFAULT);
 }
 
 /** Maps each node ID to the hosts at which clients and peers reach that node. */

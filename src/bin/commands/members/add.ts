@@ -42,7 +42,12 @@ async function add(id: string | undefined, { zone, ...options }: AddOptions, out
     ? await ensureLocalNodeRunning(before, id, zone)
     : requireRemoteNode(before, id, zone);
   // Pass the cluster file explicitly, because FULCRUM_URL may point at a different cluster.
-  const members = await changeMembers(`add ${node.id}`, toAddNodeChange(node), { ...options, cluster: before.file });
+  const members = await changeMembers(
+    `add ${node.id}`,
+    toAddNodeChange(node),
+    { ...options, cluster: before.file },
+    output,
+  );
   output.result({ node: node.id, ...members }, `${node.id} joined the cluster`, ...memberTable(members, output));
 }
 

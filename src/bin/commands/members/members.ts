@@ -70,7 +70,8 @@ export function memberTable({ nodes, replicas, wanted, wireVersion, zones }: Mem
 }
 
 function releaseCell({ release, wireVersion }: Member): string {
-  return release === '' && wireVersion > 0 ? 'older' : release;
+  if (wireVersion > 0) return release || 'older';
+  return release === '' ? 'unknown' : `${release} (last seen)`;
 }
 
 function formatReplicaCount(replicas: number): string {

@@ -1,8 +1,10 @@
 /** `fulcrum remove`: decommissions a node and waits for the rebalance. */
 import type { Command } from 'commander';
+import { latestReport } from '../../../client/admin/members.js';
 import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
-import { changeMembers, recordChange } from '../../cluster/member-change.js';
+import { recordChange } from '../../cluster/cluster-file-update.js';
+import { changeMembers } from '../../cluster/member-change.js';
 import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
@@ -24,10 +26,11 @@ async function remove(id: string, options: NodesOptions, output: Output): Promis
   const before = await withAdmin(options, (admin) => admin.members());
   if (before.nodes.every((node) => node.id !== id)) {
     // An interrupted `remove` may have completed without updating the cluster file.
-    await recordChange(change, before, options);
+    const { members, replicas } = latestReport(await withAdmin(options, (admin) => admin.status()))!;
+    await recordChange(change, { ...members, replicas }, options, output);
     output.result({ node: id, ...before }, `Node ${id} is not a member of the cluster`, ...memberTable(before, output));
     return;
   }
-  const members = await changeMembers(`remove ${id}`, change, options);
+  const members = await changeMembers(`remove ${id}`, change, options, output);
   output.result({ node: id, ...members }, `${id} was removed from the cluster`, ...memberTable(members, output));
 }

@@ -13,6 +13,6 @@ export function setup(command: Command): void {
 }
 
 async function changeReplicas(replicas: number, options: NodesOptions, output: Output): Promise<void> {
-  const members = await changeMembers(`replicas ${replicas}`, { kind: 'replicas', replicas }, options);
+  const members = await changeMembers(`replicas ${replicas}`, { kind: 'replicas', replicas }, options, output);
   output.result(members, ...memberTable(members, output));
 }

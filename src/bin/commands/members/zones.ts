@@ -4,6 +4,7 @@ import { zonesIn } from '../../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { zoneOf, type Zones } from '../../../core/placement/zones.js';
 import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
+import { isStartedFromFile } from '../../cluster/cluster-file-update.js';
 import { locateCluster, usesClusterFile } from '../../cluster/locate-cluster.js';
 import { changeMembers } from '../../cluster/member-change.js';
 import { withAdmin } from '../../cluster/with-connection.js';
@@ -33,7 +34,7 @@ async function zones(assignments: readonly string[], options: ZonesOptions, outp
   const members =
     wanted === undefined
       ? await withAdmin(options, (admin) => admin.members())
-      : await changeMembers('zones', { kind: 'zones', zones: wanted }, options);
+      : await changeMembers('zones', { kind: 'zones', zones: wanted }, options, output);
   output.result(members, ...memberTable(members, output));
   if ((members.zones ?? members.wanted?.zones) !== undefined) return;
   const template = members.nodes.map(({ id }) => `${id}=ZONE`).join(' ');
@@ -51,8 +52,9 @@ async function requestedZones(assignments: readonly string[], options: ZonesOpti
   }
   if (assignments.length === 0) return undefined;
   const wanted = parseAssignments(assignments);
-  // The cluster file is updated afterwards, and is valid only if all its nodes have a zone.
-  const listed = usesClusterFile(options) ? (await locateCluster(options)).topology.nodes : [];
+  // A local cluster's file is updated afterwards, and is valid only if all its nodes have a zone.
+  const cluster = usesClusterFile(options) ? await locateCluster(options) : undefined;
+  const listed = cluster !== undefined && isStartedFromFile(cluster) ? cluster.topology.nodes : [];
   const missing = listed.filter(({ id, zone }) => (zoneOf(wanted, id) ?? zone) === undefined).map(({ id }) => id);
   if (missing.length === 0) return wanted;
   throw invalidArgument(`Every node needs a zone. Nothing was changed. Also name one for ${missing.join(', ')}.`);
