@@ -154,7 +154,8 @@ export class GrpcLinks implements PeerTransport {
     if (tls === undefined) return undefined;
     const certificate = call.getAuthContext().sslPeerCertificate;
     if (node === undefined || !this.#storedAddresses.has(node)) return certificateProblem(undefined, certificate);
-    const announced = certificate?.subject?.CN === node ? announcedAddresses(call) : undefined;
+    const { CN } = certificate?.subject ?? {};
+    const announced = CN === node ? announcedAddresses(call) : undefined;
     const problems = this.#candidates(node)
       .concat(announced?.address ?? [])
       .map((address) => certificateProblem(tls.name ?? hostOf(address), certificate));

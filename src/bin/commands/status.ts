@@ -84,13 +84,21 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
     ...(transactions === 'enabled' || transactions === 'disabled' ? [TRANSACTION_LINES[transactions]] : []),
   );
   if (cluster !== undefined) warnAboutZones(cluster, bestConnected(reports), output);
+  await printNotes(reports, options, output);
+  return exitCodeFor(reports);
+}
+
+async function printNotes(nodes: readonly ProcessStatus[], options: NodesOptions, output: Output): Promise<void> {
   const client = await locateNodes(options).catch(() => undefined);
-  for (const warning of expiryWarnings(reports, client?.tls, Date.now())) output.warning(warning);
+  for (const warning of expiryWarnings(nodes, client?.tls, Date.now())) output.warning(warning);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
   if (nodes.every(({ state }) => state === 'down'))
-    output.note(`No node answers. ${startAdvice(nodes.map(({ address }) => address))}.`);
+    output.note(`No node of the cluster answers. ${startAdvice(nodes.map(({ address }) => address))}.`);
+}
+
+function exitCodeFor(nodes: readonly ProcessStatus[]): ExitCode {
   if (!nodes.some(({ ready }) => ready)) return EXIT.failed;
-  return nodes.every(({ ready }) => ready) && missingLinks.length === 0 ? EXIT.done : EXIT.notFound;
+  return nodes.every(({ ready }) => ready) && missingLinksOf(nodes).length === 0 ? EXIT.done : EXIT.notFound;
 }
 
 function replicasText(replicas: number | null): string {

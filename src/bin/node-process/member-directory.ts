@@ -77,6 +77,12 @@ export class MemberDirectory implements PeerAddresses {
     for (const known of [this.#moved, this.#announced])
       for (const peer of known.keys()) if (!Object.hasOwn(layout.addresses, peer)) known.delete(peer);
     this.#save();
+    const peers = layout.nodes.filter((id) => id !== this.#options.node);
+    if (peers.length > 0 && peers.every((id) => this.#listed(id) === undefined))
+      this.#options.log.warn(
+        { peers },
+        'The cluster file lists no other member. Add them, or this node will not find the cluster after losing its disk',
+      );
   }
 
   withCurrentAddresses(layout: Layout): Layout {

@@ -23,7 +23,9 @@ export class SeparateFolders {
   /** Creates the files of n1, n2 and n3, and starts no node. */
   static async create(t: ExecutionContext): Promise<SeparateFolders> {
     const machines = new SeparateFolders(await workFolder(t));
-    t.teardown(async () => void (await Promise.all([...machines.#running.keys()].map((id) => machines.kill(id)))));
+    t.teardown(async () => {
+      for (const id of machines.#running.keys()) await machines.kill(id);
+    });
     const nodes = await Promise.all([1, 2, 3].map(async (n) => ({ id: `n${n}`, ...(await addressesAt('127.0.0.1')) })));
     await mkdir(machines.path('admin'));
     await writeFile(machines.path('admin', 'cluster.json'), JSON.stringify({ name: 'shop', nodes }));
