@@ -58,7 +58,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   address: string;
   /** Whether a connection attempt has completed, successfully or not. */
   tried = false;
-  /** If true, the address that the cluster advertises is ignored, because the given one may be a proxy. */
+  /** If true, this connection keeps its given address, which may be a proxy. */
   readonly fixed: boolean;
   /** The address that the node advertised when it last answered here. A different one means that it has moved. */
   advertised: string | undefined;

@@ -138,7 +138,7 @@ test('a lost connection is reopened with a backoff of at most 1.5 s', async (t) 
   t.true(client.cluster.nodes[1]!.connected);
 });
 
-test('discovered nodes follow advertised address changes, but seed addresses stay fixed', async (t) => {
+test('the client follows both a discovered node and a seed node to a new address', async (t) => {
   const { client, cluster, clock } = await connected();
   for (const node of ['n1', 'n2']) cluster.move(node, `${node}:9000`);
   cluster.pipeTo('n3').lose('reset');
@@ -148,11 +148,21 @@ test('discovered nodes follow advertised address changes, but seed addresses sta
   t.deepEqual(
     client.cluster.nodes.map(({ address, connected: isConnected }) => [address, isConnected]),
     [
-      ['n1:7401', false],
+      ['n1:9000', true],
       ['n2:9000', true],
       ['n3:7401', true],
     ],
   );
+});
+
+test('a seed that is a proxy is not bypassed while it is down', async (t) => {
+  const here = createFixture();
+  const { cluster, clock } = here;
+  await Promise.all([opening(here, [{ address: 'alias-n1:1' }]), clock.turn()]);
+  cluster.down.add('n1');
+  cluster.pipeTo('n1').lose('reset');
+  await clock.pass(3_000);
+  t.deepEqual(new Set(cluster.pipes.map(({ address }) => address)), new Set(['alias-n1:1', 'n2:7401', 'n3:7401']));
 });
 
 test('a connection with a full send queue is avoided', async (t) => {
