@@ -202,7 +202,7 @@ async function read(path: string): Promise<Uint8Array> {
   } catch (cause) {
     const why =
       (cause as NodeJS.ErrnoException).code === 'ENOENT' ? 'the file does not exist' : (cause as Error).message;
-    const message = `TLS needs ${path}, which cannot be read: ${why}. No connection was attempted. Copy the file from the machine that has the CA. For a new cluster, run "npx fulcrum certs create".`;
+    const message = `TLS needs ${path}, which cannot be read: ${why}. No connection was attempted. Copy the file from the machine that has the CA. For a new cluster, run "npx fulcrum certs create", and for a new node, "npx fulcrum certs node ID".`;
     throw invalidArgument(message, cause);
   }
 }

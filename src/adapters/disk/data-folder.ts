@@ -51,6 +51,21 @@ interface IdentityFile {
   readonly stamp: string;
 }
 
+/** Describes a restore that has begun to fill a data folder. Stored as JSON. */
+export interface RestoreMarker {
+  /** The restoring process and its start time. */
+  readonly pid: number;
+  readonly start: string;
+  /** The command line that repeats the restore. */
+  readonly command: string;
+  /** All nodes that the command restores. */
+  readonly nodes: readonly string[];
+  /** Hash of the backup's manifest. Present once the restore has begun to move complete data into place. */
+  readonly backup?: string;
+}
+
+/** The owner of a folder during a restore. No cluster can have this name, so every release refuses to open it. */
+const RESTORE_OWNER = '(unfinished restore)';
 const IDENTITY_FILE = 'identity.json';
 const DAMAGE_FILE = 'damaged.txt';
 export const DAMAGED_FOLDER_PREFIX = 'damaged-';
@@ -137,6 +152,27 @@ export async function ownerOf(folder: string): Promise<Pick<Identity, 'cluster' 
   const found = parseIdentity((await readIfExists(join(folder, IDENTITY_FILE)))?.toString() ?? '');
   if (found?.fingerprint === undefined) return found;
   return found.fingerprint === hashOf([found.cluster, found.node]) ? found : undefined;
+}
+
+/** Writes the marker as the folder's identity file. The folder must hold no node's data. */
+export async function writeRestoreMarker(folder: string, node: string, restore: RestoreMarker): Promise<void> {
+  const text = JSON.stringify({ cluster: RESTORE_OWNER, node, restore }, null, 2);
+  await writeFileAtomic(join(folder, IDENTITY_FILE), `${text}\n`);
+  await syncFolder(folder);
+}
+
+/** Returns undefined unless the folder's identity file is an intact restore marker. */
+export async function readRestoreMarker(folder: string): Promise<RestoreMarker | undefined> {
+  const text = (await readIfExists(join(folder, IDENTITY_FILE)))?.toString() ?? '';
+  if (parseIdentity(text)?.cluster !== RESTORE_OWNER) return undefined;
+  const { restore } = JSON.parse(text) as { restore?: RestoreMarker };
+  return Array.isArray(restore?.nodes) && Number.isInteger(restore.pid) ? restore : undefined;
+}
+
+/** Completes a restore atomically, by replacing its marker with the node's identity. */
+export async function replaceRestoreMarker(options: DataFolderOptions): Promise<void> {
+  await writeIdentity(join(options.folder, IDENTITY_FILE), options);
+  await syncFolder(options.folder);
 }
 
 async function readIdentity(file: string): Promise<IdentityFile | undefined> {

@@ -25,6 +25,10 @@ interface InitOptions {
   readonly replicas?: number | undefined;
 }
 
+const HELP_DETAILS = `
+If certs/ca.pem is next to the file, the cluster uses that CA. To restore a
+backup and keep its clients' certificates valid, first copy the old certs/ there.`;
+
 export function setup(command: Command): void {
   addJsonOption(command.argument('<hosts...>', 'a host or host:port for each node, optionally followed by =ZONE'))
     .option('--file <file>', 'cluster file to write', 'cluster.json')
@@ -32,6 +36,7 @@ export function setup(command: Command): void {
     .option('--replicas <number>', 'replicas per key (default: 3)', integerParser(1, NODES_MAX))
     .option('--zones <names>', 'comma-separated zones, assigned to the hosts in turn')
     .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText(
       'after',
       example(
@@ -120,11 +125,21 @@ function schemaFor(file: string): string | undefined {
 }
 
 function nextSteps({ file, topology }: ClusterFile, shown: string): string[] {
+  const create = `npx fulcrum certs create --cluster ${shown}`;
+  const existingAuthority =
+    topology.tls === undefined
+      ? []
+      : [
+          'The cluster uses the CA in certs/, so its client certificates stay valid.',
+          `For new nodes or hosts, keeping the CA and all keys   ${create}`,
+          '',
+        ];
   if (isLocal(topology) && basename(file) === CLUSTER_FILE) {
-    return [`Start it   npx fulcrum up --folder ${relative('', dirname(file)) || '.'}`];
+    return [...existingAuthority, `Start it   npx fulcrum up --folder ${relative('', dirname(file)) || '.'}`];
   }
   const width = Math.max(...topology.nodes.map(({ address }) => address.length));
   return [
+    ...existingAuthority,
     `Copy the cluster file and ${SECRET_FILE} to every machine, and start that machine's node:`,
     ...topology.nodes.map(
       ({ id, address }) => `${address.padEnd(width)}   npx fulcrum node --config ${basename(file)} --id ${id}`,
@@ -132,7 +147,7 @@ function nextSteps({ file, topology }: ClusterFile, shown: string): string[] {
     '',
     `Then, from any machine   npx fulcrum status --cluster ${shown}`,
     topology.tls === undefined
-      ? `Before starting, create certificates   npx fulcrum certs create --cluster ${shown}`
+      ? `Before starting, create certificates   ${create}`
       : 'Each machine needs certs/ca.pem, the certificate and key of its node, and those of its clients.',
   ];
 }

@@ -43,6 +43,7 @@ import { zoneLatencyLines, zoneLatencyOf, type ZoneLatencyReport } from '../clus
 import { restorePolicyAfterTour } from '../console/tour-policy-restore.js';
 import { startConsole, type RunningConsole } from '../console/start-console.js';
 import { example, commandAction } from '../program.js';
+import { refuseUnfinishedRestore } from '../cluster/unfinished-restore.js';
 import type { Output } from '../terminal/output.js';
 import { shortPath } from '../terminal/text-table.js';
 import { setupLine } from './completion.js';
@@ -268,6 +269,7 @@ async function start(
     const write = async (): Promise<ClusterFile> => {
       await links?.releasePorts();
       const { topology, moved } = await planCluster(file, options);
+      await refuseUnfinishedRestore({ file, topology }, topology.nodes);
       for (const one of moved) output.note(describePortChange(topology, one));
       if (options.chaos === true) assertNoUserProxies(topology);
       links ??= await startProxiesIfChaos(file, topology, options, parent);

@@ -23,6 +23,7 @@ import { exposureProblem, exposureWarning } from '../../core/access/insecure-bin
 import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
 import { wrapConfigErrors } from '../cluster/start-failure.js';
+import { refuseUnfinishedRestore } from '../cluster/unfinished-restore.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import { tuneHeapGrowth } from './heap-growth.js';
 import { NodeAssembly } from './node-assembly.js';
@@ -58,6 +59,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   // LevelDB sets no restrictive file mode, so its files would otherwise be world-readable.
   process.umask(0o077);
   const { cluster, node } = await wrapConfigErrors(findNode(options));
+  await wrapConfigErrors(refuseUnfinishedRestore(cluster, [node]));
   const tls = await wrapConfigErrors(loadNodeTls(cluster, node.id));
   const isInsecure = options.insecure === true || cluster.topology.insecure === true;
   if (tls === undefined && !isInsecure) await wrapConfigErrors(checkSecureBind(node, cluster.file));

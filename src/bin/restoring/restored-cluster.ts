@@ -1,8 +1,6 @@
 /** Distributes a backup's records to the data folders of a new cluster. */
 import type { BackupEntry } from '../../adapters/backup/part-files.js';
-import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { decodeRecord } from '../../adapters/disk/record-codec.js';
-import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { USERS_KEY } from '../../core/access/permissions.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { MetadataChange } from '../../ports/store.js';
@@ -20,14 +18,11 @@ export class RestoredCluster {
   readonly #nodes: RestoredNode[] = [];
   readonly #groups = new Map<string, ReplicaGroup>();
 
-  constructor(
-    private readonly cluster: ClusterFile,
-    private readonly ring: Ring,
-  ) {}
+  constructor(private readonly ring: Ring) {}
 
-  /** Throws INVALID_ARGUMENT if the node already has data. */
-  async addNode(topology: NodeTopology): Promise<void> {
-    const node = await RestoredNode.begin(this.cluster, topology);
+  /** @param draft - the empty folder in which the node's data is built */
+  async addNode(id: string, draft: string): Promise<void> {
+    const node = new RestoredNode(id, draft);
     this.#nodes.push(node);
     const share = this.ring.signature(({ replicas }) => String(replicas.includes(node.id)));
     const group = this.#groups.get(share);
@@ -58,12 +53,7 @@ export class RestoredCluster {
     }
   }
 
-  async commit(): Promise<void> {
-    for (const node of this.#nodes) await node.commit();
-  }
-
-  async discard(): Promise<void> {
+  async close(): Promise<void> {
     for (const { builder } of this.#groups.values()) await builder.close();
-    for (const node of this.#nodes) await node.discard();
   }
 }

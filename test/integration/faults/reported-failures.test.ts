@@ -13,7 +13,7 @@ import { readTls } from '../../../src/adapters/cluster-file/tls-files.js';
 import { readDamageMarker } from '../../../src/adapters/disk/data-folder.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { backgroundSaver } from '../../../src/adapters/disk/background-saver.js';
-import { RestoredNode } from '../../../src/bin/restoring/restored-node.js';
+import { planRestore } from '../../../src/bin/restoring/restore-plan.js';
 import { runMemberChange, type MemberChangeDeps } from '../../../src/client/admin/member-change.js';
 import { until } from '../../until.js';
 import { Authority } from '../edge/certificates.js';
@@ -80,7 +80,7 @@ test('restore refuses a data folder that it cannot inspect', async (t) => {
   const node = { id: 'n1', address: '127.0.0.1:7401', http: '127.0.0.1:7501', folder: 'cluster.json' };
   await writeFile(file, JSON.stringify({ name: 'test', replicas: 1, nodes: [node] }));
   const cluster = (await readClusterFile(file))!;
-  await t.throwsAsync(RestoredNode.begin(cluster, cluster.topology.nodes[0]!), { message: /n1 cannot be read/ });
+  await t.throwsAsync(planRestore(cluster, cluster.topology.nodes, 'restore'), { message: /n1 cannot be read/ });
 });
 
 test('a membership change that cannot be observed is not reported as still rebalancing', async (t) => {

@@ -118,6 +118,16 @@ test('a key file that does not match its certificate is kept and reported', asyn
   t.is(admin.files()['n1.key'], original.files()['n2.key']);
 });
 
+test('a new cluster next to a copy of the old certs folder keeps the CA and the client certificates', async (t) => {
+  const admin = await adminFolder(t);
+  rmSync(join(admin.folder, 'cluster.json'));
+  t.regex((await cliIn(admin.folder)('init', 'other')).out, /client certificates stay valid.*\n.*certs create/);
+  await admin.certs('create');
+  t.like(admin.files(), { ...original.files(), 'n1.pem': admin.files()['n1.pem'] });
+  t.true(admin.isValid('n1'));
+  t.is(admin.cert('n1').checkHost('other'), 'other');
+});
+
 const REFUSALS: readonly [line: string, message: RegExp, prepare?: (admin: AdminFolder) => void][] = [
   ['node n4', /not in cluster.json.*--for HOST/],
   ['node ../n4 --for db4', /not a valid node ID/],

@@ -1,4 +1,5 @@
-import { relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { isLocal } from '../../../../cluster/planned-topology.js';
 import { readBackup } from '../../../adapters/backup/backup-files.js';
@@ -7,8 +8,14 @@ import type { Manifest } from '../../../adapters/backup/manifest.js';
 import { sha256, type BackupEntry } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
-import { readClusterFile, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
-import { nodeNamed, type NodeTopology } from '../../../core/cluster-file/topology.js';
+import {
+  CLUSTER_FILE,
+  readClusterFile,
+  writeClusterFile,
+  type ClusterFile,
+} from '../../../adapters/cluster-file/cluster-file.js';
+import { requireNodePlatform } from '../../../adapters/system/platform.js';
+import { nodeNamed } from '../../../core/cluster-file/topology.js';
 import { CLOCK_BOUND_MS, NODES_MAX, REPLICAS_MAX } from '../../../core/defaults.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { INITIAL_MEMBERSHIP_CONFIG } from '../../../core/members/membership-config.js';
@@ -25,9 +32,11 @@ import {
 import type { MetadataChange } from '../../../ports/store.js';
 import { addClusterOptions, parseBytes, parsePolicy, integerParser, type ClusterOptions } from '../../arguments.js';
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
-import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
+import { clusterFilePath, FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
 import { planCluster } from '../../cluster/plan-cluster.js';
+import { planRestore, type RestorePlan } from '../../restoring/restore-plan.js';
 import { RestoredCluster } from '../../restoring/restored-cluster.js';
+import { unfinishedRestoreRemedy } from '../../cluster/unfinished-restore.js';
 import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
@@ -46,7 +55,13 @@ interface RestoreOptions extends ClusterOptions {
 const HELP_DETAILS = `
 Creates the data folders of a new cluster of any size, with the backup's values,
 versions, TTLs and users. Run it before the cluster's first start. For several
-machines, run it on each one with the same backup and cluster file, and --id.`;
+machines, run it on each one with the same backup and cluster file, and --id.
+
+To keep client certificates valid, copy the old certs/ into the new cluster's
+folder before you run "init" and "certs create". Users keep their tokens.
+
+If a restore fails or is interrupted, repeat it. Until then, its nodes refuse to
+start.`;
 
 export function setup(command: Command): void {
   addClusterOptions(
@@ -74,11 +89,18 @@ export function setup(command: Command): void {
 }
 
 async function restore(from: string, options: RestoreOptions, output: Output): Promise<void> {
+  requireNodePlatform();
   const since = performance.now();
   const known = from === '-' ? undefined : await requireManifest(from);
   const { cluster, isNew } = await clusterFor(options);
+  if (options.cluster === undefined && options.id === undefined && existsSync(CLUSTER_FILE))
+    output.warning(
+      `This command restores into ${FOLDER_DEFAULT}. For the other cluster, add --cluster ${CLUSTER_FILE}.`,
+    );
   const { nodes } = cluster.topology;
   const wanted = options.id === undefined ? nodes : [nodeNamed(cluster.topology, options.id)];
+  const plan = await planRestore(cluster, wanted, commandLine(from, cluster, options));
+  if (known !== undefined) checkBackup(known, cluster, plan);
   const progress = startProgress(`restore ${from}`, known && entryCount(known), 'keys');
   const limit = new RateLimit(options.rate);
   let restored = 0;
@@ -86,7 +108,11 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
     progress.update((restored += entries.length));
     return limit.admit(entries);
   };
-  const manifest = await restoreDataFolders(cluster, wanted, from, onWritten, isNew).finally(() => progress.stop());
+  const manifest = await restoreDataFolders(cluster, plan, from, onWritten, isNew).finally(() => {
+    progress.stop();
+    warnIfUnfinished(plan, output);
+  });
+  for (const { id } of plan.kept) output.note(`kept ${id}, which the interrupted restore had completed`);
   const rate = rateOf(manifest.keys, since);
   const ids = wanted.map(({ id }) => id);
   const { name, replicas } = cluster.topology;
@@ -111,7 +137,7 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
 
 /** Returns the restore target: the existing cluster file, or the cluster that `up` would create. */
 async function clusterFor(options: RestoreOptions): Promise<{ cluster: ClusterFile; isNew: boolean }> {
-  const file = clusterPath(options.cluster ?? FOLDER_DEFAULT);
+  const file = options.id === undefined ? clusterPath(options.cluster ?? FOLDER_DEFAULT) : clusterFilePath(options);
   const existing = await readClusterFile(file);
   if (options.id !== undefined) {
     if (existing !== undefined) return { cluster: existing, isNew: false };
@@ -128,6 +154,43 @@ async function clusterFor(options: RestoreOptions): Promise<{ cluster: ClusterFi
   return { cluster: existing ?? { file, topology }, isNew: existing === undefined };
 }
 
+/** Returns a command line that repeats this restore from any folder. */
+function commandLine(
+  from: string,
+  { file }: ClusterFile,
+  { id, nodes, replicas, policy, rate }: RestoreOptions,
+): string {
+  const flags = Object.entries({ cluster: resolve(file), id, nodes, replicas, policy, rate }).flatMap(([flag, value]) =>
+    value === undefined ? [] : [`--${flag}`, String(value)],
+  );
+  return ['npx', 'fulcrum', 'restore', from === '-' ? from : resolve(from), ...flags]
+    .map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+    .join(' ');
+}
+
+function warnIfUnfinished({ targets, marker }: RestorePlan, output: Output): void {
+  const marked = targets.filter(({ isMarked }) => isMarked);
+  if (marked.length === 0) return;
+  const remedy = unfinishedRestoreRemedy(
+    marker.command,
+    marked.map(({ path }) => path),
+  );
+  output.warning(`The restore has not finished, so ${marked.map(({ id }) => id).join(', ')} cannot start. ${remedy}`);
+}
+
+function checkBackup(manifest: Manifest, cluster: ClusterFile, { kept, marker }: RestorePlan): void {
+  refuseSameName(manifest, cluster);
+  if (kept.length === 0 || marker.backup === hashOf(manifest)) return;
+  throw invalidArgument(
+    `An interrupted restore filled ${kept.map(({ path }) => path).join(', ')} from a different backup. ` +
+      'Nothing was restored. Use that backup, or move this data away first.',
+  );
+}
+
+function hashOf(manifest: Manifest): string {
+  return sha256(JSON.stringify(manifest));
+}
+
 /**
  * Throws if the new cluster has the source cluster's name. Clients and sessions may have seen writes newer than the
  * backup, and the name is how they detect that this is a different cluster.
@@ -136,14 +199,14 @@ function refuseSameName(manifest: Manifest, { file, topology }: ClusterFile): vo
   if (manifest.cluster !== topology.name) return;
   const message =
     `The new cluster has the same name as the backed-up cluster, ${manifest.cluster}. Sessions that saw newer writes ` +
-    `would mistake it for the original. Nothing was changed. Change "name" in ${file}.`;
+    `would mistake it for the original. Nothing was restored. Change "name" in ${file}.`;
   throw invalidArgument(message);
 }
 
-/** Restores into temporary folders, and renames them into place only after the entire backup has been read. */
+/** Restores into temporary folders, and moves the data into place only after the entire backup has been read. */
 async function restoreDataFolders(
   cluster: ClusterFile,
-  wanted: readonly NodeTopology[],
+  plan: RestorePlan,
   from: string,
   onWritten: (entries: readonly BackupEntry[]) => Promise<void>,
   isNew: boolean,
@@ -155,26 +218,30 @@ async function restoreDataFolders(
       replicas: topology.replicas,
     },
   );
-  const restored = new RestoredCluster(cluster, ring);
+  const restored = new RestoredCluster(ring);
   try {
     // Make LevelDB's files readable by their owner only.
     process.umask(0o077);
-    for (const node of wanted) await restored.addNode(node);
-    if (from !== '-') refuseSameName(await requireManifest(from), cluster);
+    for (const target of plan.targets) await target.begin(plan.marker);
+    for (const { id, draft } of plan.targets) await restored.addNode(id, draft);
     const files = from === '-' ? fromTar(process.stdin) : readBackupFiles(from);
     const { manifest, problems } = await readBackup(files, async (entries) => {
       await restored.write(entries);
       await onWritten(entries);
     });
-    refuseSameName(manifest, cluster);
+    checkBackup(manifest, cluster, plan);
     if (problems.length > 0)
       throw new Error(`The backup is damaged or incomplete, and nothing was restored: ${problems.join('; ')}`);
     await restored.finish(initialMetadata(manifest, cluster, ring));
     if (isNew) await writeClusterFile(cluster.file, cluster.topology);
-    await restored.commit();
+    // Every marker names the backup before any node can start, so a repeated restore knows which folders to keep.
+    for (const target of plan.targets) await target.prepare(hashOf(manifest));
+    for (const target of plan.targets) await target.commit(topology.name);
     return manifest;
   } catch (error) {
-    await restored.discard();
+    // A failed cleanup must not hide the cause. The next restore removes what is left.
+    await restored.close().catch(() => undefined);
+    await Promise.allSettled(plan.targets.map((target) => target.discard()));
     throw error;
   }
 }
