@@ -8,7 +8,7 @@ import type { LevelTable } from './level-table-types.js';
 
 /**
  * A node's state as displayed.
- * - `silent`: the process is running but does not respond.
+ * - `silent`: the node does not respond. Only a local node can be known to be `down` or `paused`.
  * - `starting`: the node is starting or catching up, and is not ready yet.
  * - `learning`: the node is recovering from possible data loss.
  * - `joining`: the node is new and is receiving its first keys.
@@ -35,6 +35,8 @@ export interface NodeView extends NodeUsage {
   readonly zone?: string | undefined;
   readonly address: string;
   readonly pid: number | null;
+  /** Whether the node runs on the console's machine, so that it can be paused, killed and restarted. */
+  readonly canKill: boolean;
   readonly state: NodeDisplayState;
   /** The node's reported reason for not being ready. Absent if the node is ready or does not respond. */
   readonly reason?: string | undefined;
@@ -46,9 +48,10 @@ export interface NodeView extends NodeUsage {
 
 /**
  * State of the network link between two nodes. `cut` means blocked by an injected fault, and `hurt` degraded by one.
- * `lost` means that heartbeats fail although no link fault was injected.
+ * `lost` means that heartbeats fail although no link fault was injected. `unknown` means that one of the nodes
+ * does not respond, and the other reports no failure.
  */
-export type LinkState = 'up' | 'cut' | 'hurt' | 'lost';
+export type LinkState = 'up' | 'cut' | 'hurt' | 'lost' | 'unknown';
 
 export interface LinkView {
   readonly a: string;
@@ -150,7 +153,8 @@ interface TrafficView {
 
 /** A level's guarantee in a healthy cluster, and the reasons why recent requests fell short of it. */
 export interface ExpectedGuarantee {
-  readonly guarantee: Guarantee;
+  /** Null if it depends on a policy that is unknown. */
+  readonly guarantee: Guarantee | null;
   /** Human-readable explanations. Empty if every request met the guarantee. */
   readonly reasons: readonly string[];
 }
@@ -212,9 +216,10 @@ export interface CanaryView {
 
 export interface ClusterSummary extends PolicyAgreement {
   readonly name: string;
-  readonly replicas: number;
-  /** The policy with the highest epoch. */
-  readonly policy: Policy;
+  /** Null while no node responds. */
+  readonly replicas: number | null;
+  /** The policy with the highest epoch. Null while no node responds. */
+  readonly policy: Policy | null;
   /**
    * True while the cluster is switching to a stronger consistency policy. No request is reported as linearizable
    * meanwhile.
@@ -222,7 +227,7 @@ export interface ClusterSummary extends PolicyAgreement {
   readonly settling: boolean;
   /** Whether links run through fault-injection proxies, so that they can be cut and delayed. */
   readonly canCut: boolean;
-  /** Whether the nodes run on the console's machine, so that they can be paused, killed and restarted. */
+  /** Whether any node has `canKill`. */
   readonly canKill: boolean;
   /** Whether the user is an administrator. Other users get only the key browser. */
   readonly canMonitor: boolean;
@@ -257,7 +262,8 @@ export interface ConsoleView {
   readonly wouldHave: PerLevel<CounterfactualView>;
   readonly recent: readonly EventView[];
   readonly conflicts: readonly ConflictView[];
-  readonly conflictCount: number;
+  /** Counts the conflicts on the nodes that respond. Null if none does. */
+  readonly conflictCount: number | null;
   readonly canary: CanaryView;
   readonly tour: TourView;
 }

@@ -2,6 +2,7 @@
  * Builds the cluster view by polling nodes, processes and proxies. Polling also detects faults that were injected or
  * removed by another console or by the CLI.
  */
+import { livePolicyAgreement } from '../core/live/cluster-stats.js';
 import type { Policy } from '../core/policy.js';
 import type { ClusterSummary, ConflictView, ConsoleView, LinkView, NodeUsage, NodeView } from './api.js';
 import { FaultTimeline, type SeenFault } from './fault-timeline.js';
@@ -34,10 +35,10 @@ export class ClusterMonitor {
   readonly #nodeFaults = new LatestResult<ReadonlyMap<string, string>>(new Map());
   readonly #usage = new LatestResult<ReadonlyMap<string, NodeUsage>>(new Map());
   readonly #policy = new LatestResult<PolicyStatus | undefined>(undefined);
-  readonly #ledger = new LatestResult<{ readonly conflicts: readonly ConflictView[]; readonly count: number }>({
-    conflicts: [],
-    count: 0,
-  });
+  readonly #ledger = new LatestResult<
+    { readonly conflicts: readonly ConflictView[]; readonly count: number } | undefined
+  >(undefined);
+  #lastKnownPolicy: Policy | undefined;
 
   constructor(
     private readonly cluster: ConsoleCluster,
@@ -62,34 +63,25 @@ export class ClusterMonitor {
   /** Polls the slow-changing state: policy, resource use, conflict ledger, and clock and disk faults. */
   async pollDetails(): Promise<void> {
     const { operator } = this.cluster;
-    const before = this.#policy.value?.policy;
+    const before = this.#lastKnownPolicy;
     await Promise.all([
-      this.#policy.ask(() => operator.policy()),
+      this.#policy.ask(() => operator.policy().catch(() => undefined)),
       this.#usage.ask(() => operator.usage().catch(() => new Map())),
-      this.#ledger.ask(() => operator.conflicts(CONFLICTS_SHOWN)),
+      this.#ledger.ask(() => operator.conflicts(CONFLICTS_SHOWN).catch(() => undefined)),
       this.#nodeFaults.ask(() => this.#pollNodeFaults()),
     ]);
-    const after = this.#policy.value?.policy;
+    const after = this.#policy.value?.policy ?? this.#lastKnownPolicy;
+    this.#lastKnownPolicy = after;
     const isExternalChange = before !== undefined && after !== before && this.pendingActions.policyWanted === undefined;
     // Mark a policy change made outside this console on the charts, even if it finished between two polls.
     this.#timeline.observe([...this.#faults(), ...(isExternalChange ? [policyChange(after!)] : [])]);
   }
 
   view(): View {
-    const { name, replicas, nodes, links, processes } = this.cluster;
+    const { nodes } = this.cluster;
     const faultSummary = new LinkFaultSummary(this.#nodeIds, this.#linkFaults.value);
     return {
-      cluster: {
-        name,
-        replicas,
-        policy: this.#policy.value?.policy ?? this.cluster.live().policy?.policy ?? 'PC/EC',
-        policyDiffers: this.#policy.value?.policyDiffers ?? false,
-        nodesByPolicy: this.#policy.value?.nodesByPolicy ?? {},
-        settling: this.#isSettling,
-        canCut: links !== undefined,
-        canKill: processes !== undefined,
-        canMonitor: nodes.length > 0,
-      },
+      cluster: this.#summary(),
       nodes: nodes.map((node) => this.#nodeView(node, faultSummary)),
       zones: [...this.#zones].map(([zone, ids]) => ({ name: zone, nodes: ids, slowMs: faultSummary.slowMsOf(...ids) })),
       links: this.#nodeIds.flatMap((a, index) =>
@@ -98,18 +90,42 @@ export class ClusterMonitor {
       sides: faultSummary.sides,
       apart: faultSummary.apart(this.pendingActions.drawn),
       faults: this.#timeline.view(),
-      conflicts: this.#ledger.value.conflicts,
-      conflictCount: this.#ledger.value.count,
+      conflicts: this.#ledger.value?.conflicts ?? [],
+      conflictCount: this.#ledger.value?.count ?? null,
     };
   }
 
+  #summary(): View['cluster'] {
+    const { name, replicas, nodes, links, processes } = this.cluster;
+    const status = this.#policyStatus;
+    return {
+      name,
+      replicas: status === undefined ? null : replicas,
+      policy: status?.policy ?? null,
+      policyDiffers: status?.policyDiffers ?? false,
+      nodesByPolicy: status?.nodesByPolicy ?? {},
+      settling: this.#isSettling,
+      canCut: links !== undefined,
+      canKill: processes !== undefined,
+      canMonitor: nodes.length > 0,
+    };
+  }
+
+  /** Falls back to the live statistics, which still arrive from nodes that are too busy to answer a poll in time. */
+  get #policyStatus(): PolicyStatus | undefined {
+    if (this.#policy.value !== undefined) return this.#policy.value;
+    const live = this.cluster.live();
+    return live.policy && { policy: live.policy.policy, isSettled: live.policy.settled, ...livePolicyAgreement(live) };
+  }
+
   get #isSettling(): boolean {
-    return this.pendingActions.policyWanted !== undefined || this.#policy.value?.isSettled === false;
+    return this.pendingActions.policyWanted !== undefined || this.#policyStatus?.isSettled === false;
   }
 
   #faults(): SeenFault[] {
     const fault = (label: string): SeenFault => ({ kind: 'fault', label });
     const { policyWanted } = this.pendingActions;
+    const nextPolicy = this.#isSettling ? (policyWanted ?? this.#policyStatus?.policy) : undefined;
     const processes = ['down', 'paused'].flatMap((state) => {
       const ids = this.#nodes.value.filter((node) => node.state === state).map(({ id }) => id);
       return withZoneNames(ids, this.#zones).map((name) => `${name} ${state}`);
@@ -120,7 +136,7 @@ export class ClusterMonitor {
       // The label of a clock-drift fault changes on every poll, so identify the fault by the fixed `about` string
       // instead.
       ...[...this.#nodeFaults.value].map(([id, text]) => ({ ...fault(`${id}: ${text}`), about: `inside ${id}` })),
-      ...(this.#isSettling ? [policyChange(policyWanted ?? this.#policy.value!.policy)] : []),
+      ...(nextPolicy === undefined ? [] : [policyChange(nextPolicy)]),
     ];
   }
 
@@ -137,7 +153,7 @@ export class ClusterMonitor {
     return new Map(description.flatMap(([id, text]) => (text === undefined ? [] : [[id, text] as const])));
   }
 
-  #nodeView({ id, address, zone }: ConsoleNode, links: LinkFaultSummary): NodeView {
+  #nodeView({ id, address, shownAddress, zone }: ConsoleNode, links: LinkFaultSummary): NodeView {
     const seen = this.#nodes.value.find((node) => node.id === id);
     const isUnreachable = seen === undefined || seen.state === 'down' || seen.state === 'silent';
     const state = isUnreachable && this.pendingActions.starting.has(id) ? 'starting' : (seen?.state ?? 'silent');
@@ -146,7 +162,8 @@ export class ClusterMonitor {
       ...this.#usage.value.get(id),
       id,
       zone,
-      address,
+      address: shownAddress ?? address,
+      canKill: this.cluster.processes?.nodes.includes(id) === true,
       pid: seen?.pid ?? null,
       state,
       reason: seen?.reason,
@@ -157,11 +174,14 @@ export class ClusterMonitor {
 
   #linkView(a: string, b: string, links: LinkFaultSummary): LinkView {
     const fault = links.between(a, b);
-    const seen = (from: string, to: string) =>
-      this.#nodes.value.find(({ id }) => id === from)?.peers.find((peer) => peer.id === to);
+    const seen = (from: string, to: string): NodeObservation['peers'][number] | undefined => {
+      const peers = this.#nodes.value.find(({ id }) => id === from)?.peers ?? [];
+      return peers.length === 0 ? undefined : (peers.find(({ id }) => id === to) ?? { id: to, reachable: false });
+    };
     const [there, back] = [seen(a, b), seen(b, a)];
-    const isHeard = there?.reachable === true && back?.reachable === true;
-    const state = fault?.isCut === true ? 'cut' : fault !== undefined ? 'hurt' : isHeard ? 'up' : 'lost';
+    const ends = new Set([there?.reachable, back?.reachable]);
+    const reported = ends.has(false) ? 'lost' : ends.has(undefined) ? 'unknown' : 'up';
+    const state = fault === undefined ? reported : fault.isCut ? 'cut' : 'hurt';
     return { a, b, state, roundTripMs: there?.roundTripMs ?? back?.roundTripMs, fault: fault?.text };
   }
 }

@@ -89,8 +89,10 @@ export class Controls implements PendingActions {
 
   /** Returns the link controls. Throws INVALID_ARGUMENT if the cluster has no fault-injection proxies. */
   requireLinks(): LinkFaults {
-    const { links } = this.deps.cluster;
+    const { links, processes, nodes } = this.deps.cluster;
     if (links !== undefined) return links;
+    if (processes?.nodes.length !== nodes.length)
+      throw invalidArgument('Link faults need a local cluster and its cluster file. Nothing was done.');
     throw invalidArgument('Link faults are not enabled for this cluster. Start it with: fulcrum up --chaos');
   }
 
@@ -119,6 +121,11 @@ export class Controls implements PendingActions {
 
   async #performOnProcesses(what: ProcessAction, nodes: readonly string[], label: string): Promise<void> {
     const processes = this.#requireProcesses();
+    const remote = nodes.find((id) => !processes.nodes.includes(id));
+    if (remote !== undefined)
+      throw invalidArgument(
+        `Node ${remote} does not run from this console's folder. Nothing was done. Control it on its own machine.`,
+      );
     await this.#whileStarting(what === 'restart' ? nodes : [], () =>
       Promise.all(nodes.map((node) => processes[what](node))),
     );

@@ -5,9 +5,10 @@ import { prefersConsistency, servesWithoutMajority, type Policy } from '../core/
 import type { Guarantee } from '../core/receipt.js';
 import type { ClusterSummary, LevelMetrics } from './api.js';
 
-/** Returns the guarantee that the level provides in a healthy cluster. */
-export function expectedGuarantee(level: Level, policy: Policy): Guarantee {
+/** Returns the guarantee that the level provides in a healthy cluster, or null if it depends on an unknown policy. */
+export function expectedGuarantee(level: Level, policy: Policy | null): Guarantee | null {
   if (level === 'ONE') return 'eventual';
+  if (policy === null) return null;
   return prefersConsistency(policy) ? 'linearizable' : 'quorum';
 }
 
@@ -33,7 +34,7 @@ export function explainMissedGuarantee(level: Level, figures: LevelMetrics, situ
       : []),
     ...(settling && !isFull ? ['No receipt claims linearizability until the policy change is complete.'] : []),
   ];
-  const isOdd = level !== 'ONE' && weaker.length === 0;
+  const isOdd = policy !== null && level !== 'ONE' && weaker.length === 0;
   return [
     ...new Set(refused.map(failureReason)),
     ...weaker,
@@ -52,7 +53,7 @@ function weakerReason(afterLatencyWrites: number | undefined, situation: PolicyC
 /** A receipt does not say why a write skipped consensus, so this names only the causes that can apply. */
 function withoutConsensusText({ policy, hasWritesAtOne = false }: PolicyContext): string {
   const causes = [
-    ...(servesWithoutMajority(policy) ? ['on the minority side of a partition'] : []),
+    ...(policy !== null && servesWithoutMajority(policy) ? ['on the minority side of a partition'] : []),
     ...(hasWritesAtOne ? ['at ONE'] : []),
   ];
   return `without consensus${causes.length > 0 ? ` (such as ${causes.join(' or ')})` : ''}`;

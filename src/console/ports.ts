@@ -9,18 +9,21 @@ import type { CanaryVerdict, ConflictView, NodeDisplayState, NodeUsage, SpikeVie
 
 export interface ConsoleNode {
   readonly id: string;
+  /** The address to dial, which bypasses any fault-injection proxy. */
   readonly address: string;
+  /** The address that clients use. Default: `address`. */
+  readonly shownAddress?: string | undefined;
   readonly zone?: string | undefined;
 }
 
 export interface ConsoleCluster {
   readonly name: string;
-  /** Replication factor. */
-  readonly replicas: number;
+  /** Replication factor, or null if no node has reported it. */
+  readonly replicas: number | null;
   /** Empty if the user is not an administrator. */
   readonly nodes: readonly ConsoleNode[];
   readonly observer: Observer;
-  /** Undefined unless the nodes run on this machine. */
+  /** Undefined unless a node runs on this machine. */
   readonly processes: ProcessFaults | undefined;
   /** Injects network faults between nodes. Undefined if the cluster was started without fault-injection proxies. */
   readonly links: LinkFaults | undefined;
@@ -58,6 +61,8 @@ export interface Observer {
 
 /** Controls node processes. Each method resolves once the action has taken effect. */
 export interface ProcessFaults {
+  /** The nodes that run on this machine. Only these can be controlled. */
+  readonly nodes: readonly string[];
   kill(node: string): Promise<void>;
   pause(node: string): Promise<void>;
   resume(node: string): Promise<void>;

@@ -183,3 +183,25 @@ test('a policy change names the nodes that it did not reach, and the view shows 
   cluster.stalePolicies.clear();
   t.false((await console.freshView()).cluster.policyDiffers);
 });
+
+test('the facts about a cluster become unknown when it stops answering', async (t) => {
+  const { console, cluster } = started(t);
+  t.like(await console.freshView(), { cluster: { policy: 'PC/EC', replicas: 3 }, conflictCount: 0 });
+  cluster.operator.policy = () => Promise.reject(new Error('no answer'));
+  cluster.operator.conflicts = () => Promise.reject(new Error('no answer'));
+  t.like(await console.freshView(), {
+    cluster: { policy: null, replicas: null },
+    conflictCount: null,
+    promises: { QUORUM: { guarantee: null } },
+  });
+});
+
+test('a link is lost only if one of its nodes says so', async (t) => {
+  const { console, cluster } = started(t);
+  cluster.observer.observe = async () => [
+    { id: 'n1', pid: null, state: 'up', peers: ['n2', 'n3'].map((id) => ({ id, reachable: id === 'n2' })) },
+    { id: 'n2', pid: null, state: 'silent', peers: [] },
+    { id: 'n3', pid: null, state: 'silent', peers: [] },
+  ];
+  t.deepEqual(linkStates(await console.freshView()), { 'n1-n2': 'unknown', 'n1-n3': 'lost', 'n2-n3': 'unknown' });
+});

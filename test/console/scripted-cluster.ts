@@ -102,6 +102,7 @@ export class ScriptedCluster implements ConsoleCluster {
   };
 
   readonly processes = {
+    nodes: NODES,
     heal: () => this.heal(),
     kill: (id: string) => this.#becomes(id, 'down'),
     pause: (id: string) => this.#becomes(id, 'paused'),

@@ -10,8 +10,10 @@ import { L4Balancer, type L4Event, type L4Stats } from '../../edge/balancer/l4-b
 import { L4_STRATEGIES, type L4Strategy } from '../../edge/balancer/l4-strategy.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { addClusterOptions, parseAddresses, parseDuration, integerParser, type ClusterOptions } from '../arguments.js';
+import { followBackends } from '../cluster/balancer-backends.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
+import { pollMembership } from '../cluster/membership-poll.js';
 import { wrapListenErrors } from '../cluster/start-failure.js';
 import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
@@ -63,14 +65,14 @@ export function setup(command: Command): void {
     .action(commandAction(balance));
 }
 
-const CLUSTER_FILE_POLL_MS = 1_000;
-
 async function balance(options: BalanceOptions, output: Output): Promise<void> {
   runAsServer();
   const { host, port, strategy, drain = L4_DRAIN_MS } = options;
-  const backends = await backendsOf(options);
-  const isSecured = options.nodes === undefined && (await locateCluster(options)).topology.tls !== undefined;
+  const cluster = options.nodes === undefined ? await locateCluster(options) : undefined;
+  const isSecured = cluster?.topology.tls !== undefined;
   checkSecureBind('The balancer', options, isSecured, false);
+  const askBackends = cluster && followBackends(cluster);
+  const backends = (await askBackends?.()) ?? fixedBackends(options.nodes!);
   reportSlowLookups(output);
   const starting = L4Balancer.start({
     ...{ host, port, strategy, backends, random: () => systemRandom.unit() },
@@ -87,9 +89,9 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   const started = { address, strategy, nodes };
   output.event({ event: 'listening', ...started }, ...startedLines({ ...started, backends }, output.style));
   if (!isSecured) output.exposed('The balancer', host, 'read, change and administer everything');
-  const following = options.nodes === undefined ? pollClusterFile(balancer, options) : undefined;
+  const stopFollowing = askBackends && pollMembership(async () => balancer.use(await askBackends()));
   const signal = await waitForStopSignal(() => balancer.cut());
-  clearInterval(following);
+  await stopFollowing?.();
   const draining = `Draining for up to ${drain / 1_000} s; press Ctrl-C again to close all connections.`;
   output.event({ event: 'stopping', signal, drainMs: drain }, draining);
   await balancer.stop(drain);
@@ -108,30 +110,10 @@ function reportSlowLookups(output: Output): void {
   });
 }
 
-/** Polls the cluster file and updates the backends when the membership changes. */
-function pollClusterFile(balancer: L4Balancer, options: BalanceOptions): NodeJS.Timeout {
-  return setInterval(() => {
-    backendsOf(options).then(
-      (backends) => balancer.use(backends),
-      // If the file is unreadable, keep the current backends until the next poll.
-      () => undefined,
-    );
-  }, CLUSTER_FILE_POLL_MS);
-}
-
-/** Returns the nodes' direct addresses, because their advertised addresses may point at this balancer. */
-async function backendsOf(options: BalanceOptions): Promise<L4Backend[]> {
-  if (options.nodes !== undefined) {
-    const names = new Set(options.nodes);
-    if (names.size === options.nodes.length) return [...names].map((name) => ({ name, address: parseAddress(name)! }));
-    throw invalidArgument('--nodes contains the same address twice. Remove the duplicate.');
-  }
-  const { topology } = await locateCluster(options);
-  return topology.nodes.map(({ id, address, http }) => ({
-    name: id,
-    address: parseAddress(address)!,
-    http: parseAddress(http)!,
-  }));
+function fixedBackends(addresses: readonly string[]): L4Backend[] {
+  if (new Set(addresses).size === addresses.length)
+    return addresses.map((name) => ({ name, address: parseAddress(name)! }));
+  throw invalidArgument('--nodes contains the same address twice. Remove the duplicate.');
 }
 
 interface StartedBalancer {
@@ -168,6 +150,7 @@ function eventLine(event: L4Event, { good, bad, warning }: Style): string {
     case 'nodeAdded':
       return `${good('new')}   ${event.node}`;
     case 'nodeRemoved':
+      if (event.movedTo !== undefined) return `${warning('moved')} ${event.node} is now at ${event.movedTo}`;
       return `${warning('gone')}  ${event.node} has left the cluster`;
     case 'notAccepted':
       return `${warning('lost')}  could not accept a connection: ${event.reason}`;

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { ClusterWatch, type ClusterWatchOptions } from '../../adapters/grpc/admin/cluster-watch.js';
+import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
+import { ClusterWatch } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { trafficTable } from '../../console/figures/level-table.js';
 import { sidesOf } from '../../console/partition-sides.js';
@@ -9,7 +10,9 @@ import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import { retryableRefusal } from '../../core/errors.js';
 import { livePolicyAgreement } from '../../core/live/cluster-stats.js';
 import { addConnectionOptions, type NodesOptions } from '../arguments.js';
-import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
+import { preferLocalCluster } from '../cluster/locate-cluster.js';
+import { pollMembership } from '../cluster/membership-poll.js';
+import { followMembers, localNodesOf, locateObservedNodes, type ObservedNodes } from '../cluster/observed-nodes.js';
 import { example, commandAction } from '../program.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
@@ -41,7 +44,7 @@ const CLEAR_TO_SCREEN_END = '\u001b[J';
 const CTRL_C = '\u0003';
 
 export function setup(command: Command): void {
-  addConnectionOptions(command, 'of the nodes to watch instead of a cluster file')
+  addConnectionOptions(command, 'of one or more nodes, instead of a cluster file')
     .option('--once', 'print the current statistics once and exit')
     .option('--details', 'also show errors by code, and all estimates and predictions')
     .addHelpText('after', example('top', 'top --once --details', 'top --json | head -5'))
@@ -51,11 +54,21 @@ export function setup(command: Command): void {
 
 async function top(options: TopOptions, output: Output): Promise<void> {
   const traffic = new TrafficStats();
+  const observed = await locateObservedNodes(preferLocalCluster(options, output));
   const watch = new ClusterWatch({
-    ...(await nodesOf(preferLocalCluster(options, output))),
+    nodes: observed.cluster?.topology.nodes ?? observed.seeds.map((address) => ({ address })),
+    credentials: observed.credentials,
     clock: systemClock,
     onSample: (sample) => traffic.add(sample),
   });
+  const pool = new AdminPool(observed.credentials);
+  const askMembers = followMembers(pool, observed);
+  const follow = async (): Promise<void> => {
+    const { nodes } = await askMembers();
+    if (nodes.length > 0) watch.use(nodes);
+  };
+  await follow();
+  const stopFollowing = pollMembership(follow);
   const nextFrame = (): ScreenFrame => {
     const live = watch.now();
     traffic.closeSecond(live.atMs, sidesOf(live));
@@ -65,26 +78,27 @@ async function top(options: TopOptions, output: Output): Promise<void> {
   try {
     await waitUntil(() => watch.isComplete, FIRST_SAMPLES_TIMEOUT_MS);
     if (watch.accessError !== undefined) throw watch.accessError;
-    if (options.once === true) return showOnce(nextFrame(), output);
+    if (options.once === true) return await showOnce(nextFrame(), observed, output);
     await showUntilStopped(nextFrame, output);
   } finally {
+    await stopFollowing();
     watch.stop();
+    pool.close();
   }
 }
 
-async function nodesOf(options: NodesOptions): Promise<Omit<ClusterWatchOptions, 'clock'>> {
-  const { nodes: given, ...credentials } = await locateNodes(options);
-  if (!usesClusterFile(options)) return { nodes: given.map((address) => ({ address })), credentials };
-  const cluster = await locateCluster(options);
-  // Dial the nodes directly: their client addresses may point at a faulty proxy or a load balancer.
-  const nodes = cluster.topology.nodes.map(({ id, address }) => ({ id, address }));
-  return { nodes, credentials };
-}
-
-function showOnce({ snapshot: live, lines }: ScreenFrame, output: Output): void {
+async function showOnce(
+  { snapshot: live, lines }: ScreenFrame,
+  { cluster }: ObservedNodes,
+  output: Output,
+): Promise<void> {
   if (live.policy === undefined) {
     const addresses = live.nodes.map(({ address }) => address).join(', ');
-    throw retryableRefusal('UNAVAILABLE', `No node answers at ${addresses}. Start the cluster with: npx fulcrum up`);
+    const isLocal = cluster !== undefined && (await localNodesOf(cluster)).length === cluster.topology.nodes.length;
+    const remedy = isLocal
+      ? 'Start the cluster with: npx fulcrum up'
+      : 'Check that the nodes run, and check the addresses and TLS options.';
+    throw retryableRefusal('UNAVAILABLE', `No node answers at ${addresses}. ${remedy}`);
   }
   output.result(live, ...lines);
 }

@@ -17,8 +17,8 @@ import { createAdminOperations } from './admin-operations.js';
 import type { ConsoleTarget } from './console-target.js';
 import { keyStoreOf } from './key-store.js';
 import { linkFaultsOf } from './network-faults.js';
-import { createLocalObserver, createProcessControls, faultTargetsOf } from './node-faults.js';
-import { remoteObserver } from './remote-observer.js';
+import { createProcessControls, faultTargetsOf } from './node-faults.js';
+import { createObserver } from './node-observer.js';
 import { createPinnedClient } from './single-node-client.js';
 import { createSavedPolicyStore } from './tour-policy-restore.js';
 
@@ -47,9 +47,7 @@ export async function connectConsole(
 ): Promise<ConnectedConsole> {
   const pool = new AdminPool(credentials);
   const access =
-    local === undefined
-      ? { observer: remoteObserver(pool, nodes), processes: undefined, links: undefined }
-      : await localAccess(local, credentials);
+    local === undefined ? { processes: undefined, links: undefined } : await localAccess(local, credentials);
   const operator = createAdminOperations(nodes, credentials);
   const keys = keyStoreOf(pool, addresses, credentials);
   const callers = nodes.map(({ id, address }) => createPinnedClient(id, address, credentials));
@@ -60,6 +58,7 @@ export async function connectConsole(
       replicas,
       nodes,
       ...access,
+      observer: createObserver(pool, nodes, local?.cluster, credentials),
       operator,
       live: () => watch.now(),
       caller: (id) => callers.find(({ node }) => node === id)!,
@@ -89,12 +88,11 @@ function spikeRequestOf(nodes: readonly string[], { tls, token }: Credentials): 
 async function localAccess(
   { cluster, proxyUrl }: NonNullable<ConsoleTarget['local']>,
   credentials: Credentials,
-): Promise<Pick<ConsoleCluster, 'observer' | 'processes' | 'links'>> {
+): Promise<Pick<ConsoleCluster, 'processes' | 'links'>> {
   const network = proxyUrl === undefined ? undefined : await Network.attach(proxyUrl, cluster.topology);
   const processes = createProcessControls(cluster);
   const target = { targets: faultTargetsOf(cluster), processes, credentials };
   return {
-    observer: createLocalObserver(cluster, credentials),
     processes: { ...processes, heal: () => healAllFaults({ ...target, network }).then(() => undefined) },
     links: network && linkFaultsOf({ ...target, network }),
   };

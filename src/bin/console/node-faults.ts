@@ -8,7 +8,7 @@ import { pauseProcess, resumeProcess, killAndWait, stopProcess } from '../../../
 import { processState } from '../../../cluster/processes/process-state.js';
 import { runningNode, type RunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed } from '../../core/cluster-file/topology.js';
-import type { NodeObservation, Observer, ProcessFaults } from '../../console/ports.js';
+import type { NodeObservation, ProcessFaults } from '../../console/ports.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { ChaosState } from '../../ports/chaos.js';
 import { majority } from '../../core/level.js';
@@ -16,24 +16,21 @@ import type { Credentials } from '../../ports/tls.js';
 import { startLocalNode } from '../cluster/node-control.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
 
-export function createLocalObserver(cluster: ClusterFile, credentials?: Credentials): Observer {
-  const { nodes, chaos } = cluster.topology;
-  return {
-    observe: () =>
-      Promise.all(
-        nodes.map(async (node): Promise<NodeObservation> => {
-          const status = await nodeStatus(cluster, node);
-          const { id, pid, state, reason, peers } = status;
-          return state === 'up' ? { id, pid, state: displayStateOf(status), reason, peers } : { id, pid, state, peers };
-        }),
-      ),
-    inside: async (id) => {
-      // Only nodes started in chaos mode support clock and disk faults.
-      const health =
-        chaos === true ? await fetchNodeFaults(nodeNamed(cluster.topology, id).address, credentials) : undefined;
-      return faultsText(health, await countFlippedBits(nodeAmong(faultTargetsOf(cluster), id)));
-    },
-  };
+export async function observeLocalNode(cluster: ClusterFile, id: string): Promise<NodeObservation> {
+  const status = await nodeStatus(cluster, nodeNamed(cluster.topology, id));
+  const { pid, state, reason, peers } = status;
+  return state === 'up' ? { id, pid, state: displayStateOf(status), reason, peers } : { id, pid, state, peers };
+}
+
+export async function localFaultsOf(
+  cluster: ClusterFile,
+  id: string,
+  credentials: Credentials,
+): Promise<string | undefined> {
+  const node = nodeAmong(faultTargetsOf(cluster), id);
+  // Only nodes started in chaos mode support clock and disk faults.
+  const health = cluster.topology.chaos === true ? await fetchNodeFaults(node.address, credentials) : undefined;
+  return faultsText(health, await countFlippedBits(node));
 }
 
 /** Describes a node's clock and disk faults and its flipped bits, or returns undefined if it has none. */
@@ -86,6 +83,7 @@ export function createProcessControls(cluster: ClusterFile): Processes & Omit<Pr
     await begun.finally(() => starting.delete(id));
   };
   return {
+    nodes: cluster.topology.nodes.map(({ id }) => id),
     state(id) {
       const run = found(id);
       if (run === undefined) return 'down';

@@ -6,17 +6,18 @@ import { nextFreePort } from '../../../cluster/processes/ports.js';
 import { certificateHostNames } from '../../adapters/cluster-file/certificate-files.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
+import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { memoryScale } from '../../adapters/system/machine-memory.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { startConsoleServer } from '../../console/console-server.js';
 import { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
+import { pollMembership } from '../cluster/membership-poll.js';
 import { connectConsole } from './connect-console.js';
-import { localTarget, type ConsoleTarget, type TargetSource } from './console-target.js';
+import { followTarget, type ConsoleTarget, type TargetSource } from './console-target.js';
 
 const CONSOLE_PORT_FIRST = 7600;
 const TOKEN_BYTES = 24;
-const MEMBERSHIP_POLL_MS = 1_000;
 
 interface ListenOptions {
   readonly host?: string | undefined;
@@ -49,7 +50,15 @@ export interface RunningConsole {
 /** Starts the console of a cluster that this process runs, with the demo load on. */
 export async function startConsole({ cluster, network, ...listen }: StartConsoleOptions): Promise<RunningConsole> {
   const credentials = await clientCredentials(cluster);
-  return serveConsole({ ...listen, source: localTarget(cluster, network?.url), credentials, isStandalone: false });
+  const pool = new AdminPool(credentials);
+  const source = followTarget(pool, { seeds: [], credentials, cluster }, network?.url);
+  try {
+    const running = await serveConsole({ ...listen, source, credentials, isStandalone: false });
+    return { ...running, close: () => running.close().finally(() => pool.close()) };
+  } catch (error) {
+    pool.close();
+    throw error;
+  }
 }
 
 /** Starts a console. Rejects with the socket error if the server cannot listen. */
@@ -77,19 +86,13 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
     await before.console.close();
     await before.disconnect();
   };
-  let following: Promise<void> | undefined;
-  // Ignore errors and retry at the next poll: a joining node's proxies may not exist yet.
-  const timer = setInterval(() => {
-    following ??= follow()
-      .catch(() => undefined)
-      .finally(() => (following = undefined));
-  }, MEMBERSHIP_POLL_MS).unref();
+  // A poll can fail because a joining node's proxies do not exist yet.
+  const stopFollowing = pollMembership(follow);
   return {
     url: server.url,
     target,
     close: async () => {
-      clearInterval(timer);
-      await following;
+      await stopFollowing();
       await server.close();
       await shown.disconnect();
     },
@@ -97,6 +100,6 @@ export async function serveConsole(options: ServeConsoleOptions): Promise<Runnin
 }
 
 /** The parts of a target whose change requires a new console. */
-function topologySignature({ replicas, nodes, local }: ConsoleTarget): unknown {
-  return [replicas, nodes.map(({ id, address, zone }) => [id, address, zone]), local?.proxyUrl];
+function topologySignature({ name, replicas, nodes, local }: ConsoleTarget): unknown {
+  return [name, replicas, nodes, local?.cluster.topology.nodes.map(({ id, http }) => [id, http]), local?.proxyUrl];
 }

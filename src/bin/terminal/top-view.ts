@@ -32,7 +32,7 @@ export function topView(live: TopSnapshot, style: Style, showsDetails: boolean):
     ...renderHints(live, style),
     '',
     ...levelTable(live.figures, style),
-    ...(showsDetails ? renderDetails(live, style) : []),
+    ...(showsDetails && live.policy !== undefined ? renderDetails(live, style) : []),
   ];
 }
 
@@ -53,7 +53,7 @@ function levelTable({ scope, headline, sides }: LevelTable, style: Style): strin
 function renderDetails(live: ClusterLive, style: Style): string[] {
   return [
     '',
-    ...section('Requests', 'in the last second, including retries', style),
+    ...section('Requests', `in the last second, including retries${silentNodesNote(live)}`, style),
     renderTraffic(live, style),
     '',
     ...renderLevelComparison(live, style),
@@ -69,7 +69,13 @@ function title(live: ClusterLive, { bold, dim, warning }: Style): string {
   const state = livePolicyAgreement(live).policyDiffers
     ? warning('mixed policies')
     : `policy ${bold(policy.policy)} (epoch ${policy.epoch}, ${settling}), default level ${policy.defaultLevel}`;
-  return `${bold(cluster)}  ${state}, conflicts ${conflicts.kept}${now}  ${dim(`${time} UTC`)}`;
+  return `${bold(cluster)}  ${state}, conflicts ${conflicts.kept}${now}${silentNodesNote(live)}  ${dim(`${time} UTC`)}`;
+}
+
+/** Qualifies a total that leaves out the silent nodes. */
+function silentNodesNote({ nodes }: ClusterLive): string {
+  const silent = nodes.filter(({ state }) => state === 'silent').map(({ node, address }) => node ?? address);
+  return silent.length === 0 ? '' : `, unknown on ${silent.join(', ')}`;
 }
 
 function section(name: string, what: string, { bold, dim }: Style): string[] {
@@ -77,20 +83,22 @@ function section(name: string, what: string, { bold, dim }: Style): string[] {
 }
 
 function renderNodes(live: ClusterLive, style: Style): string {
-  const rows = live.nodes.map(({ node, address, state, ready, uptimeSeconds, inFlightRequests, repair }) => [
-    node ?? '?',
-    address,
-    state === 'silent' ? style.bad('silent') : ready ? style.good('ready') : style.warning('not ready'),
-    duration(uptimeSeconds),
-    formatCount(inFlightRequests),
-    String(live.hints.filter((hint) => hint.node === node).reduce((sum, { kept }) => sum + kept, 0)),
-    repair === undefined
-      ? '-'
-      : repair.comparing === undefined
-        ? 'idle'
-        : `${repair.comparing} ${percent(repair.progress)}`,
-    formatCount(repair?.mended),
-  ]);
+  const rows = live.nodes.map(({ node, address, state, ready, uptimeSeconds, inFlightRequests, repair }) => {
+    const facts = [
+      duration(uptimeSeconds),
+      formatCount(inFlightRequests),
+      String(live.hints.filter((hint) => hint.node === node).reduce((sum, { kept }) => sum + kept, 0)),
+      repair === undefined
+        ? '-'
+        : repair.comparing === undefined
+          ? 'idle'
+          : `${repair.comparing} ${percent(repair.progress)}`,
+      formatCount(repair?.mended),
+    ];
+    return state === 'silent'
+      ? [node ?? 'unknown', address, style.bad('silent'), ...facts.map(() => style.dim('unknown'))]
+      : [node!, address, ready ? style.good('ready') : style.warning('not ready'), ...facts];
+  });
   return textTable(['node', 'gRPC', 'state', 'up', 'in flight', 'hints kept', 'repair with', 'repaired'], rows, style);
 }
 
@@ -100,7 +108,9 @@ function renderLinks({ links: all, nodes: known }: ClusterLive, style: Style): s
     from,
     ...ids.map((to) => {
       const link = all.find(({ node, peer }) => node === from && peer === to);
-      if (link === undefined) return from === to ? '' : style.dim('?');
+      if (from === to) return '';
+      if (known.some(({ node, state }) => node === from && state === 'silent')) return style.dim('unknown');
+      if (link === undefined) return style.bad('no link');
       const paint: Record<typeof link.state, TextStyler> = {
         alive: style.good,
         suspected: style.warning,

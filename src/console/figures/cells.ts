@@ -75,7 +75,7 @@ export function linearizableCell(metrics: LevelMetrics, expected: ExpectedGuaran
 
 function weakerGuarantees(
   { answered, degraded, mayDiverge = 0, afterLatencyWrites = 0, guarantees }: LevelMetrics,
-  expected: string,
+  expected: string | null,
 ): string {
   if (degraded > 0) return `${percent(degraded / answered)} degraded`;
   if (mayDiverge > 0) return `${percent(mayDiverge / answered)} may diverge`;

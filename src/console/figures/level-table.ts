@@ -33,7 +33,8 @@ interface TableSource {
 
 /** Describes the calls of all clients, measured at the nodes. */
 export function trafficTable(source: TableSource): LevelTable {
-  const { traffic } = source;
+  const { traffic, live } = source;
+  if (live.policy === undefined) return unknownTable(source);
   const sides = perSide(source, (nodes) => {
     const metrics = traffic.summaryOf(nodes);
     return {
@@ -55,6 +56,13 @@ export function trafficTable(source: TableSource): LevelTable {
     ? `at the nodes, last ${seconds} s${sampledSeconds > seconds ? ` (stale reads: ${sampledSeconds} s)` : ''}`
     : 'no traffic';
   return { headline: headlineOf(sides, 'node'), scope: scope + silentNodesSuffix(source), sides };
+}
+
+function unknownTable(source: TableSource): LevelTable {
+  const cell = unknownCell('');
+  const row = { rate: '', readLatency: cell, writeLatency: cell, stale: cell, success: cell, linearizable: cell };
+  const sides = [{ nodes: [], name: '', levels: LEVELS.map((level) => ({ level, ...row })), transactions: [] }];
+  return { headline: headlineOf(sides, 'node'), scope: `unknown${silentNodesSuffix(source)}`, sides };
 }
 
 /** Describes the demo load, measured at its clients. */
@@ -98,7 +106,7 @@ function rowOf(source: TableSource, level: Level, metrics: LevelMetrics, stale?:
       estimates.stale ??
       (readLatency === undefined ? NO_FIGURE : tooFewSamplesCell(counterfactual.share, sampled)),
     success: successCell(metrics) ?? estimates.success ?? NO_FIGURE,
-    linearizable: linearizableCell(metrics, expectedGuarantee(level, policy?.policy ?? 'PC/EC')),
+    linearizable: linearizableCell(metrics, expectedGuarantee(level, policy?.policy ?? null)),
   };
 }
 

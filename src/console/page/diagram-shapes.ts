@@ -57,7 +57,13 @@ export class LinkShape {
   readonly root = svg('g', { class: 'link', role: 'button', tabindex: 0 }, this.#line, this.#hitArea, this.#label);
 
   show({ a, b, state, roundTripMs, fault = '' }: LinkView, canCut: boolean): void {
-    const text = { up: milliseconds(roundTripMs), cut: `✕ ${fault}`, hurt: fault, lost: 'unreachable' }[state];
+    const text = {
+      up: milliseconds(roundTripMs),
+      cut: `✕ ${fault}`,
+      hurt: fault,
+      lost: 'unreachable',
+      unknown: 'unknown',
+    }[state];
     const action = fault === '' ? ' Cut link' : ' Restore link';
     setAttributes(this.root, {
       class: `link ${state}`,

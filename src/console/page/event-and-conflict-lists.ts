@@ -21,7 +21,7 @@ export class EventAndConflictLists {
   #unredactedConflicts: readonly ConflictView[] | undefined;
   #redactedConflictsJson = '';
 
-  show({ recent, conflicts, conflictCount, nowMs }: ConsoleView): void {
+  show({ recent, conflicts, conflictCount, nowMs, traffic }: ConsoleView): void {
     // Freeze the list while it has the pointer or the focus, so that the user can read and select text.
     if (!this.#eventList.matches(':hover, :focus-within')) {
       const lines = recent.slice(0, EVENTS_SHOWN).map((one) => eventItem(one, nowMs));
@@ -31,13 +31,16 @@ export class EventAndConflictLists {
           : [el('li', { class: 'hint' }, 'Operator actions and demo requests appear here.')]),
       );
     }
-    setText(
-      this.#conflictCountLabel,
-      conflictCount === 0 ? '' : plural(conflictCount, 'entry').replace('entrys', 'entries'),
-    );
+    const count = conflictCount ? plural(conflictCount, 'entry').replace('entrys', 'entries') : '';
+    const missing = traffic.silent.length > 0 ? `unknown on ${traffic.silent.join(', ')}` : '';
+    setText(this.#conflictCountLabel, [count, missing].filter(Boolean).join(' · '));
     this.#fetchUnredacted(conflicts);
     const entries = (this.#unredactedConflicts ?? conflicts).map((one) => conflictItem(one, nowMs));
-    const empty = el('li', { class: 'hint' }, 'No acknowledged write has been lost in a conflict.');
+    const none =
+      missing === ''
+        ? 'No acknowledged write has been lost in a conflict.'
+        : 'The nodes that answer have recorded no conflict.';
+    const empty = el('li', { class: 'hint' }, conflictCount === null ? 'Unknown: no node answers.' : none);
     this.#ledger.replaceChildren(...(entries.length > 0 ? entries : [empty]));
   }
 

@@ -12,7 +12,8 @@ export class HealthSummary {
   show(view: ConsoleView): void {
     const { cluster, nodes, zones } = view;
     const inZones = zones.length === 0 ? '' : ` in ${plural(zones.length, 'zone')}`;
-    const size = `${plural(nodes.length, 'node')}${inZones} · ${plural(cluster.replicas, 'replica')} per key`;
+    const replicas = cluster.replicas === null ? 'replicas unknown' : `${plural(cluster.replicas, 'replica')} per key`;
+    const size = `${plural(nodes.length, 'node')}${inZones} · ${replicas}`;
     setText(
       this.#clusterLabel,
       `${cluster.name} · ${cluster.canMonitor ? size : 'monitoring needs the admin permission'}`,

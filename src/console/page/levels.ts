@@ -39,7 +39,14 @@ export class LevelTablePanel {
     );
     setChildren(
       byId('levels-details'),
-      LEVELS.map((level) => listItem(level, detailsOf(levels[level], view.wouldHave[level]))),
+      LEVELS.map((level) =>
+        listItem(
+          level,
+          view.cluster.policy === null && source === 'traffic'
+            ? 'unknown'
+            : detailsOf(levels[level], view.wouldHave[level]),
+        ),
+      ),
     );
   }
 
@@ -96,12 +103,16 @@ class Row {
     );
   }
 
-  show(figures: RowFigures, replicas: number): void {
-    const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.#level];
-    setText(this.#copiesLabel, `${needed} of ${replicas} copies`);
+  show(figures: RowFigures, replicas: number | null): void {
+    setText(this.#copiesLabel, copiesText(this.#level, replicas));
     setText(this.#rateLabel, figures.rate.replace(', ', '\n'));
     for (const [index, { name }] of COLUMNS.entries()) this.#meters[index]!.show(figures[name]);
   }
+}
+
+function copiesText(level: Level, replicas: number | null): string {
+  if (replicas === null) return 'copies unknown';
+  return `${{ ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[level]} of ${replicas} copies`;
 }
 
 /** Groups the consistency levels by explanation, so that each reason for a missed guarantee is displayed only once. */

@@ -17,6 +17,8 @@ interface SelectionDetails {
   readonly nodes: readonly string[];
   readonly states: readonly NodeDisplayState[];
   readonly slowMs: number;
+  /** Whether all of the nodes run on the console's machine. */
+  readonly canKill: boolean;
 }
 
 export class NodePanel {
@@ -48,8 +50,8 @@ export class NodePanel {
       el(
         'p',
         { class: 'buttons' },
-        ...(cluster.canKill ? this.#processButtons(subject) : []),
-        ...(cluster.canCut ? this.#linkButtons(subject, apart) : []),
+        ...(subject.canKill ? this.#processButtons(subject) : []),
+        ...(subject.canKill && cluster.canCut ? this.#linkButtons(subject, apart) : []),
       ),
     ];
   }
@@ -86,19 +88,22 @@ function selectionDetailsOf(view: ConsoleView, picked: DiagramSelection): Select
   const zone = view.zones.find(({ name }) => name === picked.zone);
   if (zone !== undefined) {
     const { name, nodes, slowMs } = zone;
-    const states = view.nodes.filter(({ id }) => nodes.includes(id)).map(({ state }) => state);
-    return { target: { zone: name }, title: `Zone ${name}`, facts: nodes.join(', '), nodes, states, slowMs };
+    const inside = view.nodes.filter(({ id }) => nodes.includes(id));
+    const states = inside.map(({ state }) => state);
+    const canKill = inside.every((node) => node.canKill);
+    return { target: { zone: name }, title: `Zone ${name}`, facts: nodes.join(', '), nodes, states, slowMs, canKill };
   }
   const node = view.nodes.find(({ id }) => id === picked.node);
   if (node === undefined) return undefined;
-  const { id, address, pid, slowMs, inside, reason, state } = node;
+  const { id, address, pid, slowMs, inside, reason, state, canKill } = node;
   const facts = [address, pid === null ? undefined : `pid ${pid}`, inside, reason].filter(Boolean).join(' · ');
-  return { target: { node: id }, title: id, facts, nodes: [id], states: [state], slowMs };
+  return { target: { node: id }, title: id, facts, nodes: [id], states: [state], slowMs, canKill };
 }
 
-function hintOf({ cluster, zones }: ConsoleView): string {
+function hintOf({ cluster, zones, nodes }: ConsoleView): string {
   const subject = zones.length > 0 ? 'a zone or node' : 'a node';
   if (!cluster.canKill) return 'Click a node for details. Fault controls need a local cluster and its cluster file.';
+  if (!nodes.every(({ canKill }) => canKill)) return 'Click a node for details. Only local nodes have fault controls.';
   if (!cluster.canCut)
     return `Click ${subject} to pause or kill it. To cut links, start the cluster with npm start or fulcrum up --chaos.`;
   const drag = zones.length > 0 ? '' : ' Drag a node outwards to isolate it.';

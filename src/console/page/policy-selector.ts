@@ -39,7 +39,7 @@ export class PolicySelector {
       const ids = policyDiffers ? nodesByPolicy[policy] : undefined;
       setAttributes(cell, {
         'aria-checked': String(policy === newest && !policyDiffers),
-        tabindex: policy === newest ? 0 : -1,
+        tabindex: policy === (newest ?? ROWS[0]!.policies[0]) ? 0 : -1,
       });
       cell.classList.toggle('partial', ids !== undefined);
       setAttributes(this.#nodeLists.get(policy)!, { hidden: ids === undefined });
@@ -62,7 +62,8 @@ export class PolicySelector {
   }
 }
 
-function noteOf({ cluster: { settling, policyDiffers, nodesByPolicy }, nodes }: ConsoleView): string {
+function noteOf({ cluster: { policy, settling, policyDiffers, nodesByPolicy }, nodes }: ConsoleView): string {
+  if (policy === null) return 'unknown: no node answers';
   if (settling) return 'policy is changing: requests are not linearizable yet';
   if (policyDiffers) return 'the nodes disagree: choose one to tell them all';
   const known = Object.values(nodesByPolicy).flat();

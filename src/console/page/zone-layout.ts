@@ -78,5 +78,6 @@ export function linkBetween(one: ZoneView, other: ZoneView, all: ConsoleView['li
   }
   const working = links.filter(({ state }) => state === 'up');
   const times = working.flatMap(({ roundTripMs }) => roundTripMs ?? []).sort((x, y) => x - y);
-  return { ...ends, state: working.length > 0 ? 'up' : 'lost', roundTripMs: times[Math.floor(times.length / 2)] };
+  const otherwise = links.some(({ state }) => state === 'unknown') ? 'unknown' : 'lost';
+  return { ...ends, state: working.length > 0 ? 'up' : otherwise, roundTripMs: times[Math.floor(times.length / 2)] };
 }

@@ -1,9 +1,9 @@
 /** Layer 4 load balancer: forwards TCP connections to healthy nodes without inspecting the traffic. */
 import { createServer, type AddressInfo, type LookupFunction, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatAddress } from '../../core/cluster-file/address.js';
+import { isDeepStrictEqual } from 'node:util';
 import { L4_CHECK_PERIOD_MS, L4_CONNECT_TIMEOUT_MS, L4_CONNECTIONS_MAX } from '../../core/defaults.js';
-import { L4Node, type L4Backend, type L4NodeStats, type L4Bytes } from './l4-node.js';
+import { L4Node, shownAddressOf, type L4Backend, type L4NodeStats, type L4Bytes } from './l4-node.js';
 import { checkNode } from './l4-checks.js';
 import type { L4DialOptions } from './l4-dial.js';
 import { healthAfter, isPassing, type L4CheckResult } from './l4-health.js';
@@ -35,8 +35,8 @@ export interface L4Options {
 export type L4Event =
   | { readonly event: 'nodeDown'; readonly node: string; readonly reason: string; readonly cut: number }
   | { readonly event: 'nodeUp'; readonly node: string }
-  /** A node joined or left the cluster. */
-  | { readonly event: 'nodeAdded' | 'nodeRemoved'; readonly node: string }
+  /** A node joined or left the cluster. A node that changes its address is removed with `movedTo`, and added again. */
+  | { readonly event: 'nodeAdded' | 'nodeRemoved'; readonly node: string; readonly movedTo?: string }
   /** Accepting a client connection failed, for example because the process ran out of file descriptors. */
   | { readonly event: 'notAccepted'; readonly reason: string };
 
@@ -99,7 +99,8 @@ export class L4Balancer {
     for (const node of this.#nodes.filter(({ isMember }) => isMember)) {
       if (backends.some((backend) => isSameBackend(backend, node.backend))) continue;
       node.isMember = false;
-      this.#emit({ event: 'nodeRemoved', node: node.name });
+      const moved = backends.find(({ name }) => name === node.name);
+      this.#emit({ event: 'nodeRemoved', node: node.name, ...(moved && { movedTo: shownAddressOf(moved) }) });
     }
     for (const backend of backends) {
       if (this.#nodes.some((node) => node.isMember && isSameBackend(backend, node.backend))) continue;
@@ -235,5 +236,5 @@ export class L4Balancer {
 }
 
 function isSameBackend(one: L4Backend, other: L4Backend): boolean {
-  return one.name === other.name && formatAddress(one.address) === formatAddress(other.address);
+  return isDeepStrictEqual([one.name, one.address, one.http], [other.name, other.address, other.http]);
 }

@@ -12,6 +12,8 @@ export interface L4Backend {
   readonly name: string;
   /** Address to which connections are forwarded. */
   readonly address: HostPort;
+  /** The address to report, if a fault-injection proxy has the node's configured one. Default: `address`. */
+  readonly shownAddress?: string | undefined;
   /** Address of the node's status server, for /readyz checks. If omitted, health checks only open a TCP connection. */
   readonly http?: HostPort | undefined;
 }
@@ -104,7 +106,7 @@ export class L4Node implements L4Candidate {
     const { backend, health } = this;
     return {
       node: backend.name,
-      address: formatAddress(backend.address),
+      address: shownAddressOf(backend),
       state: health.kind,
       connections: {
         open: this.#relays.size,
@@ -115,6 +117,10 @@ export class L4Node implements L4Candidate {
       bytes: [...this.#relays].reduce((bytes, relay) => sum(bytes, relay.bytes), this.#bytes),
     };
   }
+}
+
+export function shownAddressOf({ shownAddress, address }: L4Backend): string {
+  return shownAddress ?? formatAddress(address);
 }
 
 function sum(one: L4Bytes, other: L4Bytes): L4Bytes {

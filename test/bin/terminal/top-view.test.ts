@@ -75,3 +75,16 @@ test('top shows no comparison of levels from fewer than ten samples', (t) => {
   t.regex(text, /\n +ONE( +-){9}\n/);
   t.regex(text, /ONE at n1( +-){5}/);
 });
+
+test('top shows every fact about a silent node as unknown', (t) => {
+  const text = shown({}, undefined, { links: [] });
+  t.regex(text, /n2 +127\.0\.0\.1:7402 +silent( +unknown){5}\n/);
+  t.regex(text, /\n +n2 +unknown +unknown\n +n3 +no link +no link/);
+  t.regex(text, /conflicts 2 \(\+2\), unknown on n2/);
+});
+
+test('top shows no figure for a cluster that does not answer', (t) => {
+  const text = shown(undefined, undefined);
+  t.regex(text, /QUORUM( +unknown){5}\n/);
+  t.notRegex(text, /\s0\s|no traffic|not sampled/);
+});

@@ -88,9 +88,13 @@ test.serial('from one address, the console shows all nodes and their traffic, an
 test.serial('on a detached cluster, the console injects faults and edits keys by compare-and-set', async (t) => {
   t.timeout(MINUTES_5);
   const folder = await workFolder(t);
-  t.is((await cliIn(folder)('up', '--detach', '--chaos', ...(await ownPorts()))).code, 0);
+  const ports = await ownPorts();
+  t.is((await cliIn(folder)('up', '--detach', '--chaos', ...ports)).code, 0);
   const { state, control, keys, stop } = await attach(t, folder, []);
   t.like((await state()).cluster, { canCut: true, canKill: true });
+  const configured = { nodes: [{ address: `127.0.0.1:${ports[1]!}` }] };
+  t.like(await state(), configured);
+  t.like(JSON.parse((await cliIn(folder)('top', '--once', '--json')).out), configured);
   const db = await connect({ cluster: join(folder, '.fulcrum'), timeoutMs: 30_000 });
   t.teardown(() => db.close());
   const names = Array.from({ length: 25 }, (_, i) => `user/${10 + i}`);

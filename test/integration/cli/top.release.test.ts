@@ -108,5 +108,5 @@ test.serial("the SDK's cluster watch follows a node through a failure and restar
 test('top reports an error if there is no cluster', async (t) => {
   const { code, err } = await new RunningCli('.', ['top', '--once', '--nodes', '127.0.0.1:1']).finished;
   t.is(code, 3);
-  t.regex(err, /UNAVAILABLE: No node answers at 127\.0\.0\.1:1\. Start the cluster with: npx fulcrum up/);
+  t.regex(err, /UNAVAILABLE: No node answers at 127\.0\.0\.1:1\. Check that the nodes run/);
 });

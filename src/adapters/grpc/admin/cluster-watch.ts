@@ -8,9 +8,16 @@ import type { Credentials } from '../../../ports/tls.js';
 import { createDialer, type Dialer } from '../tls.js';
 import { watchNode, type NodeWatcher } from './node-watch.js';
 
+interface WatchTarget {
+  /** The gRPC address to dial (host:port). */
+  readonly address: string;
+  /** The address to report. Default: `address`. */
+  readonly shownAddress?: string | undefined;
+  readonly id?: string | undefined;
+}
+
 export interface ClusterWatchOptions {
-  /** The nodes' gRPC addresses (host:port), with their names if known. */
-  readonly nodes: readonly { readonly address: string; readonly id?: string | undefined }[];
+  readonly nodes: readonly WatchTarget[];
   readonly clock: Clock;
   /** Client credentials. Without them, connections are plaintext. */
   readonly credentials?: Credentials | undefined;
@@ -31,8 +38,7 @@ class Subscription {
   #lastSample: { readonly sample: LiveSample; readonly atMs: number } | undefined;
 
   constructor(
-    readonly address: string,
-    readonly node: string | undefined,
+    public target: WatchTarget,
     clock: Clock,
     dialer: Dialer,
     private readonly onSample: ClusterWatchOptions['onSample'],
@@ -50,7 +56,7 @@ class Subscription {
   }
 
   get knownAs(): string | undefined {
-    return this.#lastSample?.sample.node ?? this.node;
+    return this.target.id ?? this.#lastSample?.sample.node;
   }
 
   stop(): void {
@@ -72,12 +78,13 @@ class Subscription {
         });
       },
     };
-    this.#unsubscribe = watchNode(this.address, watcher, this.#dialer);
+    this.#unsubscribe = watchNode(this.target.address, watcher, this.#dialer);
   }
 }
 
 export class ClusterWatch {
-  readonly #subscriptions: readonly Subscription[];
+  #subscriptions: readonly Subscription[] = [];
+  readonly #subscribe: (target: WatchTarget) => Subscription;
 
   /**
    * Subscribes to every node's statistics immediately. A node is shown as not responding until its first sample
@@ -85,7 +92,21 @@ export class ClusterWatch {
    */
   constructor({ nodes, clock, credentials, onSample }: ClusterWatchOptions) {
     const dialer = createDialer(credentials);
-    this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialer, onSample));
+    this.#subscribe = (target) => new Subscription(target, clock, dialer, onSample);
+    this.use(nodes);
+  }
+
+  /** Replaces the list of nodes. The streams from unchanged addresses stay open. */
+  use(nodes: readonly WatchTarget[]): void {
+    const unused = new Set(this.#subscriptions);
+    this.#subscriptions = nodes.map((target) => {
+      const open = [...unused].find((one) => one.target.address === target.address);
+      if (open === undefined) return this.#subscribe(target);
+      unused.delete(open);
+      open.target = target;
+      return open;
+    });
+    for (const subscription of unused) subscription.stop();
   }
 
   /** Whether every node has recently sent its statistics. */
@@ -106,8 +127,14 @@ export class ClusterWatch {
 
   /** Returns a cluster snapshot built from each node's latest sample. */
   now(): ClusterLive {
+    const samples = this.#subscriptions.map(({ sample }) => sample);
     return buildClusterStats(
-      this.#subscriptions.map(({ address, knownAs, sample }) => ({ address, node: knownAs, sample })),
+      this.#subscriptions.map(({ target, knownAs }, index) => ({
+        address: target.shownAddress ?? target.address,
+        node: knownAs,
+        // Match by id, because another node may answer at this node's address.
+        sample: target.id === undefined ? samples[index] : samples.find((sample) => sample?.node === target.id),
+      })),
     );
   }
 

@@ -1,16 +1,26 @@
-/** Observes nodes through the Admin service alone, for a cluster whose processes and HTTP ports are out of reach. */
+/** Observes the nodes. A local node has a process and a folder to inspect; any other node has only its Admin service. */
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import type { ConsoleNode, NodeObservation, Observer } from '../../console/ports.js';
 import { FulcrumError } from '../../core/errors.js';
-import { displayStateOf } from './node-faults.js';
+import type { Credentials } from '../../ports/tls.js';
+import { displayStateOf, localFaultsOf, observeLocalNode } from './node-faults.js';
 
 const TIMEOUT_MS = 2_000;
 
-export function remoteObserver(pool: AdminPool, nodes: readonly ConsoleNode[]): Observer {
+/** `local` lists the local nodes. */
+export function createObserver(
+  pool: AdminPool,
+  nodes: readonly ConsoleNode[],
+  local: ClusterFile | undefined,
+  credentials: Credentials,
+): Observer {
+  const isLocal = (id: string): boolean => local?.topology.nodes.some((node) => node.id === id) === true;
   return {
-    observe: () => Promise.all(nodes.map((node) => observe(pool, node))),
+    observe: () =>
+      Promise.all(nodes.map((node) => (isLocal(node.id) ? observeLocalNode(local!, node.id) : observe(pool, node)))),
     // Clock and disk faults are shown only where the console can heal them.
-    inside: async () => undefined,
+    inside: async (id) => (isLocal(id) ? localFaultsOf(local!, id, credentials) : undefined),
   };
 }
 
