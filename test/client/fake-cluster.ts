@@ -1,6 +1,6 @@
 /** A scripted cluster: tests inspect every request and choose the replies. */
 import type { ProcessId } from '../../src/core/register/ballot.js';
-import type { ErrorDetails } from '../../src/core/errors.js';
+import { permanentRefusal, type ErrorDetails } from '../../src/core/errors.js';
 import type { Policy } from '../../src/core/policy.js';
 import type {
   ErrorReply,
@@ -84,10 +84,10 @@ export class FakePipe implements Pipe {
     this.lose('closed by the client');
   }
 
-  lose(reason: string): void {
+  lose(reason: string | Error): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.events.closed(new Error(reason));
+    this.events.closed(typeof reason === 'string' ? new Error(reason) : reason);
   }
 }
 
@@ -129,6 +129,7 @@ export class FakeCluster implements PipeTransport {
   readonly silent = new Set<string>();
   /** Frozen nodes, which keep and accept connections but never reply. */
   readonly frozen = new Set<string>();
+  #rejection: Error | undefined;
   readonly #clock: FakeClock;
   readonly #replicas: number;
   readonly #addresses = new Map<string, string>();
@@ -183,10 +184,17 @@ export class FakeCluster implements PipeTransport {
     pipe.events.changed(this.#hello(node, pipe.address));
   }
 
+  /** Makes the nodes reject the client, as after the first user is added, or its token is rotated or removed. */
+  revokeCredentials(): void {
+    this.#rejection = permanentRefusal('UNAUTHENTICATED', 'no such user');
+    for (const node of this.nodes) this.pipeTo(node).lose(this.#rejection);
+  }
+
   #answerOpening(pipe: FakePipe): void {
     const node = this.nodeAt(pipe.address);
     if (pipe.isClosed || (node !== undefined && (this.silent.has(node) || this.frozen.has(node)))) return;
     if (node === undefined || this.down.has(node)) return pipe.lose('connection refused');
+    if (this.#rejection !== undefined) return pipe.lose(this.#rejection);
     pipe.events.opened(this.#hello(node, pipe.address));
     if (this.reportsLoad) pipe.report(NO_LOAD, 0);
   }

@@ -10,7 +10,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../client/client.js';
 import type { NearCache } from '../../client/cache/near-cache.js';
-import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import { PIPE_RECONNECT_MAX_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Clock } from '../../ports/clock.js';
@@ -85,6 +85,8 @@ export interface Gateway {
 /** Time limit for receiving a request. The SDK's timeout limits its processing. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const KV_PATH_PREFIX = '/kv/';
+/** A running node rejects a client again within this time: the longest backoff plus one connection attempt. */
+const REJECTION_INTERVAL_MAX_MS = 2 * PIPE_RECONNECT_MAX_MS;
 
 /** Starts the gateway. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
@@ -108,8 +110,8 @@ class GatewayHandler {
   isEnding = false;
   /** Whether the cluster requires authentication. If so, anonymous requests may not see keys or their names. */
   #requiresAuth: boolean;
-  /** Whether the nodes have rejected the gateway's own client as unauthenticated. */
-  #isAnonymousRejected = false;
+  /** When a node last rejected the gateway's own client as unauthenticated. */
+  #rejectedAtMs = -Infinity;
   readonly #options: GatewayOptions;
   readonly #cache: NearCache;
   readonly #freshness: Freshness;
@@ -126,7 +128,9 @@ class GatewayHandler {
     this.#freshness = freshnessOf(options);
     this.#requiresAuth = options.isClosed === true;
     options.client.onEvent(({ kind }) => {
-      if (kind === 'unauthenticated') this.#requiresAuth = this.#isAnonymousRejected = true;
+      if (kind !== 'unauthenticated') return;
+      this.#requiresAuth = true;
+      this.#rejectedAtMs = options.clock.monotonicMs();
     });
     this.#allowedHosts = buildHostAllowlist(options.host, options.allowedHosts ?? []);
     this.#cors = new Cors(options.allowedOrigins ?? []);
@@ -269,8 +273,9 @@ class GatewayHandler {
         return json(200, { status: 'ok' });
       case '/readyz': {
         const connected = this.#options.client.cluster.nodes.filter((node) => node.connected).map(({ id }) => id);
-        // Nodes that reject the anonymous client are reachable and can still serve authenticated users.
-        const ready = connected.length > 0 || this.#isAnonymousRejected;
+        // A node that keeps rejecting the gateway's own client is reachable, and can serve authenticated users.
+        const isRejected = this.#options.clock.monotonicMs() - this.#rejectedAtMs < REJECTION_INTERVAL_MAX_MS;
+        const ready = connected.length > 0 || isRejected;
         return json(ready ? 200 : 503, { ready, connected });
       }
       default:
