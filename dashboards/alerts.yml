@@ -2,6 +2,25 @@
 groups:
   - name: fulcrum
     rules:
+      # The second condition covers another job name, and service discovery that no longer lists the nodes.
+      - alert: FulcrumClusterDown
+        expr: max by (cluster) (up{job="fulcrum"}) == 0 or on () absent(fulcrum_ready)
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of the cluster can be scraped.
+          description: If the nodes have stopped, every call fails. If they run, check the network and the token and CA certificate of Prometheus.
+
+      - alert: FulcrumNodeDown
+        expr: up{job="fulcrum"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has stopped, or cannot be scraped.'
+          description: Its keys have one replica fewer, so another failure can leave them without a majority.
+
       - alert: FulcrumNodeNotReady
         expr: fulcrum_ready == 0
         for: 30s
