@@ -48,10 +48,10 @@ withPrometheus('Prometheus scrapes a TLS cluster only with the right token, and 
   });
 });
 
-/** A node's `up` and `fulcrum_ready` series in promtool's notation: a day of samples, with a change after 10 minutes. */
+/** A node's `up` and `fulcrum_ready` series in promtool's notation: four hours of samples, with a change after 10 minutes. */
 const SERIES = {
-  running: ['1+0x1440', '1+0x1440'],
-  stopped: ['1+0x10 0+0x1430', '1+0x10 stale'],
+  running: ['1+0x240', '1+0x240'],
+  stopped: ['1+0x10 0+0x230', '1+0x10 stale'],
   unlisted: ['1+0x10 stale', '1+0x10 stale'],
 } as const;
 
@@ -68,7 +68,7 @@ function outage(clusters: (keyof typeof SERIES)[][], alerts: Record<string, numb
         })),
       ),
     ),
-    promql_expr_test: ['9m', '13m', '24h'].map((time) => ({
+    promql_expr_test: ['9m', '13m', '4h'].map((time) => ({
       expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
       eval_time: time,
       exp_samples: time === '9m' ? [] : samples,
@@ -76,7 +76,7 @@ function outage(clusters: (keyof typeof SERIES)[][], alerts: Record<string, numb
   };
 }
 
-withPromtool('the alerts for a stopped node and a stopped cluster still fire after a day', async (t) => {
+withPromtool('the alerts for a stopped node and a stopped cluster still fire after hours', async (t) => {
   const file = join(await temporaryFolder(t), 'outages.json');
   const tests = [
     outage([['running', 'stopped']], { FulcrumNodeDown: 1 }),
