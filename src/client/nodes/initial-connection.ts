@@ -2,7 +2,7 @@
 import { startAdvice } from '../../core/cluster-file/start-advice.js';
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { unreachableError } from '../failures.js';
+import { isAuthFailure, unreachableError } from '../failures.js';
 import { setConnectTimer } from './connect-timer.js';
 import { describeProblems } from './node-health.js';
 import type { NodeChannel } from './node-channel.js';
@@ -51,8 +51,11 @@ export class InitialConnection {
 
   #rejectConnect(): void {
     const pipes = this.pipes();
-    const message = `no node of the cluster could be reached. ${startAdvice(pipes.map(({ address }) => address))}, or check these addresses: ${describeProblems(pipes)}`;
     const cause = pipes.find((pipe) => pipe.problem !== undefined)?.problem;
+    const summary = isAuthFailure(cause)
+      ? 'the cluster did not accept this client'
+      : `no node of the cluster could be reached. ${startAdvice(pipes.map(({ address }) => address))}, or check these addresses`;
+    const message = `${summary}: ${describeProblems(pipes)}`;
     this.#waiter?.timer.cancel();
     this.#waiter?.reject(unreachableError(message, cause));
     this.#waiter = undefined;

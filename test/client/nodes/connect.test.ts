@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connect, FulcrumError } from '../../../src/index.js';
+import { connected, fails, opening, settled } from '../client-fixture.js';
 
 async function folder(t: ExecutionContext): Promise<string> {
   const path = await mkdtemp(join(tmpdir(), 'fulcrum-connect-'));
@@ -62,4 +63,11 @@ test('connect fails with UNAVAILABLE and lists every address if no node is runni
     t.true(error.definite);
     for (const address of addresses) t.true(error.message.includes(address), error.message);
   }
+});
+
+test('a client that the nodes reject is not told to start the cluster', async (t) => {
+  const here = await connected();
+  here.cluster.revokeCredentials();
+  const error = await settled(here, fails(t, opening(here), 'UNAUTHENTICATED'));
+  t.regex(error.message, /^the cluster did not accept this client: .*no such user/);
 });
