@@ -25,6 +25,8 @@ import type { DialSettings } from './tls.js';
 const LIFETIME_MIN_MS = 250;
 /** During a slow download, the answers to pings are queued behind the data. */
 const UNANSWERED_PINGS_MAX = 1_000;
+/** How long a closed session may take to send its last bytes. */
+const LINGER_MS = 1_000;
 
 /** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
 export class GrpcStatusError extends Error {
@@ -54,13 +56,17 @@ export class GrpcClientSession {
   /** Set when the server's settings arrive. With TLS this means that it accepted the client certificate. */
   #isUp = false;
   readonly #drainListeners = new Set<() => void>();
+  /** Destroys the socket. Aborted once the socket is closed for any reason. */
+  readonly #socketAbort = new AbortController();
 
   constructor(address: string, { secure, authority, authorization }: DialSettings) {
     this.#authority = authority ?? address;
     this.#authorization = authorization === undefined ? {} : { authorization };
+    const socketOptions = { signal: this.#socketAbort.signal };
     this.#session = connect(`${secure === undefined ? 'http' : 'https'}://${address}`, {
       ...secure,
       lookup: sharedLookup,
+      ...socketOptions,
       settings: { enablePush: false, initialWindowSize: FLOW_CONTROL_WINDOW_BYTES },
       // Disable HTTP/2's session memory limit, because nodes and clients enforce their own limits on data in flight.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
@@ -82,6 +88,7 @@ export class GrpcClientSession {
     this.#session.on('error', () => undefined);
     this.#session.once('close', () => {
       drainTimer?.cancel();
+      this.#socketAbort.abort();
     });
   }
 
@@ -136,7 +143,13 @@ export class GrpcClientSession {
    * (nodejs/node#65093).
    */
   close(): void {
-    setRealImmediate(() => this.#session.destroy());
+    setRealImmediate(() => {
+      this.#session.destroy();
+      // Node first lets the socket connect and send its data, which takes minutes if the other machine is gone.
+      if (!this.#isUp || this.#socketAbort.signal.aborted) return this.#socketAbort.abort();
+      const timer = setRealTimer(LINGER_MS, () => this.#socketAbort.abort());
+      this.#session.once('close', () => timer.cancel());
+    });
   }
 
   #drain(): void {

@@ -1,11 +1,12 @@
 /** Subscribes to one node's live statistics through Admin.Watch. */
-import { Client, connectivityState } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import type { FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
+import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
+import { GrpcClientSession, GrpcStatusError } from '../client-session.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { PLAINTEXT_DIALER, type Dialer } from '../tls.js';
-import { channelTarget } from './channel-target.js';
 
 export interface NodeWatcher {
   onSample(sample: LiveSample): void;
@@ -16,24 +17,23 @@ export interface NodeWatcher {
 /** Returns a function that cancels the subscription and its callbacks. The open stream keeps the process alive. */
 export function watchNode(address: string, watcher: NodeWatcher, dialer: Dialer = PLAINTEXT_DIALER): () => void {
   const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Watch']!;
-  const { credentials: channel, options } = dialer(address);
-  const client = new Client(channelTarget(address), channel, options);
-  const deserialize = responseDeserialize as (bytes: Buffer) => LiveSample;
-  const call = client.makeServerStreamRequest<object, LiveSample>(path, requestSerialize, deserialize, {});
+  const session = new GrpcClientSession(address, dialer(address));
   let isOver = false;
-  const end = (shouldNotify: boolean, reason?: FulcrumError): void => {
+  const end = (shouldNotify: boolean, why?: unknown): void => {
     if (isOver) return;
     isOver = true;
-    call.cancel();
-    client.close();
-    if (shouldNotify) watcher.onEnd(reason);
+    session.close();
+    const isNormal = why === undefined || (why instanceof GrpcStatusError && why.code === status.OK);
+    if (shouldNotify) watcher.onEnd(isNormal ? undefined : fromGrpc(why, address, true));
   };
-  call.on('data', (sample: LiveSample) => {
-    if (!isOver) watcher.onSample(sample);
-    // After GOAWAY the channel leaves READY while the call continues. End the call, so that the connection can drain.
-    if (client.getChannel().getConnectivityState(false) !== connectivityState.READY) end(true);
-  });
-  call.on('error', (error) => end(true, fromGrpc(error, address, true)));
-  call.on('end', () => end(true));
+  const received = (message: Buffer): void => {
+    try {
+      if (!isOver) watcher.onSample(responseDeserialize(message) as LiveSample);
+    } catch (error) {
+      end(true, error);
+    }
+  };
+  session.onDrain(() => end(true));
+  session.open(path, WIRE_VERSION_MAX, { received, ended: (why) => end(true, why) }).writeLast(requestSerialize({}));
   return () => end(false);
 }
