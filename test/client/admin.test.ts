@@ -23,6 +23,15 @@ test('status discovers all nodes from one address and reports why a node is down
   );
 });
 
+test('a removed node is not listed, even if the seed has not heard of the removal', async (t) => {
+  const { admin, of } = cluster(['n1:1']);
+  of('n2').members = { ...of('n2').members, epoch: 2, nodes: ['n2', 'n3'] };
+  t.deepEqual(
+    (await admin.members()).nodes.map(({ id }) => id),
+    ['n2', 'n3'],
+  );
+});
+
 test('status names every node in its error if none responds', async (t) => {
   const { admin, of } = cluster(['n1:1', 'n2:1']);
   of('n1').down = true;

@@ -280,7 +280,9 @@ export class Admin {
     const latest = latestReport(known)!.members;
     const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
     const asked = await Promise.all(others.map(([id, { clients }]) => this.#queryStatus({ id, address: clients })));
-    return { members: buildMembersView([...known, ...asked], latest), latest };
+    // The list came from a seed, which may not have heard of a removal yet.
+    const current = known.filter(({ id }) => latest.nodes.includes(id) || id in latest.addresses);
+    return { members: buildMembersView([...current, ...asked], latest), latest };
   }
 
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {
