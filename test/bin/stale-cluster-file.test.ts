@@ -12,7 +12,7 @@ import { recordChange } from '../../src/bin/cluster/cluster-file-update.js';
 import { faultToleranceWarning } from '../../src/bin/cluster/member-change.js';
 import { findNode } from '../../src/bin/cluster/node-control.js';
 import { findNodes } from '../../src/bin/cluster/node-or-zone.js';
-import { expiryWarnings } from '../../src/bin/terminal/expiry-warnings.js';
+import { expiryWarnings } from '../../src/bin/cluster/expiry-warnings.js';
 import { Output } from '../../src/bin/terminal/output.js';
 import type { Members } from '../../src/index.js';
 import type { MemberReport } from '../../src/ports/admin.js';

@@ -11,7 +11,7 @@ import type { ClusterStatus } from '../cluster/remote-status.js';
 import { example, commandAction } from '../program.js';
 import { damageLines } from '../terminal/damage-lines.js';
 import { diskLines } from '../terminal/disk-lines.js';
-import { expiryWarnings } from '../terminal/expiry-warnings.js';
+import { expiryWarnings } from '../cluster/expiry-warnings.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';

@@ -1,6 +1,6 @@
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
 import type { Tls } from '../../ports/tls.js';
-import type { ProcessStatus } from '../cluster/node-status.js';
+import type { ProcessStatus } from './node-status.js';
 
 const DAY_MS = 86_400_000;
 const WARNING_DAYS = 30;
