@@ -1,20 +1,40 @@
 /** Finds the members through the nodes in the cluster file, and reads the /readyz of each. */
+import { readinessAt } from '../../../cluster/processes/readiness.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import type { MemberAddress } from '../../core/members/rebalance-plan.js';
+import type { NodeReadiness } from '../../edge/status/readiness.js';
 import type { NodesOptions } from '../arguments.js';
+import { MemberTracker } from './member-tracker.js';
 import { nodeStatus, type ProcessStatus } from './node-status.js';
 import type { ClusterStatus } from './remote-status.js';
 
+type MembershipReadiness = NodeReadiness & { readonly members: object };
+
 export async function statusOfMembers(cluster: ClusterFile, options: NodesOptions): Promise<ClusterStatus> {
   const { name, nodes } = cluster.topology;
-  let reports = await Promise.all(nodes.map((node) => nodeStatus(cluster, node)));
-  let members = newestMembership(reports) ?? (await membershipOfOlderNodes(reports, options));
-  while (members !== undefined) {
-    reports = await askMembers(cluster, members, reports);
-    const newest = newestMembership(reports);
-    if (newest === undefined || newest.epoch <= members.epoch) break;
-    members = newest;
-  }
-  return { name, members, reports };
+  const replies = new Map<string, Promise<NodeReadiness | undefined>>();
+  const readOnce = (http: string): Promise<NodeReadiness | undefined> => {
+    if (!replies.has(http)) replies.set(http, readinessAt<NodeReadiness>(http));
+    return replies.get(http)!;
+  };
+  const ask = async (http: string): Promise<MembershipReadiness | undefined> => {
+    const reply = await readOnce(http);
+    return reply?.cluster === name && reply.members ? { ...reply, members: reply.members } : undefined;
+  };
+  const statusAt = (id: string, { address, clients, http }: MemberAddress): Promise<ProcessStatus> => {
+    const folder = nodes.find((node) => node.id === id)?.folder ?? id;
+    return nodeStatus(cluster, { id, address, advertise: clients, http, folder }, readOnce);
+  };
+  const found = await new MemberTracker(ask, ({ http }) => [http]).refresh(nodes.map(({ http }) => http));
+  const listed = await Promise.all(nodes.map((node) => nodeStatus(cluster, node, readOnce)));
+  const members = found?.newest.members ?? (await membershipOfOlderNodes(listed, options));
+  if (members === undefined) return { name, members, reports: listed };
+  const reports = Object.entries(members.addresses).map(async ([id, at]) => {
+    const current = found?.members.find((member) => member.id === id) ?? at;
+    const answered = listed.find((node) => node.id === id && node.state !== 'down' && node.state !== 'silent');
+    return answered === undefined ? statusAt(id, current) : { ...answered, address: current.clients };
+  });
+  return { name, members, reports: await Promise.all(reports) };
 }
 
 /** Returns the node that reaches the most peers. In a partition, its view is that of the larger side. */
@@ -30,34 +50,11 @@ export function missingLinksOf(nodes: readonly ProcessStatus[]): { readonly from
     .filter(({ from, to }) => !notReady.has(from) && !notReady.has(to));
 }
 
-/** Returns the status of each member. Asks only those that have not answered and are at an untried address. */
-function askMembers(
-  cluster: ClusterFile,
-  { addresses }: NonNullable<ProcessStatus['members']>,
-  asked: readonly ProcessStatus[],
-): Promise<ProcessStatus[]> {
-  return Promise.all(
-    Object.entries(addresses).map(async ([id, { address, clients, http }]) => {
-      const known = asked.find((one) => one.id === id);
-      const own = known?.members?.addresses[id]?.clients;
-      if (known !== undefined && (known.state !== 'down' || known.http === http))
-        return { ...known, address: own ?? clients };
-      return nodeStatus(cluster, { id, address, advertise: clients, http, folder: id });
-    }),
-  );
-}
-
-/** Within an epoch, views differ if a node was started but never added, or has missed a new address. */
-function newestMembership(nodes: readonly ProcessStatus[]): ProcessStatus['members'] {
-  const epoch = Math.max(...nodes.map(({ members }) => members?.epoch ?? -1));
-  return epoch < 0 ? undefined : bestConnected(nodes.filter(({ members }) => members?.epoch === epoch)).members;
-}
-
 /** Before 0.5.0 only the Admin service lists the members. Without access to it, a dead one shows as missing links. */
 async function membershipOfOlderNodes(
   nodes: readonly ProcessStatus[],
   options: NodesOptions,
-): Promise<ProcessStatus['members']> {
+): Promise<NodeReadiness['members']> {
   if (nodes.every(({ state }) => state !== 'up')) return undefined;
   const { remoteStatus } = await import('./remote-status.js');
   return (await remoteStatus(options).catch(() => undefined))?.members;

@@ -36,18 +36,21 @@ export interface ProcessStatus {
   readonly scrub?: NodeReadiness['scrub'];
   readonly zones?: NodeReadiness['zones'];
   readonly transactions?: NodeReadiness['transactions'];
-  readonly members?: NodeReadiness['members'];
   readonly certificateExpiresAtMs?: NodeReadiness['certificateExpiresAtMs'];
 }
 
-export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Promise<ProcessStatus> {
+export async function nodeStatus(
+  cluster: ClusterFile,
+  node: NodeTopology,
+  read = readinessAt<NodeReadiness | StartingReadiness>,
+): Promise<ProcessStatus> {
   const { id, http } = node;
   const address = clientAddress(node);
   const pid = processOfNode(cluster, node)?.pid ?? null;
   if (pid !== null && processState(pid) === 'stopped') {
     return { id, address, http, pid, state: 'paused', ready: false, reason: 'paused by a signal', peers: [] };
   }
-  const readiness = await readinessAt<NodeReadiness | StartingReadiness>(http);
+  const readiness = await read(http);
   // Check the node and cluster names, because another process may hold the port.
   if (readiness?.node !== id || readiness.cluster !== cluster.topology.name) {
     const state = pid === null ? 'down' : 'silent';
@@ -83,7 +86,6 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     scrub: readiness.scrub,
     zones,
     transactions,
-    members: readiness.members,
     certificateExpiresAtMs: readiness.certificateExpiresAtMs,
   };
 }

@@ -1,6 +1,7 @@
 /** Determines the nodes' status through the Admin service, for a cluster that is known only by its addresses. */
 import { latestReport, type NodeStatus } from '../../client/admin/members.js';
 import { zoneStatuses } from '../../core/members/zone-survival.js';
+import type { NodeReadiness } from '../../edge/status/readiness.js';
 import type { NodesOptions } from '../arguments.js';
 import { policyStatusFromReport } from './cluster-report.js';
 import type { ProcessStatus } from './node-status.js';
@@ -9,7 +10,7 @@ import { withAdmin } from './with-connection.js';
 export interface ClusterStatus {
   readonly name: string;
   /** Undefined if no node reports the membership. */
-  readonly members: ProcessStatus['members'];
+  readonly members: NodeReadiness['members'];
   readonly reports: readonly ProcessStatus[];
 }
 

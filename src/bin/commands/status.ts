@@ -49,7 +49,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const replicas = members?.replicas ?? null;
   const missingLinks = missingLinksOf(reports);
   const { zones } = bestConnected(reports);
-  const nodes = reports.map(({ zones: _zones, transactions: _transactions, members: _members, ...node }) => ({
+  const nodes = reports.map(({ zones: _zones, transactions: _transactions, ...node }) => ({
     ...node,
     zone: zoneOf(zones, node.id),
   }));
