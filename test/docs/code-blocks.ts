@@ -78,7 +78,7 @@ function quotedLines({ name, content }: Page): Line[] {
 
 const QUOTED_OR_PLAIN = /"([^"]*)"|'([^']*)'|([^\s"']+)/g;
 
-/** Splits a shell line at `&&`, `;` and `|`, and drops a trailing comment. */
+/** Splits a shell line at `&&`, `;` and `|`, and drops a trailing comment or redirection. */
 function commandsOf(line: string): string[] {
   const parts = line.match(/"[^"]*"|'[^']*'|&&|[;|]|(?:^|\s)#.*|[^"';|&#]+|[&#]/g) ?? [];
   const commands = [''];
@@ -87,7 +87,7 @@ function commandsOf(line: string): string[] {
     if (part === '&&' || part === ';' || part === '|') commands.push('');
     else commands.push(`${commands.pop()}${part}`);
   }
-  return commands.map((command) => command.trim());
+  return commands.map((command) => command.trim().replace(/ > [\w./-]+$/, ''));
 }
 
 function wordsOf(command: string): string[] {
