@@ -23,7 +23,8 @@ test.before(async (t) => {
   await cluster.stop();
   entries = await Promise.all(nodes.map(entriesOf));
   process.env['NODE_OPTIONS'] = `--import ${new URL('log-value-reads.js', import.meta.url).href}`;
-  cluster = await startCluster({ folder });
+  // A get that is sampled for the live statistics is also read at other replicas.
+  cluster = await startCluster({ folder, counterfactuals: 0 });
   client = await cluster.connect({ ...PATIENT, level: 'QUORUM' });
 });
 
