@@ -125,14 +125,15 @@ export async function loadAnyNodeTls(cluster: ClusterFile): Promise<Tls | undefi
 
 /**
  * Loads client credentials from a cluster file. A client that can read the cluster secret authenticates as root. A
- * node's machine has the secret but no client key, so there the client presents the node's certificate.
+ * node's machine has the secret but no client certificate, so there the client presents the node's certificate.
  */
 export async function clientCredentials(cluster: ClusterFile): Promise<Credentials> {
   const { file } = cluster;
   const { tls } = cluster.topology;
   const secret = await readSecret(file).catch(() => undefined);
-  const lacksClientKey = tls !== undefined && !existsSync(resolve(dirname(file), tls.client.key));
-  const ofNode = lacksClientKey && secret !== undefined ? await loadAnyNodeTls(cluster) : undefined;
+  const lacksClientFiles =
+    tls !== undefined && ![tls.client.cert, tls.client.key].some((path) => existsSync(resolve(dirname(file), path)));
+  const ofNode = lacksClientFiles && secret !== undefined ? await loadAnyNodeTls(cluster) : undefined;
   const shown = ofNode ?? (tls && (await readTls({ ca: tls.ca, ...tls.client, name: tls.name }, dirname(file))));
   // Authenticate with the root user's client certificate if there is one. A token derived from the local cluster secret
   // may be rejected, because TLS clusters need not share one secret.
