@@ -158,7 +158,10 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const baseMs = baseLatencyMs(item.request, this.#floor.roundTripMs);
     const isCautious = nowMs < this.#cautiousUntilMs;
     const queuedMs = isCautious ? Math.min(waitedMs, Math.max(0, this.#serviceMs - baseMs)) : 0;
-    if (nowMs >= item.latestStartMs || leftMs < SERVICE_TIME_FACTOR * (this.#serviceMs + queuedMs)) {
+    // A late read leaves no outcome unknown, so it needs the margin only if many others could use its turn.
+    const needsMargin = item.request.kind !== 'get' || this.#queue.waitingCount > DEEP_QUEUE.requests;
+    const neededMs = needsMargin ? SERVICE_TIME_FACTOR * (this.#serviceMs + queuedMs) : this.#serviceMs;
+    if (nowMs >= item.latestStartMs || leftMs < neededMs) {
       this.#refuse(item, refusals.queuedTooLong(waitedMs));
       return false;
     }

@@ -23,21 +23,23 @@ function linksOf(baseMs: number, isSteady = true): PeerLinks {
 
 function startQueue() {
   const [clock, running, reportedMs] = [new FakeClock(), [] as ((reply: Reply) => void)[], new Map<string, number>()];
+  const refused: Request[] = [];
   const queue = new ClientQueue({
     context: { clock, links: linksOf(0), intents: {} },
     hasRestarted: true,
     admission: { take: nothing, release: nothing },
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
+    refuse: (request: Request) => refused.push(request),
   } as unknown as ConstructorParameters<typeof ClientQueue>[0]);
-  const submit = (connection: string, count: number): void => {
+  const submit = (connection: string, count: number, request = READ): void => {
     const onLoad = ({ queuedMs }: LoadReport): void => void reportedMs.set(connection, queuedMs);
-    for (let sent = 0; sent < count; sent += 1) queue.submit(READ, nothing, { connection, onLoad } as RequestSource);
+    for (let sent = 0; sent < count; sent += 1) queue.submit(request, nothing, { connection, onLoad } as RequestSource);
   };
   const finishAfter = async (ms: number): Promise<void> => {
     await clock.pass(ms);
     for (const done of running.splice(0)) done({ kind: 'value' } as Reply);
   };
-  return { clock, running, reportedMs, submit, finishAfter };
+  return { clock, running, refused, reportedMs, submit, finishAfter };
 }
 
 test('a restarted node starts with a quarter of its limit, and reaches all of it even if requests are slow', async (t) => {
@@ -50,6 +52,13 @@ test('a restarted node starts with a quarter of its limit, and reaches all of it
   await finishAfter(300);
   submit('light', 16);
   t.is(running.length, 144, 'a light connection does not wait');
+});
+
+test('a slow, restarted node serves a short burst of reads that have time left', async (t) => {
+  const { running, refused, submit, finishAfter } = startQueue();
+  submit('scan of an older SDK', 60, { ...READ, timeoutMs: 1_000 });
+  await finishAfter(300);
+  t.deepEqual([running.length, refused.length], [28, 0]);
 });
 
 test('a heavy connection is told its expected wait, and a light one is not asked to slow down', async (t) => {
