@@ -26,7 +26,9 @@ export class SlowStart {
   admit(call: Call, nowMs: number, backlog: number): 'send' | 'wait' | 'fail' {
     if (nowMs >= this.#untilMs || !call.mutates || call.unresolved > 0 || call.traffic === 'lease') return 'send';
     const isLate = nowMs - call.startedMs > LARGE_BACKLOG.timeoutShare * (call.deadlineMs - call.startedMs);
-    if (isLate && backlog > Math.max(LARGE_BACKLOG.calls, this.#limit)) return 'fail';
+    // A refusal shows that the nodes are starting or busy, so a smaller backlog is then too much for them.
+    const backlogMax = call.last === null ? Math.max(LARGE_BACKLOG.calls, this.#limit) : this.#limit;
+    if (isLate && backlog > backlogMax) return 'fail';
     if (this.#inFlight.size < this.#limit) this.#inFlight.add(call);
     if (this.#inFlight.has(call)) return 'send';
     this.#untilMs = nowMs + TOTAL_TIMEOUT_MS;
