@@ -25,10 +25,11 @@ export class SlowStart {
   /** @param backlog - the number of admitted calls, including those that wait here */
   admit(call: Call, nowMs: number, backlog: number): 'send' | 'wait' | 'fail' {
     if (nowMs >= this.#untilMs || !call.mutates || call.unresolved > 0 || call.traffic === 'lease') return 'send';
-    const isLate = nowMs - call.startedMs > LARGE_BACKLOG.timeoutShare * (call.deadlineMs - call.startedMs);
-    // A refusal shows that the nodes are starting or busy, so a smaller backlog is then too much for them.
-    const backlogMax = call.last === null ? Math.max(LARGE_BACKLOG.calls, this.#limit) : this.#limit;
-    if (isLate && backlog > backlogMax) return 'fail';
+    const lateAtMs = call.startedMs + LARGE_BACKLOG.timeoutShare * (call.deadlineMs - call.startedMs);
+    // A late refusal shows that the nodes are still starting or busy, so a smaller backlog is too much for them.
+    const wasRefusedLate = call.last !== null && call.last.sentMs > lateAtMs;
+    const backlogMax = wasRefusedLate ? this.#limit : Math.max(LARGE_BACKLOG.calls, this.#limit);
+    if (nowMs > lateAtMs && backlog > backlogMax) return 'fail';
     if (this.#inFlight.size < this.#limit) this.#inFlight.add(call);
     if (this.#inFlight.has(call)) return 'send';
     this.#untilMs = nowMs + TOTAL_TIMEOUT_MS;
