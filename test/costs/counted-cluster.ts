@@ -27,7 +27,7 @@ import type { Counts } from './counts.js';
 import type { EventLoop } from './event-loop.js';
 
 const NODES = ['n1', 'n2', 'n3'];
-const CLUSTER = { nodes: NODES, replicas: 3, policy: 'PC/EC', addresses: addressesOf(NODES) } as const;
+export const CLUSTER = { nodes: NODES, replicas: 3, policy: 'PC/EC', addresses: addressesOf(NODES) } as const;
 /** The default of a machine with 4 GiB. */
 const CACHE_BYTES = 256 * 1024 * 1024;
 

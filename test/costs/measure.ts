@@ -48,7 +48,7 @@ async function runWorkload(
     await cluster.stop();
     client = await cluster.start();
   }
-  if (warmUp !== undefined) await repeat(calls, callers, (n) => warmUp(client, calls + n));
+  if (warmUp !== undefined) await repeat(warmUp.calls, warmUp.callers, (n) => warmUp.call(client, n));
   await loop.sleep(SETTLE_MS);
 
   const before = { ...counts };

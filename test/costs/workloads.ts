@@ -2,6 +2,9 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert';
 import { createHash } from 'node:crypto';
 import type { Client } from '../../src/client/client.js';
+import { Ring } from '../../src/core/placement/ring.js';
+import { SLOT_COUNT, slotKey } from '../../src/core/transaction/slot.js';
+import { CLUSTER } from './counted-cluster.js';
 
 export type Step = (client: Client, n: number) => Promise<unknown>;
 type Keys = 'new' | 'cached' | 'uncached';
@@ -15,8 +18,8 @@ export interface Workload {
   readonly fill: Step;
   /** How often `fill` runs. Default: once per call. */
   readonly fills?: number;
-  /** Runs before the counting, with numbers that no counted call has. */
-  readonly warmUp?: Step;
+  /** Runs before the counting, and after any restart. */
+  readonly warmUp?: Pick<Workload, 'callers' | 'calls' | 'call'>;
   readonly call: Step;
   /** Reads a write back after the counting. */
   readonly verify?: Step;
@@ -51,15 +54,23 @@ function get(level: 'ONE' | 'QUORUM'): Call {
   return { fill, call: async (client, n) => expectValue(await client.get(key(n), { level }), oldValue(n)) };
 }
 
-function commitOf(value: (n: number) => Buffer): Step {
-  return (client, n) => client.atomic().put(key(n, 'a'), value(n)).put(key(n, 'b'), value(n)).commit();
-}
+const RING = new Ring(CLUSTER);
+const SLOT_PRIMARIES = Array.from({ length: SLOT_COUNT }, (_, slot) => RING.replicasOf(slotKey(slot))[0]!).sort();
+
+/**
+ * The first use of a transaction slot costs extra. The SDK takes the slots of the first key's primary replica in turn,
+ * so these commits use each slot once.
+ */
+const useSlot: Step = (client, n) => {
+  let first = key(n, 'v');
+  while (RING.replicasOf(first)[0] !== SLOT_PRIMARIES[n]) first += '+';
+  return client.atomic().put(first, n).put(key(n, 'w'), n).commit();
+};
 
 const COMMIT: Call = {
-  fill: commitOf(oldValue),
-  // The first commits enable transactions and create the slots that later ones reuse.
-  warmUp: commitOf(oldValue),
-  call: commitOf(newValue),
+  fill: (client, n) => Promise.all(['a', 'b'].map((prefix) => client.put(key(n, prefix), oldValue(n)))),
+  warmUp: { callers: 256, calls: SLOT_COUNT, call: useSlot },
+  call: (client, n) => client.atomic().put(key(n, 'a'), newValue(n)).put(key(n, 'b'), newValue(n)).commit(),
   verify: async (client, n) => {
     for (const prefix of ['a', 'b']) expectValue(await client.get(key(n, prefix)), newValue(n));
   },
@@ -98,7 +109,16 @@ const readAll: Step = async (client) => {
 
 /** Keys count as cached for a range read once the same range has been read. */
 function rangeRead(name: string, call: Step, keys: Keys, callers: number, calls: number): Workload {
-  return { name, keys, callers, calls, fill, fills: SCAN_KEYS, call, ...(keys === 'cached' && { warmUp: call }) };
+  return {
+    name,
+    keys,
+    callers,
+    calls,
+    fill,
+    fills: SCAN_KEYS,
+    call,
+    ...(keys === 'cached' && { warmUp: { callers, calls, call } }),
+  };
 }
 
 function oneCaller(name: string, keys: Keys, call: Call): Workload {
