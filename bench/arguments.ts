@@ -56,7 +56,8 @@ export interface BenchOptions {
   /** Number of deleted keys that precede the first live item in the range read benchmark. */
   readonly deleted: number;
   readonly peers?: boolean;
-  /** The stores and workloads that `peers` measures. */
+  readonly cpu?: boolean;
+  /** The stores and workloads that `peers` or `cpu` measures. */
   readonly compared?: PeerSelection;
   readonly overload?: boolean;
   /** The stores and workloads that `overload` measures. */
@@ -104,12 +105,12 @@ const ROUNDS_MAX = 100;
 
 const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
-Workloads of --peers: ${PEER_WORKLOADS.join(', ')}.
+Workloads of --peers and --cpu: ${PEER_WORKLOADS.join(', ')}.
 Workloads of --overload: ${OVERLOAD_NAMES.join(', ')}.
 Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
 Each flag from --paging to --baseline (except --chart, --deleted, --puts and --stores) selects a benchmark mode, as does --profile.
-Choose at most one mode (except --paging with --watching, and --capacity with --baseline). A flag that the mode does not use is an error.
+Choose at most one mode (except --paging with --watching, and --capacity or --cpu with --baseline). A flag that the mode does not use is an error.
 ${Object.entries(MODE_DEFAULTS).map(defaultsLine).join('\n')}
 
 Examples:
@@ -140,6 +141,7 @@ Examples:
   npm run bench -- --capacity --sizes 320000 --value-bytes 32768 --only copy,count,lost-disk
   npm run bench -- --scans --keys 100000 --deleted 5000
   npm run bench -- --baseline ../before --check-marks
+  npm run bench -- --cpu --baseline ../before --only commit-two,open-loop
   npm run bench -- --profile profiles
 
 Exit codes: 0 success, 1 a measurement failed (or, with --check-marks, a target was missed or not measured), 2 usage error.
@@ -153,13 +155,14 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   const flags = explicitFlags(command);
   applyModeDefaults(command, flags);
   const { full, only: named, stores, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
+  const comparison = flags.find((flag) => flag === '--peers' || flag === '--cpu');
   const error =
     modeError(flags, rest.keys) ??
     (rest.overload === true
       ? overloadError(named, stores)
       : rest.capacity === true
         ? stepError(named)
-        : workloadError(named, rest.peers === true));
+        : workloadError(named, comparison));
   if (error !== undefined) command.error(`error: ${error}`);
   const only = named?.filter(isWorkloadName);
   if (distribution !== undefined && only !== undefined && !only.some(usesDistribution)) {
@@ -167,7 +170,9 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   }
   return {
     ...rest,
-    ...(rest.peers === true ? { compared: { stores, workloads: named?.filter(isPeerWorkload), concurrency } } : {}),
+    ...(comparison !== undefined
+      ? { compared: { stores, workloads: named?.filter(isPeerWorkload), concurrency } }
+      : {}),
     ...(rest.overload === true ? { overloaded: { stores, workloads: named?.filter(isOverloadName) } } : {}),
     ...(rest.capacity === true ? { steps: named?.filter(isStepName) } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
@@ -193,14 +198,14 @@ function overloadError(names: readonly string[] = [], stores: readonly string[] 
   return other === undefined ? undefined : `--overload has no workload ${other}. It has ${OVERLOAD_NAMES.join(', ')}.`;
 }
 
-function workloadError(names: readonly string[] | undefined, isPeers: boolean): string | undefined {
-  const known: readonly string[] = isPeers ? PEER_WORKLOADS : WORKLOAD_NAMES;
+function workloadError(names: readonly string[] | undefined, comparison: string | undefined): string | undefined {
+  const known: readonly string[] = comparison !== undefined ? PEER_WORKLOADS : WORKLOAD_NAMES;
   const other = names?.find((name) => !known.includes(name));
   if (other === undefined) return undefined;
   if (isStepName(other)) return `The step ${other} needs --capacity.`;
   if (!isPeerWorkload(other) && isOverloadName(other)) return `The workload ${other} needs --overload.`;
-  return isPeers
-    ? `--peers has no workload ${other}. It has ${known.join(', ')}.`
+  return comparison !== undefined
+    ? `${comparison} has no workload ${other}. It has ${known.join(', ')}.`
     : `The workload ${other} needs --peers.`;
 }
 
@@ -284,11 +289,12 @@ function withModes(command: Command): Command {
     )
     .option('--overload', 'offer multiples of the capacity to Fulcrum and etcd (about 12 minutes for each store)')
     .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
+    .option('--cpu', 'compare the CPU time per call with that of --baseline, or of this checkout again (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
     .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
     .option(
       '--rate <number>',
-      'calls per second of the open loop, with --capacity (default: 1000) or --peers (default: 2000)',
+      'calls per second of the open loop, with --capacity (default: 1000), or --peers and --cpu (default: 2000)',
       integer(1, 100_000),
     )
     .option('--data <folder>', 'with --capacity: keep the filled clusters here, and reuse them')

@@ -60,6 +60,18 @@ export async function measure(operations: Operations, plan: MeasurePlan): Promis
   return summary([tally, warmup, loop.takeTally()], before, after, plan.processes);
 }
 
+/** Measures a closed loop of exactly `count` operations. */
+export async function measureCount(
+  operations: Operations,
+  { concurrency, count }: { readonly concurrency: number; readonly count: number },
+  processes: readonly MeasuredProcess[],
+): Promise<Measurement> {
+  const before = reading(processes);
+  const loop = new ClosedLoop(operations, concurrency, count);
+  await loop.drained;
+  return summary([loop.takeTally()], before, reading(processes), processes);
+}
+
 export async function measureOpenLoop(
   operations: Operations,
   plan: OpenLoopStep,

@@ -43,7 +43,8 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--overload': {
     flags: [...LOAD, '--warmup', '--stores', '--only', '--multiples', '--clients', '--processes', '--markdown'],
   },
-  // --capacity accepts --baseline as an option, so its entry must come first.
+  // --cpu and --capacity accept --baseline as an option, so their entries must come first.
+  '--cpu': { flags: [...LOAD, '--rounds', '--warmup', '--only', '--concurrency', '--rate', '--baseline'] },
   '--capacity': {
     flags: [
       '--sizes',
@@ -66,6 +67,7 @@ const MODES: Readonly<Record<string, Mode>> = {
 /** The options whose defaults differ in a mode. */
 export const MODE_DEFAULTS = {
   '--capacity': { seconds: 10 },
+  '--cpu': { seconds: 0.3, rounds: 50, warmup: 10 },
   '--growth': { nodes: 9 },
   '--hot-key': { seconds: 4 },
   '--overload': { seconds: 10, warmup: 10 },

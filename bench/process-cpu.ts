@@ -16,6 +16,15 @@ export function cpuMicrosOf(pid: number): number | null {
   }
 }
 
+/** Like {@link cpuMicrosOf}, for the thread that runs the event loop. Needs Linux. */
+export function mainThreadMicrosOf(pid: number): number | null {
+  try {
+    return parseProcStat(readFileSync(`/proc/${pid}/task/${pid}/stat`, 'utf8'));
+  } catch {
+    return null;
+  }
+}
+
 /**
  * Sums utime and stime (fields 14 and 15 in proc(5)). Parsing starts after the name, which may contain spaces and
  * parentheses.

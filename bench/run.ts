@@ -7,6 +7,7 @@ import { capacityTable } from './capacity/results.js';
 import type { Comparison } from './compare/compare.js';
 import { balancingLines, measureBalancing } from './measures/balancing.js';
 import { baselineLines, measureBaseline } from './measures/baseline.js';
+import { cpuPerCallLines, measureCpuPerCall } from './measures/cpu-per-call.js';
 import { benchmark } from './default-run.js';
 import { watchLatencyLines, measureWatchLatency } from './measures/watch-latency.js';
 import { edgeLines, measureEdge } from './measures/gateway-cache.js';
@@ -63,6 +64,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['startup', (options) => awaitAndPrint(options, measureStartup(options), startupLines)],
   ['largeValues', (options) => awaitAndPrint(options, measureLargeValues(options), largeValuesLines)],
   ['hotKey', (options) => awaitAndPrint(options, measureHotKey(options), hotKeyLines)],
+  ['cpu', (options) => awaitAndPrint(options, measureCpuPerCall(options), cpuPerCallLines)],
   ['growth', growth],
   ['balancing', balancing],
   ['scans', scans],

@@ -2,6 +2,7 @@
  * Starts a cluster and a client from any checkout of this project. It uses only that checkout's package exports, so the
  * comparison does not depend on its folder layout or wire version.
  */
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -22,6 +23,12 @@ export const FULCRUM_GUARANTEES: Guarantees = {
   getLinearizable: 'linearizable',
   page: 'each item linearizable',
 };
+
+/** Returns the folder's absolute path. Throws unless it holds a built checkout. */
+export function builtCheckout(folder: string): string {
+  if (existsSync(resolve(folder, 'dist', 'cluster', 'index.js'))) return resolve(folder);
+  throw new Error(`${folder} is not a built checkout: run npm ci and npm run build there`);
+}
 
 export async function clusterLibraryOf(folder: string): Promise<typeof ClusterLibrary> {
   const entry = createRequire(resolve(folder, 'package.json')).resolve('fulcrum-kv/cluster');

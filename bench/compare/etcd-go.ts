@@ -116,6 +116,7 @@ export class EtcdGo implements LoadDriver {
 
   async measure(request: MeasureRequest): Promise<Measurement> {
     if ('rate' in request) return this.run({ ...request, call: OPEN_LOOP, valueBytes: DEFAULT_VALUE_BYTES });
+    if ('count' in request) throw new Error("etcd's load generator cannot end a closed loop after a number of calls");
     const { call, concurrency, warmupMs, measureMs } = request;
     const load = { call, concurrency, valueBytes: call === 'put-16k' ? LARGE_VALUE_BYTES : DEFAULT_VALUE_BYTES };
     const errors = { ...(await this.run({ ...load, measureMs: warmupMs })).errors };

@@ -4,7 +4,7 @@ import { Progress } from '../text/progress.js';
 import type { AbsentSide, CompareOptions, PlannedSide } from './compare.js';
 import { Side } from './side.js';
 
-const DEFAULT_RATE = 2_000;
+export const DEFAULT_RATE = 2_000;
 /** A longer step would dilute the effect of a restart. */
 const RESTARTED_SECONDS_MAX = 10;
 

@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { measure, measureOpenLoop } from '../measure.js';
+import { measure, measureCount, measureOpenLoop } from '../measure.js';
 import { openCheckout } from './checkout.js';
 import { ETCD_GO, EtcdGo } from './etcd-go.js';
 import { installClient, sideNameOf } from './peer.js';
@@ -42,10 +42,13 @@ async function run(options: SideOptions): Promise<void> {
   const processes = [{ name: 'client', pid: process.pid }, ...store.servers];
   serve({
     processes,
-    measure: (request) =>
-      'rate' in request
-        ? measureOpenLoop(load.openLoopMix(), request, processes)
-        : measure(load.operations(request.call), { ...request, processes }),
+    measure: (request) => {
+      if ('rate' in request) return measureOpenLoop(load.openLoopMix(), request, processes);
+      const operations = load.operations(request.call);
+      return 'count' in request
+        ? measureCount(operations, request, processes)
+        : measure(operations, { ...request, processes });
+    },
   });
   await left;
 }

@@ -23,7 +23,12 @@ export interface SideOptions {
   readonly restart?: boolean;
 }
 
-export type MeasureRequest = ClosedLoopRequest | OpenLoopStep;
+export type MeasureRequest = ClosedLoopRequest | CountedRequest | OpenLoopStep;
+
+/** A closed loop that ends after `count` calls. */
+interface CountedRequest extends Pick<ClosedLoopRequest, 'call' | 'concurrency'> {
+  readonly count: number;
+}
 
 interface ClosedLoopRequest extends Pick<MeasurePlan, 'concurrency' | 'warmupMs' | 'measureMs'> {
   readonly call: ComparedName;

@@ -1,7 +1,5 @@
 /** Benchmarks this Git checkout of Fulcrum against another one. Each uses its own nodes and SDK. */
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { THIS_CHECKOUT } from '../compare/checkout.js';
+import { builtCheckout, THIS_CHECKOUT } from '../compare/checkout.js';
 import { compare, type CompareOptions, type Comparison } from '../compare/compare.js';
 import { findRow, type ComparisonTarget } from '../compare/comparison-targets.js';
 import { comparisonLines } from '../compare/comparison-report.js';
@@ -30,10 +28,7 @@ const TARGETS: readonly ComparisonTarget[] = [
 
 /** Benchmarks this checkout against the one in `folder`, which must already be built. */
 export async function measureBaseline(folder: string, options: CompareOptions): Promise<Comparison> {
-  const checkout = resolve(folder);
-  if (!existsSync(join(checkout, 'dist', 'cluster', 'index.js'))) {
-    throw new Error(`${folder} is not a built checkout: run npm ci and npm run build there`);
-  }
+  const checkout = builtCheckout(folder);
   const sides = [
     { name: BASELINE, checkout, cases: CASES },
     { name: SELF, checkout: THIS_CHECKOUT, cases: CASES },

@@ -21,15 +21,17 @@ export interface Tally {
 
 export class ClosedLoop {
   readonly #operations: Operations;
-  readonly #drained: Promise<void>;
+  /** Resolves once the last operation has finished. */
+  readonly drained: Promise<void>;
   #settle: () => void = () => undefined;
   #lanes = 0;
-  #stopping = false;
+  #operationsLeft: number;
   #tally: Tally = emptyTally();
 
-  constructor(operations: Operations, concurrency: number) {
+  constructor(operations: Operations, concurrency: number, count = Infinity) {
+    this.#operationsLeft = count;
     this.#operations = operations;
-    this.#drained = new Promise((resolve) => (this.#settle = resolve));
+    this.drained = new Promise((resolve) => (this.#settle = resolve));
     this.#lanes = concurrency;
     for (let i = 0; i < concurrency; i += 1) new Caller(this).start(performance.now());
   }
@@ -48,12 +50,12 @@ export class ClosedLoop {
 
   /** Stops starting operations and resolves once those in flight have finished. */
   stop(): Promise<void> {
-    this.#stopping = true;
-    return this.#drained;
+    this.#operationsLeft = 0;
+    return this.drained;
   }
 
   startOperation(): Promise<unknown> | undefined {
-    if (!this.#stopping) return this.#operations.start();
+    if (this.#operationsLeft-- > 0) return this.#operations.start();
     this.#lanes -= 1;
     if (this.#lanes === 0) this.#settle();
     return undefined;
