@@ -25,7 +25,7 @@ import type { Log } from '../../ports/log.js';
 import { wrapConfigErrors } from '../cluster/start-failure.js';
 import { refuseUnfinishedRestore } from '../cluster/unfinished-restore.js';
 import { waitForStopSignal } from '../stop-signals.js';
-import { tuneHeapGrowth } from './heap-growth.js';
+import { tuneV8 } from './v8-tuning.js';
 import { NodeAssembly } from './node-assembly.js';
 import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
 import { RestartingNode } from './restarting-node.js';
@@ -133,7 +133,7 @@ function createNodeLogger(cluster: ClusterFile, node: NodeTopology, level: RunNo
 
 function tuneHeapForMemory(log: Log): void {
   const memoryBytes = machineMemoryBytes();
-  tuneHeapGrowth(memoryBytes);
+  tuneV8(memoryBytes);
   if (memoryBytes < MEMORY_BYTES_MIN)
     log.warn(
       { memoryBytes, neededBytes: MEMORY_BYTES_MIN },
