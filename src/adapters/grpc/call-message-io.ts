@@ -93,7 +93,7 @@ class Http2MessageIo implements CallMessageIo {
     const stream = this.#stream;
     if (stream.closed || !stream.writable) return;
     if (!stream.headersSent) this.#call.sendMetadata(new Metadata());
-    writeMessage(stream, message, taken);
+    writeMessage(stream, 'reply', message, taken);
   }
 
   pause(isPaused: boolean): void {

@@ -18,7 +18,7 @@ import { CodecError } from '../wire/codec-error.js';
 import { WIRE_VERSION_HEADER } from './frame-stream.js';
 import { CLIENT_KEEPALIVE, FLOW_CONTROL_WINDOW_BYTES, MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { keepAlive } from './keepalive.js';
-import { MessageReader, withGrpcHeader } from './message-framing.js';
+import { MessageReader, withGrpcHeader, writeMessage } from './message-framing.js';
 import type { DialSettings } from './tls.js';
 
 /** GOAWAY is reported no sooner than this after connecting, or a proxy that always sends it would cause a busy loop. */
@@ -192,7 +192,7 @@ class GrpcClientStream {
 
   /** Calls `taken` after the stream has sent the message. */
   write(message: Buffer, taken: () => void): void {
-    this.#stream.write(withGrpcHeader(message), taken);
+    writeMessage(this.#stream, 'request', message, taken);
   }
 
   /** Sends the only request of a server-streaming call. */

@@ -105,6 +105,8 @@ export class FairScheduler {
   }
 
   #runAndChargeTime(caller: Caller, work: (nowMs: number) => void): void {
+    // Schedule first, so that the remaining slices of a frame join the batches that this slice opens.
+    this.#schedule();
     this.#sliceStartedAtMs = this.clock.monotonicMs();
     try {
       work(this.#sliceStartedAtMs);
@@ -112,7 +114,6 @@ export class FairScheduler {
       const tookMs = this.clock.monotonicMs() - this.#sliceStartedAtMs;
       caller.servedMs += tookMs;
       this.#iterationUsedMs += tookMs;
-      this.#schedule();
     }
   }
 

@@ -6,8 +6,11 @@ const HEAD_BYTES = 5;
 /** How long input must stay incomplete before progress is reported, and the interval between reports. */
 const PROGRESS_INTERVAL_MS = 100;
 
-/** From this size on, a separate write of the header costs less than a copy of the message. */
-const ZERO_COPY_BYTES_MIN = 256 * 1024;
+/**
+ * From these sizes on, a message is written without a copy. Such a message retains the encoder's shared buffer until it
+ * is sent, so the limit is higher for replies, which any number of clients may leave unread.
+ */
+const ZERO_COPY_BYTES_MIN = { request: 8 * 1024, reply: 256 * 1024 };
 
 export class OversizedMessage extends CodecError {}
 
@@ -20,14 +23,25 @@ export function withGrpcHeader(message: Buffer): Buffer {
   return sent;
 }
 
-/** Writes the message with its gRPC header. The message must not change until `taken` is called. */
-export function writeMessage(stream: Writable, message: Buffer, taken: () => void): void {
-  if (message.length < ZERO_COPY_BYTES_MIN) return void stream.write(withGrpcHeader(message), taken);
-  const head = Buffer.alloc(HEAD_BYTES);
+/**
+ * Writes the message with its gRPC header. The message must not change until `taken` is called.
+ *
+ * An HTTP/2 stream sends one write per event loop iteration, so the messages of one callback are joined into one write.
+ */
+export function writeMessage(stream: Writable, kind: 'request' | 'reply', message: Buffer, taken: () => void): void {
+  if (stream.writableCorked === 0) {
+    stream.cork();
+    process.nextTick(uncork, stream);
+  }
+  if (message.length < ZERO_COPY_BYTES_MIN[kind]) return void stream.write(withGrpcHeader(message), taken);
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
+  head[0] = 0;
   head.writeUInt32BE(message.length, 1);
-  stream.cork();
   stream.write(head);
   stream.write(message, taken);
+}
+
+function uncork(stream: Writable): void {
   stream.uncork();
 }
 

@@ -249,7 +249,9 @@ class PipeSession {
         return false;
       }
       const { id, request } = held.requests[held.next]!;
-      this.#execute(id, waitedMs === 0 ? request : { ...request, timeoutMs: request.timeoutMs - waitedMs });
+      // A copy would have another hidden class in V8, which slows down all code that reads requests.
+      (request as { timeoutMs: number }).timeoutMs -= waitedMs;
+      this.#execute(id, request);
     }
     return true;
   }

@@ -3,14 +3,12 @@ import { FaultyStore } from '../../adapters/disk/faulty-store.js';
 import { measureSpace } from '../../adapters/disk/file-system-space.js';
 import type { MeasureSpace } from '../../adapters/disk/free-space.js';
 import { measureAsFull } from '../../adapters/disk/simulated-full-disk.js';
+import { NodeClock } from '../../adapters/system/node-clock.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { CachedClock } from '../../ports/cached-clock.js';
 import type { NodeChaos } from '../../ports/chaos.js';
 import type { Clock } from '../../ports/clock.js';
 import type { LoggedStore } from '../../ports/store.js';
-
-const RESOLVED = Promise.resolve();
 
 export interface NodePlatform {
   readonly clock: Clock;
@@ -23,8 +21,7 @@ export interface NodePlatform {
 }
 
 export function createPlatform(node: string, forChaos: boolean): NodePlatform {
-  // Invalidate the cached time in a microtask, because setImmediate could cost an extra event loop iteration.
-  const cachedClock = new CachedClock(systemClock, (invalidate) => void RESOLVED.then(invalidate));
+  const cachedClock = new NodeClock();
   if (!forChaos) return { clock: cachedClock, store: (real) => real, measureSpace, chaos: undefined };
   const clock = new SkewedClock(cachedClock);
   let disk: FaultyStore | undefined;

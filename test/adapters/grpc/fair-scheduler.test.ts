@@ -11,6 +11,10 @@ class Loop {
     defer: (run) => void this.#deferred.push(run),
   } as Clock);
 
+  defer(run: () => void): void {
+    this.#deferred.push(run);
+  }
+
   turn(): void {
     const ready = this.#deferred;
     this.#deferred = [];
@@ -115,4 +119,16 @@ test('a backlog gets as much time as the rest of the iteration took', (t) => {
   loop.ms += 30;
   loop.turn();
   t.is(done.length, 5 + 30);
+});
+
+test('the second slice of a frame runs before the batch of the first one is sent', (t) => {
+  const loop = new Loop();
+  const done: string[] = [];
+  loop.turns.run('a', () => {
+    loop.defer(() => done.push('batch sent'));
+    loop.ms += 2;
+    loop.turns.later('a', () => done.push('second slice'));
+  });
+  loop.turn();
+  t.deepEqual(done, ['second slice', 'batch sent']);
 });
