@@ -13,6 +13,11 @@ export interface Clock {
   defer(run: () => void): void;
 }
 
+/** Runs the callback once the frames queued so far have left. HTTP/2 sends them one iteration after their flush. */
+export function afterSending(clock: Pick<Clock, 'defer'>, run: () => void): void {
+  clock.defer(() => clock.defer(run));
+}
+
 export interface Timer {
   cancel(): void;
 }

@@ -3,6 +3,7 @@ import { PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
+import { afterSending } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
@@ -163,7 +164,7 @@ export class Scanner {
       // The first page starts no prefetch, because many scans only want their first items.
       next = hasMore && prefetches && !isFirst ? new Prefetch(engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
-      if (next !== undefined) await new Promise<void>((resolve) => this.deps.clock.defer(resolve));
+      if (next !== undefined) await new Promise<void>((resolve) => afterSending(this.deps.clock, resolve));
       yield* itemsOf(page, this.deps.codec);
       if (!hasMore) return;
     }

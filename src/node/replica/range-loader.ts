@@ -47,7 +47,7 @@ export class RangeLoader {
 
   /** Only the content of selected rows may be used. Without `selects`, no record or row is cached. */
   read(range: KeyRange, limit: number, selects: ValueKeyFilter, done: Done<RowPage>): void {
-    // Defer, so that the requests to peers leave first and a long scan does not block the event loop.
+    // Defer, so that a long scan does not block the event loop.
     this.options.clock.defer(() => {
       const known = this.options.order.keysOf(range, limit);
       if (known !== undefined && this.#fromCache(known, selects, done)) return;

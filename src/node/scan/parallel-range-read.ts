@@ -50,10 +50,18 @@ export class RangeRound implements ReplySink, TickListener {
   }
 
   start(): void {
-    const { calls, self } = this.deps.context;
+    const { calls, clock } = this.deps.context;
     const { asked, isMirrored } = this.plan.choice;
     calls.begins(this);
     for (const peer of asked.slice(1)) this.#ask(peer, isMirrored);
+    // HTTP/2 sends the requests one iteration after their flush. Reading sooner would keep the peers idle meanwhile.
+    if (asked.length > 1) clock.defer(() => this.#readLocally());
+    else this.#readLocally();
+  }
+
+  #readLocally(): void {
+    const { self } = this.deps.context;
+    const { asked, isMirrored } = this.plan.choice;
     readLocalRange(this.deps, this.#message(self.node, false), (reply) => {
       if (reply instanceof Error) return this.#end(reply);
       this.#replies.set(self.node, reply);
