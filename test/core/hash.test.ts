@@ -1,5 +1,5 @@
 import test from 'ava';
-import { hashBytes, hashText } from '../../src/core/util/hash.js';
+import { hashBytes, hashText, hashTextTwice } from '../../src/core/util/hash.js';
 import { fc } from '../property-testing.js';
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -41,6 +41,25 @@ test('a string hashes like its UTF-16 bytes', (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.nat(), (text, seed) => {
       t.is(hashText(text, seed), hashBytes(Buffer.from(text, 'utf16le'), seed));
+    }),
+  );
+});
+
+test('long input at any offset hashes like the string with the same bytes', (t) => {
+  fc.assert(
+    fc.property(fc.string({ unit: 'binary', minLength: 256 }), fc.nat(7), fc.nat(), (text, offset, seed) => {
+      const bytes = Buffer.concat([Buffer.alloc(offset), Buffer.from(text, 'utf16le')]).subarray(offset);
+      t.is(hashBytes(bytes, seed), hashText(text, seed));
+    }),
+  );
+});
+
+test('one pass with two seeds gives the hashes of two passes', (t) => {
+  fc.assert(
+    fc.property(fc.string({ unit: 'binary' }), fc.integer(), fc.integer(), (text, first, second) => {
+      const hashes = Int32Array.of(first, second);
+      hashTextTwice(text, hashes);
+      t.deepEqual(hashes, Int32Array.of(hashText(text, first), hashText(text, second)));
     }),
   );
 });

@@ -6,7 +6,7 @@
  * hash and adds the new one. Different key sets collide with probability 2^-64.
  */
 import { isNoBallot, type Ballot } from '../register/ballot.js';
-import { hashText } from '../util/hash.js';
+import { hashText, hashTextTwice } from '../util/hash.js';
 
 /** Children of an inner node. */
 export const FAN_OUT = 16;
@@ -40,20 +40,15 @@ export class MerkleTree {
 
   /** Records a change of a key's accepted ballot, also in `changes` if given. NO_BALLOT means no record. */
   update(key: string, before: Ballot, after: Ballot, changes?: LeafSums): void {
-    const place = leafHashOf(key);
-    const second = hashText(key, SECOND_SEED);
-    let first = 0;
-    let other = 0;
-    if (!isNoBallot(after)) {
-      first += digestContribution(place, after);
-      other += digestContribution(second, after);
-    }
-    if (!isNoBallot(before)) {
-      first -= digestContribution(place, before);
-      other -= digestContribution(second, before);
-    }
-    this.addToLeaf(leafOfHash(place), first, other);
-    changes?.push(leafOfHash(place), first | 0, other | 0);
+    const leaf = hashKey(key);
+    hashBallot(after);
+    let first = contribution[0]!;
+    let other = contribution[1]!;
+    hashBallot(before);
+    first = (first - contribution[0]!) | 0;
+    other = (other - contribution[1]!) | 0;
+    this.addToLeaf(leaf, first, other);
+    changes?.push(leaf, first, other);
   }
 
   /** Returns the digests of the leaves that have keys. */
@@ -98,11 +93,11 @@ export class MerkleTree {
       digests.set(this.#sums.subarray(from, from + DIGEST_WORDS), at);
     }
     for (const { key, accepted } of records) {
-      const hash = leafHashOf(key);
-      const at = offsets.get(leafOfHash(hash));
-      if (at === undefined || isNoBallot(accepted)) continue;
-      digests[at] = digests[at]! - digestContribution(hash, accepted);
-      digests[at + 1] = digests[at + 1]! - digestContribution(hashText(key, SECOND_SEED), accepted);
+      const at = offsets.get(hashKey(key));
+      if (at === undefined) continue;
+      hashBallot(accepted);
+      digests[at] = digests[at]! - contribution[0]!;
+      digests[at + 1] = digests[at + 1]! - contribution[1]!;
     }
     return digests;
   }
@@ -160,12 +155,27 @@ export function leafPrefix(leaf: number): string {
   return hex(leaf);
 }
 
+const keyHashes = new Int32Array(DIGEST_WORDS);
+const contribution = new Int32Array(DIGEST_WORDS);
+
+/** Sets `keyHashes`, and returns the key's leaf. */
+function hashKey(key: string): number {
+  keyHashes[0] = LEAF_SEED;
+  keyHashes[1] = SECOND_SEED;
+  hashTextTwice(key, keyHashes);
+  return leafOfHash(keyHashes[0]);
+}
+
 /**
- * Returns a key's 32-bit contribution to a Merkle digest, from its hash and ballot. The ballot's random process id
+ * Sets `contribution` to what the last hashed key adds to a digest under this ballot. The ballot's random process id
  * makes its node id redundant.
  */
-function digestContribution(keyHash: number, { time, sub, incarnation }: Ballot): number {
-  return hashText(incarnation, mixWord(mixWord(mixWord(keyHash, time | 0), Math.floor(time / UINT32_RANGE)), sub));
+function hashBallot(ballot: Ballot): void {
+  if (isNoBallot(ballot)) return void (contribution[0] = contribution[1] = 0);
+  const { time, sub, incarnation } = ballot;
+  for (let word = 0; word < DIGEST_WORDS; word += 1)
+    contribution[word] = mixWord(mixWord(mixWord(keyHashes[word]!, time | 0), Math.floor(time / UINT32_RANGE)), sub);
+  hashTextTwice(incarnation, contribution);
 }
 
 /** Mixes one word into the hash with MurmurHash3's finalizer. */
@@ -173,7 +183,7 @@ function mixWord(hash: number, word: number): number {
   let h = hash ^ Math.imul(word, 0x9e3779b1);
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return (h ^ (h >>> 16)) + 0x9e3779b9;
+  return ((h ^ (h >>> 16)) + 0x9e3779b9) | 0;
 }
 
 const HEX_BYTES = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));

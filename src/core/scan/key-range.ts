@@ -42,13 +42,13 @@ export function keyAfter(key: string): string {
 
 /** Returns the exclusive upper bound of the keys with this prefix, or '' if there is none. */
 export function endOfPrefix(prefix: string): string {
-  const points = Array.from(prefix, (character) => character.codePointAt(0)!);
-  while (points.at(-1) === LAST_CODE_POINT) points.pop();
-  const last = points.pop();
-  if (last === undefined) return '';
+  let end = prefix.length;
+  while (prefix.codePointAt(end - 2) === LAST_CODE_POINT) end -= 2;
+  if (end === 0) return '';
+  const lastAt = (prefix.codePointAt(end - 2) ?? 0) > 0xffff ? end - 2 : end - 1;
+  const next = prefix.codePointAt(lastAt)! + 1;
   // Skip the surrogate range, which contains no valid characters.
-  points.push(last + 1 === 0xd800 ? 0xe000 : last + 1);
-  return String.fromCodePoint(...points);
+  return prefix.slice(0, lastAt) + String.fromCodePoint(next === 0xd800 ? 0xe000 : next);
 }
 
 /** Returns the intersection of two ranges, with the direction of the first. */
