@@ -54,6 +54,8 @@ export interface AttemptChannel {
   readonly activity: NodeActivity;
   /** How long requests wait in the send queue and in the node's queue. */
   readonly queuedMs: number;
+  /** When the client last found that the node had restarted, on the monotonic clock. */
+  readonly restartedAtMs?: number;
   /** When a slow transfer to or from this node last made progress. */
   readonly progressMs: number;
   /** False if the node runs a release without cluster-wide scans, or is another kind of database. */

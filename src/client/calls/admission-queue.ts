@@ -8,7 +8,7 @@ import type { LatencySample } from '../../core/limits/adaptive-limit.js';
 import { Flow } from '../../core/limits/flow.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
-import type { Call } from '../call.js';
+import type { AttemptChannel, Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
 import * as failures from '../failures.js';
@@ -29,6 +29,8 @@ const LATE_REPLY_SHARE = 0.5;
 const BUSIEST_NODE_MEMORY_MS = 500;
 /** Lasting overload is shed once a call has waited for this share of its timeout. */
 const OVERDUE_SHARE = 0.08;
+/** A restarted node gets several times faster within seconds, so a backlog behind it may clear by itself. */
+const WARM_UP = { durationMs: 15_000, overdueShare: 0.4 };
 /** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
 const BREAKER_WAITERS_MAX = 256;
 /** Each class of the SDK's own traffic may have this many calls in flight even if the client is at its limits. */
@@ -67,7 +69,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
   /** Calls that left the queue and found the circuit breakers open. */
   readonly #callsAwaitingBreaker = new Set<Call>();
   /** Of the nodes that have answered lately, the one at which this client's calls wait longest. */
-  #busiest: { readonly queuedMs: number } = { queuedMs: 0 };
+  #busiest: Pick<AttemptChannel, 'queuedMs' | 'restartedAtMs'> = { queuedMs: 0 };
   #busiestAtMs = -Infinity;
   #isClosed = false;
 
@@ -226,7 +228,11 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   isOverdue(call: Call, nowMs: number): boolean {
     if (this.handler.pacing.extendIfPaced(call)) return false;
-    return nowMs - call.startedMs >= OVERDUE_SHARE * (call.deadlineMs - call.startedMs);
+    const isWarmingUp = nowMs - (this.#busiest.restartedAtMs ?? -Infinity) < WARM_UP.durationMs;
+    return (
+      nowMs - call.startedMs >=
+      (isWarmingUp ? WARM_UP.overdueShare : OVERDUE_SHARE) * (call.deadlineMs - call.startedMs)
+    );
   }
 
   shed(call: Call): void {

@@ -193,13 +193,14 @@ export class Engine implements AttemptListener, AdmissionHandler {
     const { call } = attempt;
     attempt.hasEnded = true;
     const outcome = classifyReply(reply);
-    if (outcome === 'answered') attempt.channel.activity.answered(call.mutates, this.now());
+    const now = this.now();
+    if (outcome === 'answered') attempt.channel.activity.answered(call.mutates, now);
     const wasInFlight = this.#recordOutcome(attempt, outcome);
-    this.pacing.replied(attempt, reply, this.now());
-    this.transfers.replied(attempt, reply, this.now());
+    this.pacing.replied(attempt, reply, now);
+    this.transfers.replied(attempt, reply, now);
     if (call.phase === 'ended') return;
     if (reply.kind === 'error') return this.#handleErrorReply(attempt, reply, wasInFlight);
-    this.#clusterClock.advancePast(call.newestTimeIn(reply), this.now());
+    this.#clusterClock.advancePast(call.newestTimeIn(reply), now);
     if (this.#lastLivenessIteration !== this.#clock.turn) this.#recordLiveReplicas(reply);
     if (deliverReply(call, reply)) {
       if (attempt.isHedge) this.#observers.meters.hedgesWon += 1;

@@ -101,6 +101,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   #isBreakerTripped = false;
   /** Whether the node has completed a call or has restarted since its breaker last opened. */
   hasRecovered = false;
+  restartedAtMs = -Infinity;
   #incarnation: string | undefined;
 
   constructor(place: NodeEndpoint, deps: NodeChannelDeps, owner: NodeChannelOwner) {
@@ -274,6 +275,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
       this.hasRecovered = true;
       this.seenAsReplica(exchange.receivedMs);
     }
+    if (this.#incarnation !== undefined && hello.process.incarnation !== this.#incarnation)
+      this.restartedAtMs = exchange.receivedMs;
     this.#incarnation = hello.process.incarnation;
     this.#owner.opened(this, hello, exchange);
   }

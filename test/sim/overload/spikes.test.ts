@@ -63,6 +63,20 @@ simulate('a spike on nodes that have all just restarted leaves no outcome unknow
   checkRestart(t, simulation, { workload: 'idempotent puts', clients: 32 }, { perSecond: 2_500 }),
 );
 
+simulate('a load that restarted nodes can serve once they are warm is not shed', async (t, simulation) => {
+  const load = new Load(simulation, await connectAll(simulation, 1), WORKLOADS.inserts);
+  for (const name of ['n1', 'n2', 'n3']) {
+    await simulation.stop(name);
+    await simulation.start(name);
+    await simulation.sleep(1_500);
+  }
+  simulation.slowdown = 8;
+  const calls = load.openLoop([700, 3_000]);
+  await simulation.sleep(1_500);
+  simulation.slowdown = 1;
+  t.deepEqual(codesOf(await calls), ['ok']);
+});
+
 simulate('the writes that waited through an outage leave no outcome unknown', (t, simulation) =>
   checkRestart(t, simulation, { workload: 'inserts', clients: 8 }, { perSecond: 6_000, outageMs: 3_300 }),
 );
