@@ -215,4 +215,6 @@ export interface LoggedStore extends Store {
   readonly stall?: string | undefined;
   /** Makes operations fail if they stay stalled. A stopping node calls this before it waits for its writes. */
   limitRetries?(): void;
+  /** Whether memory alone shows that the key has no record. False means that only a read can tell. */
+  isKnownAbsent?(key: string): boolean;
 }

@@ -48,6 +48,10 @@ export class FaultyStore implements LoggedStore {
     this.real.limitRetries?.();
   }
 
+  isKnownAbsent(key: string): boolean {
+    return this.real.isKnownAbsent?.(key) === true;
+  }
+
   get fault(): DiskFault {
     return this.#fault;
   }

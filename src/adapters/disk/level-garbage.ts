@@ -65,9 +65,13 @@ export async function estimateGarbage(
       await beforeStep?.();
       const entries = await iterator.nextv(STEP_ENTRIES);
       if (entries.length === 0) return { diskBytes, liveBytes };
-      const parts = entries.flat();
-      const bytes = parts.reduce((sum, part) => sum + part.length, 0);
-      const block = Buffer.concat(parts, Math.min(bytes, BLOCK_BYTES));
+      const firstParts: Uint8Array[] = [];
+      let bytes = 0;
+      for (const [key, value] of entries) {
+        if (bytes < BLOCK_BYTES) firstParts.push(key, value);
+        bytes += key.length + value.length;
+      }
+      const block = Buffer.concat(firstParts, Math.min(bytes, BLOCK_BYTES));
       readBytes += Math.max(bytes, entries.length * ENTRY_COST_BYTES);
       liveBytes += bytes * Math.min(1, snappy.compress(block).length / block.length);
       if (readBytes < sampleBytes) continue;

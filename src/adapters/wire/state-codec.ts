@@ -92,9 +92,7 @@ function decodeFullState(bytes: Uint8Array): State {
 
 function decodeWithoutWindow(bytes: Uint8Array): State {
   if ((bytes[FLAGS_AT]! & (HAS_INTENT | DAMAGED)) !== 0) return decodeFullState(bytes);
-  const { version, value: lent, encoding, expiresAt, owner, blind, lww, windowFloor } = unpack(bytes);
-  const value = lent && copyOf(lent);
-  return new State({ version, value, encoding, expiresAt, owner, blind, lww, window: OpWindow.EMPTY, windowFloor });
+  return unpack(bytes, true);
 }
 
 function copyOf(bytes: Uint8Array): Uint8Array {
@@ -156,11 +154,9 @@ function pack(state: State): Uint8Array {
   return bytes;
 }
 
-function unpack(bytes: Uint8Array): State {
-  if (bytes.length < HEAD_BYTES) throw new CodecError('the encoded key state is truncated');
-  if (bytes[0] !== FORMAT && bytes[0] !== FORMAT_WITH_RETAINED)
-    throw new CodecError(`the encoded key state has unknown format ${bytes[0]}`);
-  const flags = bytes[FLAGS_AT]!;
+/** The state refers to `bytes`, unless `isValueOnly` makes it a copy without the window and the retained outcomes. */
+function unpack(bytes: Uint8Array, isValueOnly = false): State {
+  const flags = readFlags(bytes);
   let at = HEAD_BYTES;
   let expiresAt: Micros = 0;
   if ((flags & EXPIRES) !== 0) {
@@ -175,26 +171,39 @@ function unpack(bytes: Uint8Array): State {
   }
   const intent = (flags & HAS_INTENT) === 0 ? null : readIntent(bytes, at);
   if (intent !== null) at += intentBytes(intent);
-  const retained = bytes[0] === FORMAT ? null : readRetained(bytes, at);
-  if (retained !== null) at += TIME_BYTES + LENGTH_BYTES + retained.bytes.length;
+  let retained: RetainedOutcomes | null = null;
+  if (bytes[0] === FORMAT_WITH_RETAINED) {
+    if (!isValueOnly) retained = readRetained(bytes, at);
+    at = endOfBlock(bytes, at + TIME_BYTES);
+  }
   const windowAt = at + LENGTH_BYTES;
   const windowEnd = endOfBlock(bytes, at);
   const hasValue = (flags & HAS_VALUE) !== 0;
+  const valueAt = hasValue ? windowEnd + LENGTH_BYTES : -1;
   const end = hasValue ? endOfBlock(bytes, windowEnd) : windowEnd;
   if (end !== bytes.length) throw new CodecError('the encoded key state has unexpected trailing bytes');
   const head = {
     version: readVersion(bytes, VERSION_AT),
+    value: isValueOnly && hasValue ? copyOf(bytes.subarray(valueAt)) : null,
     encoding: (flags & MSGPACK) === 0 ? 'bytes' : 'msgpack',
     expiresAt,
     owner,
     blind: (flags & BLIND) !== 0,
     lww: (flags & LWW) !== 0,
+    window: OpWindow.EMPTY,
     windowFloor: readTime(bytes, WINDOW_FLOOR_AT),
     retained,
     intent,
     isDamaged: (flags & DAMAGED) !== 0,
   } as const;
-  return new State(head, { bytes, windowAt, windowEnd, valueAt: hasValue ? windowEnd + LENGTH_BYTES : -1 });
+  return isValueOnly ? new State(head) : new State(head, { bytes, windowAt, windowEnd, valueAt });
+}
+
+function readFlags(bytes: Uint8Array): number {
+  requireBytes(bytes, 0, HEAD_BYTES);
+  if (bytes[0] !== FORMAT && bytes[0] !== FORMAT_WITH_RETAINED)
+    throw new CodecError(`the encoded key state has unknown format ${bytes[0]}`);
+  return bytes[FLAGS_AT]!;
 }
 
 function flagsOf(state: State): number {

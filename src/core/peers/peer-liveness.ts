@@ -26,10 +26,10 @@ type Link =
   | { readonly kind: 'down'; readonly sinceMs: number }
   | {
       readonly kind: 'up';
-      readonly lastHeardMs: number;
-      readonly lastBeatMs: number | undefined;
+      lastHeardMs: number;
+      lastBeatMs: number | undefined;
       /** The start of the current period without failures. */
-      readonly goodSinceMs: number;
+      goodSinceMs: number;
     };
 
 /** A peer that is silent for less than this is never suspected, whatever the phi accrual detector reports. */
@@ -80,8 +80,8 @@ export class PeerLiveness {
   heard(nowMs: number): void {
     const link = this.#link;
     if (link.kind === 'down') return;
-    const goodSinceMs = this.#recordSilence(nowMs);
-    this.#link = { ...link, lastHeardMs: Math.max(nowMs, link.lastHeardMs), goodSinceMs };
+    link.goodSinceMs = this.#recordSilence(nowMs);
+    link.lastHeardMs = Math.max(nowMs, link.lastHeardMs);
   }
 
   /** Records a heartbeat reply. Only these are regular enough to estimate the normal interval. */
@@ -92,7 +92,7 @@ export class PeerLiveness {
     const interval = link.lastBeatMs === undefined ? undefined : nowMs - link.lastBeatMs;
     // Leave outages out of the interval statistics.
     if (interval !== undefined && interval < SUSPECT_AFTER_MS) this.#arrivals.add(interval);
-    this.#link = { ...link, lastBeatMs: nowMs };
+    link.lastBeatMs = nowMs;
   }
 
   reachable(nowMs: number): boolean {

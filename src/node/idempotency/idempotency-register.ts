@@ -47,7 +47,7 @@ export class IdempotencyRegister {
     const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expectedVersion));
     const timeoutMs = Math.max(0, this.deadlineMs - clock.monotonicMs());
     this.execute(
-      { kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs },
+      { kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, above: undefined, timeoutMs },
       (reply) => {
         if (reply.kind === 'mutated') {
           this.#expectedVersion = reply.version;

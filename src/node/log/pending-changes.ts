@@ -43,6 +43,11 @@ interface Generation {
   readonly added: SortedKeys;
   /** The keys that were given a large value. A checkpoint flushes them in key order. */
   readonly large: Set<string>;
+  /** The keys that were created or deleted. They must be flushed before `Store.scan` can page through the backing store. */
+  readonly unlisted: string[];
+  /** How many of `unlisted` a scan has flushed. */
+  listedCount: number;
+  readonly expiring: Map<string, Micros>;
   isEmpty: boolean;
   next: Generation | undefined;
 }
@@ -58,13 +63,7 @@ export class PendingChanges {
   /** The removals that the latest checkpoint flushed. Recovery replays them until that checkpoint is complete. */
   #flushedRemovals: ReadonlySet<string> = new Set();
   readonly #metadata = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
-  /**
-   * Keys whose creation or deletion may not be flushed yet. They must be flushed before `Store.scan` can page through
-   * the backing store.
-   */
-  readonly #createdOrDeletedKeys = new Set<string>();
-  readonly #expiring = new Map<string, Micros>();
-  /** Lower bound on the expiry times in `#expiring`. */
+  /** Lower bound on the expiry times of both generations. */
   #earliestExpiry = Infinity;
 
   /** @param seed - Seed for hashing keys. */
@@ -135,8 +134,8 @@ export class PendingChanges {
   *all(): FlushBatches {
     const { records, removed, large } = this.#newestGeneration;
     this.#newestGeneration = this.#newestGeneration.next = this.#createGeneration();
-    yield* this.#recordsOf(sortedFirst(large, records.keys()), Infinity);
-    yield* this.#recordsOf(removed, Infinity);
+    yield* this.#recordsOf(sortedFirst(large, records.keys()));
+    yield* this.#recordsOf(removed);
     this.#oldestGeneration = this.#newestGeneration;
     this.#flushedRemovals = removed;
     for (const space of METADATA_SPACES) yield* this.metadataOf(space);
@@ -144,7 +143,7 @@ export class PendingChanges {
 
   /** Yields the unflushed changes that may create or delete a key. Overwrites of existing values are left out. */
   unlisted(): FlushBatches {
-    return this.#recordsOf(this.#createdOrDeletedKeys.keys(), this.#createdOrDeletedKeys.size);
+    return this.#recordsOf(takeUnlisted(this.#generations));
   }
 
   /** Yields the pending records that expire at or before `until`. */
@@ -152,12 +151,13 @@ export class PendingChanges {
     const due: string[] = [];
     if (this.#earliestExpiry <= until) {
       this.#earliestExpiry = Infinity;
-      for (const [key, expiresAt] of this.#expiring) {
-        this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
-        if (expiresAt <= until) due.push(key);
-      }
+      for (const { expiring } of this.#generations)
+        for (const [key, expiresAt] of expiring) {
+          this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
+          if (expiresAt <= until) due.push(key);
+        }
     }
-    return this.#recordsOf(due, due.length);
+    return this.#recordsOf(takeExpiring(this.#generations, due));
   }
 
   *metadataOf(space: MetadataSpace): FlushBatches {
@@ -181,19 +181,26 @@ export class PendingChanges {
     }
   }
 
+  get #generations(): readonly Generation[] {
+    return [...new Set([this.#oldestGeneration, this.#newestGeneration])];
+  }
+
   #createGeneration(): Generation {
     return {
       records: new RecordTable(Infinity, this.codec, this.seed),
       removed: new Set(),
       added: new SortedKeys(),
       large: new Set(),
+      unlisted: [],
+      listedCount: 0,
+      expiring: new Map(),
       isEmpty: true,
       next: undefined,
     };
   }
 
   #addRecord({ key, record, overwrites }: StoreChange): void {
-    const { records, removed, added, large } = this.#newestGeneration;
+    const { records, removed, added, large, unlisted, expiring } = this.#newestGeneration;
     this.#newestGeneration.isEmpty = false;
     if (overwrites !== true && record !== null) added.add(key);
     if (hasLargeValue(record)) large.add(key);
@@ -202,30 +209,46 @@ export class PendingChanges {
       records.delete(key);
       removed.add(key);
     } else records.set(key, record);
-    if (overwrites !== true) this.#createdOrDeletedKeys.add(key);
+    if (overwrites !== true) unlisted.push(key);
     const expiresAt = record?.state?.sweepAt ?? 0;
     if (expiresAt > 0) {
-      this.#expiring.set(key, expiresAt);
+      expiring.set(key, expiresAt);
       this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
-    } else if (this.#expiring.size > 0) this.#expiring.delete(key);
+    } else if (expiring.size > 0) expiring.delete(key);
   }
 
-  *#recordsOf(keys: Iterable<string>, count: number): FlushBatches {
+  *#recordsOf(keys: Iterable<string>): FlushBatches {
     const changeOf = (key: string): StoreChange | undefined => {
-      this.#createdOrDeletedKeys.delete(key);
-      this.#expiring.delete(key);
       const record = this.record(key);
       return record === undefined ? undefined : { key, record };
     };
-    for (const records of inSlices(keys, count, changeOf, ({ record }) => record?.state?.size ?? 0))
+    for (const records of inSlices(keys, Infinity, changeOf, ({ record }) => record?.state?.size ?? 0))
       yield { records, metadata: [] };
+  }
+}
+
+/** Concurrent flushes share the keys. Each ends once all keys that were unlisted at its start have been taken. */
+function* takeUnlisted(generations: readonly Generation[]): Generator<string> {
+  const taken = new Set<string>();
+  for (const [generation, end] of generations.map((one) => [one, one.unlisted.length] as const))
+    while (generation.listedCount < end) {
+      const key = generation.unlisted[generation.listedCount++]!;
+      if (!taken.has(key)) yield key;
+      taken.add(key);
+    }
+}
+
+function* takeExpiring(generations: readonly Generation[], keys: readonly string[]): Generator<string> {
+  for (const key of keys) {
+    for (const { expiring } of generations) expiring.delete(key);
+    yield key;
   }
 }
 
 /** Yields `first` in sorted runs, and then the other keys. */
 function* sortedFirst(first: ReadonlySet<string>, keys: Iterable<string>): Generator<string> {
   for (const left = [...first]; left.length > 0;) yield* left.splice(0, SORTED_RUN_KEYS_MAX).sort();
-  for (const key of keys) if (!first.has(key)) yield key;
+  for (const key of keys) if (first.size === 0 || !first.has(key)) yield key;
 }
 
 function findNewestRecord({ records, removed, next }: Generation, key: string): ReplicaRecord | null | undefined {

@@ -138,6 +138,10 @@ export class WalStore implements LoggedStore {
     this.#writeNext();
   }
 
+  isKnownAbsent(key: string): boolean {
+    return !this.#deps.filter.mayContain(key) && this.#deps.pending.record(key) == null;
+  }
+
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     const { store, codec } = this.#deps;
     // Copy a pending record, so that a reader cannot mutate data that has yet to be flushed.

@@ -34,6 +34,7 @@ export class PeerClocks {
   readonly #log: Log;
   readonly #majority: MajorityClock;
   readonly #roundTripsMs = new Map<string, readonly number[]>();
+  readonly #baseRoundTripsMs = new Map<string, number>();
   readonly #measured = new Map<string, ClockMeasurement>();
   /** Peers whose last clock offset exceeded the warning threshold. */
   readonly #skewedPeers = new Set<string>();
@@ -61,6 +62,7 @@ export class PeerClocks {
     this.#majority.heard(peer, { sentMs, receivedMs: monotonicMs, clock: peerClock, wallClock: physical });
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
     this.#roundTripsMs.set(peer, [...(this.#roundTripsMs.get(peer) ?? []), roundTripMs].slice(-ROUND_TRIPS_KEPT));
+    this.#baseRoundTripsMs.set(peer, Math.min(...this.#roundTripsMs.get(peer)!));
     // The offset is only accurate to within half the round-trip time.
     const isOff = Math.abs(clockOffsetMs) - roundTripMs / 2 > CLOCK_WARN_MS;
     if (!isOff) this.#skewedPeers.delete(peer);
@@ -112,7 +114,7 @@ export class PeerClocks {
 
   /** Returns the lowest recent round-trip time, which a brief pause of either node does not raise. */
   baseRoundTripMs(peer: string): number {
-    return Math.min(...(this.#roundTripsMs.get(peer) ?? [0]));
+    return this.#baseRoundTripsMs.get(peer) ?? 0;
   }
 
   /** Whether most recent round trips took about the lowest time. Those to a saturated peer vary widely. */

@@ -99,10 +99,11 @@ export class PeerWalPositions {
   unwritten(): { readonly [node: string]: ReportedWalPosition } | undefined {
     if (this.#isWritten) return undefined;
     this.#isWritten = true;
-    const logs = new Map(this.#positionByPeer);
+    const logs: { [node: string]: ReportedWalPosition } = {};
+    for (const [node, position] of this.#positionByPeer) logs[node] = position;
     for (const [node, log] of this.#expectedWalIds)
-      if (logs.get(node)?.log !== log) logs.set(node, { log, position: 0, incarnation: '' });
-    return Object.fromEntries(logs);
+      if (logs[node]?.log !== log) logs[node] = { log, position: 0, incarnation: '' };
+    return logs;
   }
 
   #record(node: string, log: ReportedWalPosition): void {

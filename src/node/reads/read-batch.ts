@@ -77,20 +77,20 @@ export class ReadBatch extends RequestBatch<BatchedRead> {
    */
   protected send(): void {
     const { links, random, ring, self } = this.context;
-    const replicaSets = new Set<readonly string[]>();
     for (const row of this.rows) {
-      replicaSets.add(row.pending.replicas);
       row.holding = replicaBitOf(row, self.node);
       row.lost = unconfirmedReplicaMask(row);
     }
-    const replicas = new Set([...replicaSets].flat());
     const others = ring
       .othersThan(self.node)
-      .filter((id) => replicas.has(id) && links.reachable(id) && links.canSend(id));
+      .filter((id) => this.rows.some((row) => replicaBitOf(row, id) !== 0) && links.reachable(id) && links.canSend(id));
     const first = Math.floor(random.unit() * others.length);
     const asked = new Map<string, BatchedRead[]>();
     // Start at a random peer, so that ties spread the load.
-    for (let left = nearestFirst(this.context, [...others.slice(first), ...others.slice(0, first)]); ;) {
+    for (
+      let left = nearestFirst(this.context, [...others.slice(first), ...others.slice(0, first)]);
+      this.rows.some((row) => this.#mayAsk(row));
+    ) {
       const warm = this.#pickBestPeer(left.filter((id) => !links.isCold(id)));
       const [peer, rows] = warm[1].length > 0 ? warm : this.#pickBestPeer(left.filter((id) => links.isCold(id)));
       if (rows.length === 0) break;

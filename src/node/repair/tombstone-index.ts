@@ -25,7 +25,7 @@ const EMPTY_BYTES = new Uint8Array(0);
 export class TombstoneIndex {
   constructor(
     private readonly store: Store,
-    private readonly replica: Replica,
+    private readonly replica: Pick<Replica, 'newest' | 'writeMetadata'>,
     private readonly onAdded: (time: Micros) => void,
   ) {}
 
@@ -79,8 +79,9 @@ export class TombstoneIndex {
   }
 }
 
+/** A key that a transaction is creating has no value yet, but cannot be collected. */
 function tombstoneTime({ state, accepted }: RecordStep['before']): Micros | undefined {
-  return state?.hasValue === false ? accepted.time : undefined;
+  return state?.hasValue === false && !state.hasPendingWrite ? accepted.time : undefined;
 }
 
 function nameOf({ time, key }: IndexedTombstone): string {

@@ -13,7 +13,7 @@ import {
   type OwnerWriteMessage,
   type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
-import { hasComputedWrite, readsState, type Operation } from '../../core/register/operation.js';
+import { hasComputedWrite, isTentative, readsState, type Operation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { isRecentBallot } from '../../core/register/write-order.js';
 import type { OwnerWriteCodec, OwnerWrites, PackedOwnerWrites } from '../../ports/codecs.js';
@@ -154,11 +154,11 @@ export class OwnerPath {
   }
 
   /**
-   * Returns the cached record that the operation will replace. For an unconditional write, the record's bytes are
+   * Returns the cached record that the operation will replace. For an unconditional or tentative write, its bytes are
    * borrowed instead of copied, because the new record keeps no reference to them.
    */
   #cachedBaseRecord(key: string, { mutation }: Operation): CachedRecord | undefined {
-    return this.deps.registers.cached(key, readsState(mutation) ? 'full' : 'lent');
+    return this.deps.registers.cached(key, readsState(mutation) && !isTentative(mutation) ? 'full' : 'lent');
   }
 
   /**

@@ -6,11 +6,11 @@ import type { ReplicaRecord } from '../../core/register/register.js';
 import { TransientMap } from '../../core/util/transient-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RecordReadMode } from '../../ports/codecs.js';
-import type { Store } from '../../ports/store.js';
+import type { LoggedStore } from '../../ports/store.js';
 import type { CachedRecord, RecordTable } from '../records/record-table.js';
 
 interface RecordLoaderOptions {
-  readonly store: Store;
+  readonly store: Pick<LoggedStore, 'read' | 'isKnownAbsent'>;
   readonly clock: Clock;
   readonly cache: RecordTable;
   readonly onDamaged?: (key: string) => void;
@@ -47,14 +47,15 @@ export class RecordLoader {
   }
 
   /** Passes the key's record to `use`, synchronously on a cache hit. */
-  load(key: string, use: (entry: CachedRecord) => void): void {
-    const entry = this.cached(key);
+  load(key: string, use: (entry: CachedRecord) => void, reading?: RecordReadMode): void {
+    const entry = this.cached(key, reading);
     if (entry !== undefined) use(entry);
     else this.fetch(key, use);
   }
 
+  /** Returns the key's record unless that takes a disk read. */
   cached(key: string, reading?: RecordReadMode): CachedRecord | undefined {
-    const entry = this.#cache.get(key, reading);
+    const entry = this.#cache.get(key, reading) ?? this.#emptyIfAbsent(key);
     if (entry !== undefined) this.hits += 1;
     return entry;
   }
@@ -106,6 +107,12 @@ export class RecordLoader {
     const waiting = this.#loading.get(key)!;
     this.#loading.delete(key);
     for (const use of waiting) this.load(key, use);
+  }
+
+  /** A change stays cached until the store has it, except for a bulk copy, which locks the key. */
+  #emptyIfAbsent(key: string): CachedRecord | undefined {
+    if (this.#loading.has(key) || this.#options.store.isKnownAbsent?.(key) !== true) return undefined;
+    return { record: this.#createEmptyRecord(), commit: 0 };
   }
 
   #readBatch(): void {

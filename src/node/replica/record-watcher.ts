@@ -28,10 +28,12 @@ export interface RecordWatcher {
 export interface RecordStep {
   readonly key: string;
   /**
-   * The previous record's ballot, and whether it had a value. Its other fields are omitted, because their memory may
-   * have been overwritten.
+   * The previous record's ballot, and whether it had a value or a pending write. Its other fields are omitted, because
+   * their memory may have been overwritten.
    */
-  readonly before: Pick<ReplicaRecord, 'accepted'> & { readonly state: Pick<State, 'hasValue'> | null };
+  readonly before: Pick<ReplicaRecord, 'accepted'> & {
+    readonly state: Pick<State, 'hasValue' | 'hasPendingWrite'> | null;
+  };
   readonly after: ReplicaRecord;
   /** The node that sent the write and therefore has it too. For a local write, this node. */
   readonly from: string;

@@ -61,7 +61,7 @@ import type { Clock } from '../../ports/clock.js';
 import { KeyOrderCache } from './key-order-cache.js';
 import { RowCache } from './row-cache.js';
 import type { Log } from '../../ports/log.js';
-import type { OwnerWriteCodec, RecordCodec } from '../../ports/codecs.js';
+import type { OwnerWriteCodec, RecordCodec, RecordReadMode } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
 
 interface ReplicaOptions {
@@ -254,10 +254,8 @@ export class Replica {
    * Passes the latest local record to `use`, durable or not. No other change can happen while `use` runs
    * (docs/protocol.md rule 6a).
    */
-  newest(key: string, use: (record: ReplicaRecord) => void): void {
-    this.#recordLoader.load(key, (entry) => {
-      use(entry.record);
-    });
+  newest(key: string, use: (record: ReplicaRecord) => void, reading?: RecordReadMode): void {
+    this.#recordLoader.load(key, (entry) => use(entry.record), reading);
   }
 
   /**

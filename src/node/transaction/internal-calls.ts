@@ -50,7 +50,10 @@ export class InternalCalls {
 
   write(key: string, operation: Operation, deadlineMs: number, done: (reply: Reply) => void): void {
     const timeoutMs = this.timeLeft(deadlineMs);
-    this.execute({ kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs }, done);
+    this.execute(
+      { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, above: undefined, timeoutMs },
+      done,
+    );
   }
 
   step(key: string, mutation: Lock | Release, deadlineMs: number, done: (reply: Reply) => void): void {

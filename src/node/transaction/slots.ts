@@ -42,7 +42,11 @@ export class SlotStore {
   /** Reads this node's copy, which may be stale or not chosen. It is good only as the base of a compare-and-set. */
   local(number: number, done: (view: SlotView | ErrorReply) => void): void {
     // A damaged copy counts as the oldest possible one. The write then conflicts, and the caller reads the slot.
-    this.context.replica.newest(slotKey(number), ({ state }) => done(viewOf(number, state?.isDamaged ? null : state)));
+    this.context.replica.newest(
+      slotKey(number),
+      ({ state }) => done(viewOf(number, state?.isDamaged ? null : state)),
+      'lent',
+    );
   }
 
   /** Reads the chosen value (rule 9). */

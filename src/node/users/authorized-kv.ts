@@ -5,7 +5,7 @@ import {
   readableSubranges,
   type Grants,
 } from '../../core/access/permissions.js';
-import { NO_KEYS } from '../../core/scan/key-range.js';
+import { NO_KEYS, publicRange } from '../../core/scan/key-range.js';
 import {
   isRangeRequest,
   isTransaction,
@@ -67,6 +67,7 @@ export class AuthorizedKv implements Kv {
 
   /** Returns the first right that the request needs and the user lacks, and its key. */
   #missingRight(grants: Grants, request: GetRequest | MutateRequest): [KeyRight, string] | undefined {
+    if (grants.admin[0] === '') return undefined;
     const missing = findInKeyUses(request, (use, key): [KeyRight, string] | undefined => {
       for (const right of REQUIRED_RIGHTS[use]) if (!this.#hasRight(grants, right, key)) return [right, key];
       return undefined;
@@ -92,6 +93,8 @@ export class AuthorizedKv implements Kv {
    * Restricts a request to list keys to the ranges that the user may read. Other keys are neither scanned nor revealed.
    */
   #list(request: ListRequest | ScanRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
+    if (this.#hasRight(grants, 'read', '') && publicRange(request) !== undefined)
+      return this.kv.execute(request, done, caller);
     const [part, ...others] = readableSubranges(grants, request);
     if (part === undefined) return done(request.kind === 'scan' ? NO_PAGE : { kind: 'keys', ...NO_KEYS });
     const answered = (reply: Reply): void => {

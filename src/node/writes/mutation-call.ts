@@ -58,6 +58,13 @@ export class MutationCall implements QueuedCall, TickListener {
   }
 
   enter(): void {
+    const { clock, replica } = this.#context;
+    // The path of a new key depends on the load, which is known only once the rest of the frame has been admitted.
+    if (replica.cachedNewest(this.#key)?.state === null) clock.defer(() => this.#startPaths());
+    else this.#startPaths();
+  }
+
+  #startPaths(): void {
     const { calls, queue, replica, writePaths } = this.#context;
     replica.newest(this.#key, ({ state }) => {
       const isOnlyWriteOfNewKey = state === null && this.#writes.length === 1;

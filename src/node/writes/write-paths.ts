@@ -122,14 +122,12 @@ export class WritePaths {
 
   #isFirstWriteWorthwhile({ key, replicas }: PendingWrite): boolean {
     const { self, links, prepareQuorums } = this.deps.context();
-    const isBusy = this.deps.load.requests >= (this.deps.firstWriteLoadMin ?? FIRST_WRITE_LOAD_MIN);
-    if (isBusy && prepareQuorums.of(replicas) !== replicas) return true;
-    if (!isIdempotencyRecordKey(key)) return false;
-    // Busy peers answer late, and the slow path would make them busier.
-    if (isBusy && !prepareQuorums.isAvoided(self.node)) return true;
-    // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
+    // The lowest round-trip time counts, because busy peers answer late, and the slow path would make them busier.
     const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_FAN_OUT_AFTER_MS;
-    return replicas.every((id) => id === self.node || isFar(id));
+    // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
+    if (replicas.every((id) => id === self.node || isFar(id))) return isIdempotencyRecordKey(key);
+    const isBusy = this.deps.load.requests >= (this.deps.firstWriteLoadMin ?? FIRST_WRITE_LOAD_MIN);
+    return isBusy && !prepareQuorums.isAvoided(self.node);
   }
 
   #isFirstWriteAllowed({ key, replicas, level, unreachable }: PendingWrite): boolean {

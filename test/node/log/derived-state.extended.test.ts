@@ -133,3 +133,24 @@ test('replay keeps a byte order mark at the start of a key', (t) => {
   t.is(machine.found(['\uFEFFkey']), 1);
   t.deepEqual(machine.index.ahead('').keys, ['\uFEFFkey']);
 });
+
+test('at every step of checkpoints and restarts, a scan lists the written keys and only the others are known to be absent', (t) => {
+  const machine = new Machine(1, 400).run();
+  const keys = keysOf('k', 80);
+  for (const [at, key] of keys.entries()) {
+    machine.put([key]).run(machine.random.below(6));
+    if (machine.random.chance(0.1)) machine.restart();
+    const written = keys.slice(0, at + 1);
+    t.deepEqual(
+      keys.filter((one) => !machine.store.isKnownAbsent!(one)),
+      written,
+    );
+    if (machine.random.chance(0.7)) continue;
+    // The second scan must wait for the keys that the first one is flushing.
+    machine.store.scan('', 1, nothing);
+    const listed = machine.until((done) =>
+      machine.store.scan('', 100, (_, { entries }) => done(entries.map((entry) => entry.key))),
+    );
+    t.deepEqual(listed, written.sort());
+  }
+});

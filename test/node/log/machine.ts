@@ -7,7 +7,7 @@ import { Ring } from '../../../src/core/placement/ring.js';
 import { MerkleIndex } from '../../../src/node/repair/merkle-index.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { CoordinatorContext } from '../../../src/node/requests/coordinator-context.js';
-import type { LoggedStore, MetadataChange, MetadataEntry, Store, StoreChange } from '../../../src/ports/store.js';
+import type { LoggedStore, MetadataChange, MetadataEntry, StoreChange } from '../../../src/ports/store.js';
 import { ballotAt, promiseOnly, recordOf, tombstone } from '../../conformance/records.js';
 import { checkSavedSummary } from '../../sim/checkers/saved-summary.js';
 import { clockOf, MachineClock } from '../../sim/cluster/sim-clock.js';
@@ -34,7 +34,7 @@ export class Machine {
   readonly disk: SimDisk;
   #host = { dead: false, paused: false, keep: nothing };
   #time = 10;
-  store!: Store;
+  store!: LoggedStore;
   replica!: Replica;
   index!: MerkleIndex;
 

@@ -263,6 +263,7 @@ export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     name: 'transaction increment on a damaged record',
     title: 'the WAL restores a sum although the value that it was added to is damaged',
     text: `${BOTH_ZERO}
+      segments large                        # the WAL has space while the store is stuck
       run 11s
       crash n3
       stuck-store n2

@@ -24,7 +24,7 @@ export const ZONE_SCENARIOS: readonly DirectedScenario[] = [
       nodes 7
       a: put x 1 via n1                     => ok linearizable
       slow-disk n7                          # keeps the first step running
-      m: zones a,a,a,b,b,c,c via n1         => taken on
+      m: zones a,a,a,b,b,c,c via n1         # its prepare may wait for n7
       run until epoch 4
       m                                     => taken on
       crash n6 n7
