@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 
 /** @param {string} file */
-const isSlow = (file) => /[\\/]test[\\/](chaos|console|docs|integration|scenarios|sim)[\\/]/.test(file);
+const isSlow = (file) => /[\\/]test[\\/](chaos|console|costs|docs|integration|scenarios|sim)[\\/]/.test(file);
 
 export default {
   // dist-* folders are additional local builds. `npm test` uses only dist.

@@ -34,6 +34,7 @@ const table = readTable();
 const rows: Row[] = [];
 for (const workload of chosen) {
   const { name, keys, callers } = workload;
+  process.stderr.write(`${rows.length + 1}/${chosen.length} ${titleOf(workload)}\n`);
   rows.push({ name, keys, callers, ...(await measure(workload)) });
 }
 const lines = json ? [JSON.stringify(rows)] : [formatTable(rows), ...rows.flatMap((row) => differences(table, row))];

@@ -118,7 +118,8 @@ test('a backlog gets as much time as the rest of the iteration took', (t) => {
   for (let i = 0; i < 100; i += 1) loop.bring('a', 1, done);
   loop.ms += 30;
   loop.turn();
-  t.is(done.length, 5 + 30);
+  // As with the budget of 4 ms, the last task starts just as the budget is used up.
+  t.is(done.length, 5 + 31);
 });
 
 test('the second slice of a frame runs before the batch of the first one is sent', (t) => {

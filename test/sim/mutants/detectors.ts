@@ -74,7 +74,7 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a superseded session write reported as effective': 'session below',
   'policy strengthened without a barrier': 'barrier',
   'a write answered before its entry is durable': 'log ahead of its store',
-  'a log replayed in the wrong order': 'log ahead of its store',
+  'a log replayed in the wrong order': 'replay of one key',
   'a WAL segment reused before its records are in the store': 'log ahead of its store',
   'a key filter saved without its newest keys': 'saved indexes',
   'a saved key filter kept after a copied page': 'crash after a copy',

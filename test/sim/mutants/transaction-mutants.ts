@@ -94,8 +94,8 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a windowless state without the intent',
     scenario: 'S4',
     file: 'adapters/wire/state-codec',
-    find: '(HAS_INTENT | DAMAGED)',
-    by: 'DAMAGED',
+    find: 'return decodeFullState(bytes);',
+    by: 'return decodeFullState(bytes).with({ intent: null });',
   },
   {
     name: 'a write that ignores the intent',

@@ -20,6 +20,19 @@ export const LOG_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'replay of one key',
+    title: 'the writes of a key since the last checkpoint are replayed in order',
+    text: `
+      segments large
+      a: put x 1 at ALL via n1              => ok linearizable
+      b: put x 2 at ALL via n1              => ok linearizable
+      c: put x 3 at ALL via n1              => ok linearizable
+      crash n1 n2 n3
+      start n1 n2 n3
+      r: get x at ALL via n1                => 3 linearizable
+    `,
+  },
+  {
     name: 'crash after a copy',
     title: 'a node finds the records of a bulk copy after a crash, although its WAL lacks them',
     text: `
