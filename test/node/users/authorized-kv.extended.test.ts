@@ -1,7 +1,7 @@
 import test from 'ava';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { decodeClientFrame, encodeRequests } from '../../../src/adapters/wire/pipe-frames.js';
-import { hasPermission, type Grants } from '../../../src/core/access/permissions.js';
+import { hasPermission, readableSubranges, type Grants } from '../../../src/core/access/permissions.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { AuthorizedKv } from '../../../src/node/users/authorized-kv.js';
@@ -86,6 +86,22 @@ test('a cached permission check does not authorize other keys, actions or users'
         guarded.execute(request, () => undefined, { client: '', connection: '', who });
         t.is(inner.asked.length > before, hasPermission(users[user]!, isRead ? 'read' : 'write', key));
       }
+    }),
+  );
+});
+
+const bound = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '/'), maxLength: 2 });
+const range = fc.record({ from: bound, to: bound, reverse: fc.boolean() });
+
+test('a listing reads the first readable part of its range, also if the user may read every key', (t) => {
+  fc.assert(
+    fc.property(grants, range, (given, asked) => {
+      const inner = new FakeKv();
+      const request = { kind: 'list', ...asked, limit: 10, timeoutMs: 1 } as Request;
+      const caller = { client: '', connection: '', who: { name: 'ada', grants: given } };
+      new AuthorizedKv(inner, { refusal: () => undefined }).execute(request, () => undefined, caller);
+      const [part] = readableSubranges(given, asked);
+      t.deepEqual(inner.asked, part === undefined ? [] : [{ ...request, ...part }]);
     }),
   );
 });
