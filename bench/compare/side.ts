@@ -21,6 +21,8 @@ export interface SideOptions {
   readonly seed: number;
   /** Whether to restart the servers after the keys are written. */
   readonly restart?: boolean;
+  /** V8 flags for the client's process. The servers do not get them. */
+  readonly v8Flags?: readonly string[];
 }
 
 export type MeasureRequest = ClosedLoopRequest | CountedRequest | OpenLoopStep;
@@ -54,7 +56,10 @@ export class Side implements AsyncDisposable {
   #processes: readonly MeasuredProcess[] = [];
 
   private constructor(options: SideOptions) {
-    this.#child = fork(PROGRAM, [JSON.stringify(options)], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    this.#child = fork(PROGRAM, [JSON.stringify(options)], {
+      execArgv: [...process.execArgv, ...(options.v8Flags ?? [])],
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    });
     this.#ended = once(this.#child, 'exit');
   }
 

@@ -23,6 +23,12 @@ const FIGURES = { eventLoops: "nodes' event loops", nodes: 'nodes', client: 'cli
 type Figure = keyof typeof FIGURES;
 const FIGURE_NAMES = Object.keys(FIGURES) as Figure[];
 
+/**
+ * If a collection happens to meet the first calls of a workload in flight, V8 allocates the objects of later calls in
+ * the old generation. That doubles the client's CPU time per get for the rest of the run, with any checkout.
+ */
+const CLIENT_V8_FLAGS = ['--no-allocation-site-pretenuring'];
+
 /** Times in microseconds. */
 type Usage = Readonly<Record<Figure, number>>;
 
@@ -56,8 +62,8 @@ export async function measureCpuPerCall(options: CpuOptions): Promise<CpuCompari
   );
   const { keys, seed } = options;
   process.stderr.write('starting two clusters and writing their keys\n');
-  await using own = await Side.start({ checkout: THIS_CHECKOUT, keys, seed });
-  await using other = await Side.start({ checkout: baseline, keys, seed });
+  await using own = await Side.start({ checkout: THIS_CHECKOUT, keys, seed, v8Flags: CLIENT_V8_FLAGS });
+  await using other = await Side.start({ checkout: baseline, keys, seed, v8Flags: CLIENT_V8_FLAGS });
   const progress = new Progress(cases.length);
   const rows: CpuRow[] = [];
   try {
