@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import Ajv from 'ajv';
+import { Ajv } from 'ajv';
 import test from 'ava';
 import { CLUSTER_SCHEMA } from '../../src/core/cluster-file/schema.js';
 import { readJson } from '../../src/adapters/cluster-file/json-document.js';
@@ -104,7 +104,7 @@ function* changed(value: unknown): Generator {
 }
 
 test('an independent validator and the parser agree on every file', (t) => {
-  const isValid = new Ajv({ schemaId: 'auto' }).compile(JSON.parse(read('cluster.schema.json')) as object);
+  const isValid = new Ajv({ strictTypes: false }).compile(JSON.parse(read('cluster.schema.json')) as object);
   const counts = { taken: 0, refused: 0 };
   for (const document of [JSON.parse(FULL) as unknown, ...changed(JSON.parse(FULL))]) {
     const text = JSON.stringify(document);
