@@ -86,13 +86,13 @@ export function idempotencyKeyProblem(idempotencyKey: string): string | undefine
 }
 
 /** Builds the conditional put that stores an idempotency record. */
-export function idempotencyRecordPut(claim: IdempotencyRecord, expect: Expectation): Mutation {
-  const value = encodeIdempotencyRecord(claim);
+export function idempotencyRecordPut(record: IdempotencyRecord, expect: Expectation): Mutation {
+  const value = encodeIdempotencyRecord(record);
   return { kind: 'put', value, encoding: 'bytes', ttlMs: IDEMPOTENCY_LIFETIME_MS, expect };
 }
 
-export function encodeIdempotencyRecord(claim: IdempotencyRecord): Uint8Array {
-  return utf8Of(formatIdempotencyRecord(claim));
+export function encodeIdempotencyRecord(record: IdempotencyRecord): Uint8Array {
+  return utf8Of(formatIdempotencyRecord(record));
 }
 
 /** Returns undefined if the value is not a valid idempotency record. */
@@ -111,11 +111,11 @@ function utf8Of(text: string): Uint8Array {
 }
 
 /** Serializes an idempotency record. JSON is used because records are few and should be readable in exports. */
-export function formatIdempotencyRecord(claim: IdempotencyRecord): string {
-  if (claim.outcome?.failedItem === undefined) return JSON.stringify(claim);
+export function formatIdempotencyRecord(record: IdempotencyRecord): string {
+  if (record.outcome?.failedItem === undefined) return JSON.stringify(record);
   // The stored format has no `failedItem`. A transaction uses `counter` for it.
-  const { failedItem, incrementFailure, ...outcome } = claim.outcome;
-  return JSON.stringify({ ...claim, outcome: { ...outcome, counter: failedItem, incrementFailure } });
+  const { failedItem, incrementFailure, ...outcome } = record.outcome;
+  return JSON.stringify({ ...record, outcome: { ...outcome, counter: failedItem, incrementFailure } });
 }
 
 /** Returns undefined if the text is not a valid idempotency record. */
@@ -127,14 +127,14 @@ export function parseIdempotencyRecord(text: string): IdempotencyRecord | undefi
 }
 
 function parseStoredRecord(text: string): IdempotencyRecord | undefined {
-  let claim: Partial<IdempotencyRecord> | null;
+  let record: Partial<IdempotencyRecord> | null;
   try {
-    claim = JSON.parse(text) as Partial<IdempotencyRecord> | null;
+    record = JSON.parse(text) as Partial<IdempotencyRecord> | null;
   } catch {
     return undefined;
   }
-  if (typeof claim !== 'object' || claim === null) return undefined;
-  const { key, fingerprint, operation, shared, outcome, attempts } = claim;
+  if (typeof record !== 'object' || record === null) return undefined;
+  const { key, fingerprint, operation, shared, outcome, attempts } = record;
   if (typeof key !== 'string' || typeof fingerprint !== 'number' || typeof shared !== 'boolean') return undefined;
   if (typeof operation !== 'object' || (operation as Ballot | null) === null || !isWellFormedBallot(operation))
     return undefined;

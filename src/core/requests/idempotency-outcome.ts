@@ -32,3 +32,13 @@ export function refusalAsUnknown(reply: Reply): Reply {
     `this attempt was refused (${reply.error.code}), but another with the same operation id may have succeeded`,
   );
 }
+
+/** Whether a write may have lost to another one. A preempted compare-and-set ends as unknown (rule 7f). */
+export function isConflict(reply: Reply): boolean {
+  return reply.kind === 'error' && (reply.error.code === 'CONDITION_FAILED' || reply.error.code === 'OUTCOME_UNKNOWN');
+}
+
+/** Whether the key refused the operation's ID, as too old or because the write needs a new one (rules 20g and 20k). */
+export function needsNewOperationId(reply: Reply): boolean {
+  return reply.kind === 'error' && (reply.error.code === 'TOO_OLD' || reply.renewAbove !== undefined);
+}

@@ -7,13 +7,12 @@ import {
   type IdempotencyRecord,
 } from '../../core/idempotency/idempotency-record.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
+import { isConflict } from '../../core/requests/idempotency-outcome.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export class IdempotencyRegister {
-  /** How long the last write took. */
-  lastWriteMs = 0;
   readonly #key: string;
   #expectedVersion: Expectation = 'absent';
   #lastSeenRecord: IdempotencyRecord | undefined;
@@ -52,7 +51,6 @@ export class IdempotencyRegister {
         if (reply.kind === 'mutated') {
           this.#expectedVersion = reply.version;
           this.#lastSeenRecord = record;
-          this.lastWriteMs = clock.monotonicMs() - (this.deadlineMs - timeoutMs);
         }
         done(reply);
       },
@@ -79,9 +77,4 @@ export class IdempotencyRegister {
         );
     });
   }
-}
-
-/** Whether a write may have lost to another one. A preempted compare-and-set ends as unknown (rule 7f). */
-export function isConflict(reply: Reply): boolean {
-  return reply.kind === 'error' && (reply.error.code === 'CONDITION_FAILED' || reply.error.code === 'OUTCOME_UNKNOWN');
 }

@@ -1,23 +1,29 @@
 /** Runs one attempt per idempotency key at a time. Duplicates wait for its outcome (docs/protocol.md rule 20). */
 import type { IdempotencyRecord } from '../../core/idempotency/idempotency-record.js';
+import type { IdempotentWriteSources } from '../../core/idempotency/idempotent-write.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import { TransientMap } from '../../core/util/transient-map.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { DeferredOutcomes } from './deferred-outcomes.js';
-import { IdempotentWrite, type IdempotentWriteDeps } from './idempotent-write.js';
+import { IdempotentCall, type IdempotentCallDeps } from './idempotent-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 export class IdempotentWriteQueue {
   /** The waiting duplicates of each attempt in flight. */
-  readonly #waiting = new TransientMap<string, IdempotentWrite[]>();
-  readonly #deps: IdempotentWriteDeps;
+  readonly #waiting = new TransientMap<string, IdempotentCall[]>();
+  readonly #deps: IdempotentCallDeps;
 
   constructor(
     private readonly context: CoordinatorContext,
     execute: Kv['execute'],
   ) {
-    this.#deps = { context, execute, deferred: new DeferredOutcomes(context), onEnd: this.#onEnd };
+    const sources: IdempotentWriteSources = {
+      clusterTime: () => context.links.now(),
+      newAttemptId: () => context.random.hex64(),
+      newOperationId: (time) => context.mint.backdated(time),
+    };
+    this.#deps = { context, sources, execute, deferred: new DeferredOutcomes(context), onEnd: this.#onEnd };
   }
 
   stop(): void {
@@ -25,7 +31,7 @@ export class IdempotentWriteQueue {
   }
 
   run(pending: PendingRequest<MutateRequest>, idempotencyKey: string): void {
-    const write = new IdempotentWrite(this.#deps, pending, idempotencyKey);
+    const write = new IdempotentCall(this.#deps, pending, idempotencyKey);
     const waiting = this.#waiting.get(idempotencyKey);
     if (waiting === undefined) {
       this.#waiting.set(idempotencyKey, []);

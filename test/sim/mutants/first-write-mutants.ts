@@ -47,8 +47,8 @@ export const FIRST_WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an operation id replaced although another attempt is listed',
-    file: 'node/idempotency/idempotent-write',
-    find: '!claim.shared && others.length === 0',
-    by: '!claim.shared',
+    file: 'core/idempotency/idempotent-write',
+    find: '!record.shared && others.length === 0',
+    by: '!record.shared',
   },
 ];

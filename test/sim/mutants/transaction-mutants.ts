@@ -289,8 +289,8 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: "a write replayed from another user's record",
     scenario: 'write of another user',
-    file: 'node/idempotency/idempotent-write',
-    find: 'areOfDifferentUsers(claim.operation, request.operation.id)',
+    file: 'core/idempotency/idempotent-write',
+    find: 'areOfDifferentUsers(record.operation, operation.id)',
     by: 'false',
   },
 ];
