@@ -1,11 +1,14 @@
 /** Wires up the membership and rebalance components, and routes background requests from peers to them. */
 import type { Kv } from '../ports/kv.js';
-import { Learner } from './members/learner.js';
 import { MembershipHandler } from './members/membership-handler.js';
 import { MemberChanges } from './members/member-changes.js';
 import { MemberLifecycle, type MemberLifecycleDeps } from './members/member-lifecycle.js';
 import { Rebalancer } from './members/rebalancer.js';
 import { MembershipRegister } from './members/membership-register.js';
+import { DifferingKeys } from './members/sync/differing-keys.js';
+import { Learner } from './members/sync/learner.js';
+import { RangeHandoff } from './members/sync/range-handoff.js';
+import { RecordImporter } from './members/sync/record-importer.js';
 import type { NodeOptions } from './node-options.js';
 import type { PeerService } from './peers/peer-service.js';
 import type { BackgroundTasks } from './background-tasks.js';
@@ -37,7 +40,11 @@ export interface MembershipComponents {
 export function wireMembership(deps: MembershipWiringDeps): MembershipComponents {
   const { context, ring, background, execute } = deps;
   const { trees, keyRepair, throttle } = background;
-  const learner = new Learner({ context, ring, trees, keyRepair, throttle, epoch: () => members.config.epoch });
+  const epoch = (): number => members.config.epoch;
+  const importer = new RecordImporter(context);
+  const differing = new DifferingKeys({ context, trees, epoch, concurrency: () => importer.concurrency });
+  const learner = new Learner({ context, trees, throttle, importer, differing, epoch });
+  const handoff = new RangeHandoff({ context, keyRepair, throttle, differing });
   const register = new MembershipRegister(context, execute, (config) => members.adopt(config), deps.onFatal);
   const members: MemberLifecycle = new MemberLifecycle({
     ...deps,
@@ -54,7 +61,7 @@ export function wireMembership(deps: MembershipWiringDeps): MembershipComponents
     },
     onLayout: () => trees.onLayoutChanged(),
   });
-  const rebalancer = new Rebalancer({ context, ring, learner, register, members });
+  const rebalancer = new Rebalancer({ context, ring, learner, handoff, register, members });
   const answers = new MembershipHandler({
     context,
     ring,
@@ -63,7 +70,7 @@ export function wireMembership(deps: MembershipWiringDeps): MembershipComponents
     members,
     rebalancer,
     throttle,
-    epoch: () => members.config.epoch,
+    epoch,
     others: (request, done) => background.answer(request, done),
   });
   return {

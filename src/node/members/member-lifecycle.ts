@@ -29,7 +29,8 @@ import {
   type PersistentMetadata,
 } from '../replica/persistent-metadata.js';
 import { LocalMembership, type LocalMembershipDeps } from './local-membership.js';
-import type { Learner } from './learner.js';
+import type { Learner } from './sync/learner.js';
+import { SyncProgress } from './sync/sync-task.js';
 import type { MembershipRegister } from './membership-register.js';
 import { PeerRoundRobin } from './round-robin.js';
 import { PeerWalReports } from './peer-wal-reports.js';
@@ -71,6 +72,8 @@ export class MemberLifecycle {
   #phase: MemberPhase = 'asking';
   #lossEvidence = '';
   #isBusy = false;
+  /** The progress of the latest synchronization with a peer. */
+  #progress = new SyncProgress();
   readonly #roundRobin = new PeerRoundRobin();
   /** Whether this process, as a learner, has finished synchronizing with enough voters. */
   #hasSynced = false;
@@ -113,9 +116,9 @@ export class MemberLifecycle {
   }
 
   get memberStatus(): MemberStatus {
-    const compared = this.#syncedPeers.size + (this.#isBusy ? this.#deps.learner.progress : 0);
+    const compared = this.#syncedPeers.size + (this.#isBusy ? this.#progress.fraction : 0);
     const peers = this.#deps.ring.nodes.length - 1;
-    const { remainingMs } = this.#deps.learner;
+    const remainingMs = this.#progress.stream?.remainingMs;
     return memberStatusOf(this.#phase, {
       silent: this.#reports.silent,
       lossEvidence: this.#lossEvidence,
@@ -332,7 +335,9 @@ export class MemberLifecycle {
     this.#isBusy = true;
     const phase = this.#phase;
     const isSelected = (arc: Arc): boolean => isVoterOrLeaving(arc, next) && this.#membership.mustCatchUpOn(arc);
-    learner.learn({ peer: next, isSelected, until: isReplacement ? 'settled' : 'latest' }, (isComplete) => {
+    this.#progress = new SyncProgress();
+    const task = { peer: next, isSelected, progress: this.#progress };
+    learner[isReplacement ? 'settle' : 'catchUp'](task, (isComplete) => {
       this.#isBusy = false;
       if (this.#stopped || this.#phase !== phase || !isComplete) return;
       this.#syncedPeers.add(next);

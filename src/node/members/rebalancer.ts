@@ -17,15 +17,18 @@ import type { Timer } from '../../ports/clock.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
-import type { Learner, SyncTask } from './learner.js';
 import type { MembershipRegister } from './membership-register.js';
 import { OutageTimer } from './outage-timer.js';
 import { PeerRoundRobin } from './round-robin.js';
+import type { Learner } from './sync/learner.js';
+import type { RangeHandoff } from './sync/range-handoff.js';
+import { SyncProgress, type SyncDone, type SyncTask } from './sync/sync-task.js';
 
 interface RebalancerDeps {
   readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly learner: Learner;
+  readonly handoff: RangeHandoff;
   readonly register: MembershipRegister;
   readonly members: {
     readonly config: MembershipConfig;
@@ -33,6 +36,12 @@ interface RebalancerDeps {
     adopt(config: MembershipConfig): void;
     askAgain(peer: string): void;
   };
+}
+
+/** The work for the key ranges in which this node has one role: learner, voter or leaving replica. */
+interface SyncJob {
+  readonly isSelected: SyncTask['isSelected'];
+  readonly run: (task: SyncTask, done: SyncDone) => void;
 }
 
 /** Polling interval during a rebalance. */
@@ -51,6 +60,7 @@ export class Rebalancer {
   #membershipPolledAtMs = -Infinity;
   /** The peer that this node is synchronizing with. */
   #source: string | undefined;
+  #progress = new SyncProgress();
   #isPollingProgress = false;
   #isChanging = false;
   #timer: Timer | undefined;
@@ -143,14 +153,14 @@ export class Rebalancer {
   }
 
   get #progressPermille(): number {
-    const { ring, learner } = this.#deps;
+    const { ring } = this.#deps;
     const all = ring.arcs.filter((arc) => this.#hasWorkFor(arc)).length;
     const left = this.#remainingRanges;
     if (left.length === 0) return 1_000;
     const { node } = this.#deps.context.self;
     const progressWith = (replica: string): number => {
       if (replica === node || this.#syncedPeers.has(replica)) return 1;
-      return replica === this.#source ? learner.progress : 0;
+      return replica === this.#source ? this.#progress.fraction : 0;
     };
     let done = all - left.length;
     for (const arc of left)
@@ -159,7 +169,7 @@ export class Rebalancer {
   }
 
   #learn(): void {
-    const { learner, members, context } = this.#deps;
+    const { members, context } = this.#deps;
     const left = this.#remainingRanges;
     const { node } = context.self;
     if (this.#source !== undefined) return;
@@ -170,11 +180,12 @@ export class Rebalancer {
     if (peer === undefined) return;
     this.#source = peer;
     const epoch = this.#epoch;
-    const tasks = this.#syncTasksFor(peer);
+    const jobs = this.#syncJobsFor(peer);
     const next = (): void => {
-      const task = tasks.shift();
-      if (task !== undefined) {
-        learner.learn(task, (isComplete) => {
+      const job = jobs.shift();
+      if (job !== undefined) {
+        this.#progress = new SyncProgress();
+        job.run({ peer, isSelected: job.isSelected, progress: this.#progress }, (isComplete) => {
           if (isComplete) next();
           else this.#source = undefined;
         });
@@ -188,18 +199,24 @@ export class Rebalancer {
     next();
   }
 
-  #syncTasksFor(peer: string): SyncTask[] {
-    const { node } = this.#deps.context.self;
+  #syncJobsFor(peer: string): SyncJob[] {
+    const { learner, handoff, members, context } = this.#deps;
+    const { node } = context.self;
     const isShared = (arc: Arc): boolean => arc.replicas.includes(peer) && this.#hasWorkFor(arc);
-    const isSettling = this.#deps.members.config.layout?.move?.isSettling === true;
+    const isSettling = members.config.layout?.move?.isSettling === true;
     return [
       {
-        peer,
-        until: isSettling ? 'settled' : 'copied',
         isSelected: (arc) => isShared(arc) && arc.learners.includes(node),
+        run: (task, done) => (isSettling ? learner.settle(task, done) : learner.copy(task, done)),
       },
-      { peer, until: 'agreed', isSelected: (arc) => isShared(arc) && arc.replicas.includes(node) },
-      { peer, until: 'given', isSelected: (arc) => isShared(arc) && isLeaving(arc, node) },
+      {
+        isSelected: (arc) => isShared(arc) && arc.replicas.includes(node),
+        run: (task, done) => handoff.reconcileVoters(task, done),
+      },
+      {
+        isSelected: (arc) => isShared(arc) && isLeaving(arc, node),
+        run: (task, done) => handoff.handOff(task, done),
+      },
     ];
   }
 

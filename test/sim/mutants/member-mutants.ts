@@ -152,12 +152,12 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'no catch-up after a range is streamed',
-    file: 'node/members/learner',
-    find: 'if (isComplete) this.#learnOnce(task, done);',
-    by: 'if (isComplete && this.hasStreamed) done(true); else if (isComplete) this.#learnOnce(task, done);',
+    file: 'node/members/sync/learner',
+    find: 'isCopied ? this.#confirmWithMajority(task, ended)',
+    by: 'isCopied && this.#bulkCopy.hasStreamed ? ended(true) : isCopied ? this.#confirmWithMajority(task, ended)',
     and: [
       {
-        file: 'node/members/learner',
+        file: 'node/members/sync/bulk-copy',
         find: 'streams.unshift(stream);',
         by: 'streams.unshift(stream); this.hasStreamed = true;',
       },

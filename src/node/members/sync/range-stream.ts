@@ -2,16 +2,16 @@
  * Copies whole key ranges from a peer in key order, so that both disks work sequentially (docs/protocol.md rule 18h).
  * The copy is no snapshot and proves nothing: the Merkle tree comparison that follows finds whatever it missed.
  */
-import { STREAM_PAGE_BYTES_MAX, STREAM_PAGE_KEYS_MAX } from '../../core/defaults.js';
-import { nextBatchSize } from '../../core/peers/batch-size.js';
-import { isWellFormedRecord, transferBytes, type StreamedRecord } from '../../core/register/replica-catch-up.js';
-import { DEPTH, DIGEST_WORDS } from '../../core/repair/merkle-tree.js';
-import type { RepairReply } from '../../core/repair/repair-message.js';
-import { forEachLimited } from '../../core/util/for-each-limited.js';
-import type { MerkleIndex } from '../repair/merkle-index.js';
-import { requestFromPeer } from '../requests/peer-request.js';
-import type { TransferThrottle } from '../repair/transfer-throttle.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { STREAM_PAGE_BYTES_MAX, STREAM_PAGE_KEYS_MAX } from '../../../core/defaults.js';
+import { nextBatchSize } from '../../../core/peers/batch-size.js';
+import { isWellFormedRecord, transferBytes, type StreamedRecord } from '../../../core/register/replica-catch-up.js';
+import { DEPTH, DIGEST_WORDS } from '../../../core/repair/merkle-tree.js';
+import type { RepairReply } from '../../../core/repair/repair-message.js';
+import { forEachLimited } from '../../../core/util/for-each-limited.js';
+import type { MerkleIndex } from '../../repair/merkle-index.js';
+import { requestFromPeer } from '../../requests/peer-request.js';
+import type { TransferThrottle } from '../../repair/transfer-throttle.js';
+import type { CoordinatorContext } from '../../requests/coordinator-context.js';
 
 interface RangeStreamDeps {
   readonly context: CoordinatorContext;
