@@ -1,7 +1,7 @@
 /** Encodes the membership configuration. Without zones and transactions, it is the same in every wire version. */
 import type { MembershipConfig, VoterId } from '../../core/members/membership-config.js';
 import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
-import { HASH_SLOT_COUNT, type ReplicaSet } from '../../core/placement/placement-table.js';
+import { HASH_BUCKET_COUNT, type ReplicaSet } from '../../core/placement/placement-table.js';
 import { zoneOf } from '../../core/placement/zones.js';
 import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
 import type { Membership, RebalanceStep } from '../../core/placement/ring.js';
@@ -25,10 +25,10 @@ import type { FrameWriter } from './frame-writer.js';
 const NODES_MAX = 1_024;
 const REPLICAS_MAX = 64;
 /**
- * The maximum number of hash ranges in a placement table. It exceeds the number of hash slots because, while a cluster
+ * The maximum number of hash ranges in a placement table. It exceeds the number of hash buckets because, while a cluster
  * adopts zones, ranges also end at the old ring's virtual nodes.
  */
-const RANGES_MAX = 2 * HASH_SLOT_COUNT;
+const RANGES_MAX = 2 * HASH_BUCKET_COUNT;
 /** Fits a 253-character host name and a port. */
 const ADDRESS_LENGTH_MAX = 260;
 

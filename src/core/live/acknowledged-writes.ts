@@ -1,6 +1,6 @@
 /**
  * Records a coordinator's recently acknowledged writes, to measure stale reads. Memory is fixed: each key hashes to a
- * slot that holds its last few writes, and a colliding key takes the slot over.
+ * bucket that holds its last few writes, and a colliding key takes the bucket over.
  */
 import type { Micros } from '../register/ballot.js';
 import { hashText } from '../util/hash.js';
@@ -12,7 +12,7 @@ export interface AcknowledgedWrite {
   readonly at: Micros;
 }
 
-const HASH_SLOT_COUNT = 2 ** 14;
+const HASH_BUCKET_COUNT = 2 ** 14;
 /** Acknowledged writes kept per key. */
 export const ACKED_WRITES_PER_KEY = 8;
 
@@ -24,11 +24,11 @@ const VERSION_INDEX_FIELD = 3;
 const FIELDS_PER_WRITE = 4;
 
 export class AcknowledgedWrites {
-  /** Two words per slot: a second hash of the key, and the key's write count. */
-  readonly #slotHeaders = new Uint32Array(HASH_SLOT_COUNT * 2);
-  /** One ring buffer of writes per slot. */
-  readonly #writeFields = new Float64Array(HASH_SLOT_COUNT * ACKED_WRITES_PER_KEY * FIELDS_PER_WRITE);
-  readonly #incarnations = new Array<string>(HASH_SLOT_COUNT * ACKED_WRITES_PER_KEY);
+  /** Two words per bucket: a second hash of the key, and the key's write count. */
+  readonly #bucketHeaders = new Uint32Array(HASH_BUCKET_COUNT * 2);
+  /** One ring buffer of writes per bucket. */
+  readonly #writeFields = new Float64Array(HASH_BUCKET_COUNT * ACKED_WRITES_PER_KEY * FIELDS_PER_WRITE);
+  readonly #incarnations = new Array<string>(HASH_BUCKET_COUNT * ACKED_WRITES_PER_KEY);
   #writeSpacingMicros: Micros = 0;
 
   /**
@@ -40,16 +40,16 @@ export class AcknowledgedWrites {
   }
 
   add(key: string, version: Version, at: Micros): void {
-    const slot = hashText(key) % HASH_SLOT_COUNT;
+    const bucket = hashText(key) % HASH_BUCKET_COUNT;
     const mark = hashText(key, 1);
-    const kept = this.#countAt(slot, mark);
+    const kept = this.#countAt(bucket, mark);
     const replacesNewest =
       kept >= ACKED_WRITES_PER_KEY &&
-      Math.abs(this.#timeAt(slot, kept - 1) - this.#timeAt(slot, kept - 2)) < this.#writeSpacingMicros;
+      Math.abs(this.#timeAt(bucket, kept - 1) - this.#timeAt(bucket, kept - 2)) < this.#writeSpacingMicros;
     const count = replacesNewest ? kept - 1 : kept;
-    this.#slotHeaders[slot * 2] = mark;
-    this.#slotHeaders[slot * 2 + 1] = count + 1;
-    const index = (count % ACKED_WRITES_PER_KEY) * HASH_SLOT_COUNT + slot;
+    this.#bucketHeaders[bucket * 2] = mark;
+    this.#bucketHeaders[bucket * 2 + 1] = count + 1;
+    const index = (count % ACKED_WRITES_PER_KEY) * HASH_BUCKET_COUNT + bucket;
     this.#writeFields[index * FIELDS_PER_WRITE + ACKED_AT_FIELD] = at;
     this.#writeFields[index * FIELDS_PER_WRITE + VERSION_TIME_FIELD] = version.time;
     this.#writeFields[index * FIELDS_PER_WRITE + VERSION_SUB_FIELD] = version.sub;
@@ -59,10 +59,10 @@ export class AcknowledgedWrites {
 
   /** Returns the key's recorded writes, unordered. */
   of(key: string): readonly AcknowledgedWrite[] {
-    const slot = hashText(key) % HASH_SLOT_COUNT;
-    const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKED_WRITES_PER_KEY);
+    const bucket = hashText(key) % HASH_BUCKET_COUNT;
+    const length = Math.min(this.#countAt(bucket, hashText(key, 1)), ACKED_WRITES_PER_KEY);
     return Array.from({ length }, (_, i) => {
-      const index = i * HASH_SLOT_COUNT + slot;
+      const index = i * HASH_BUCKET_COUNT + bucket;
       const field = (name: number): number => this.#writeFields[index * FIELDS_PER_WRITE + name]!;
       const incarnation = this.#incarnations[index]!;
       return {
@@ -77,13 +77,13 @@ export class AcknowledgedWrites {
     });
   }
 
-  #timeAt(slot: number, index: number): Micros {
+  #timeAt(bucket: number, index: number): Micros {
     return this.#writeFields[
-      ((index % ACKED_WRITES_PER_KEY) * HASH_SLOT_COUNT + slot) * FIELDS_PER_WRITE + ACKED_AT_FIELD
+      ((index % ACKED_WRITES_PER_KEY) * HASH_BUCKET_COUNT + bucket) * FIELDS_PER_WRITE + ACKED_AT_FIELD
     ]!;
   }
 
-  #countAt(slot: number, mark: number): number {
-    return this.#slotHeaders[slot * 2] === mark ? this.#slotHeaders[slot * 2 + 1]! : 0;
+  #countAt(bucket: number, mark: number): number {
+    return this.#bucketHeaders[bucket * 2] === mark ? this.#bucketHeaders[bucket * 2 + 1]! : 0;
   }
 }

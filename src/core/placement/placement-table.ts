@@ -5,13 +5,13 @@
 import { mergedEnds, replicasAt, type HashRanges } from './hash-ranges.js';
 import { sortedByZone, type Zones } from './zones.js';
 
-/** The number of equal slots in the hash space. It is divisible by every zone size up to 10. */
-export const HASH_SLOT_COUNT = 2_520;
+/** The number of equal buckets in the hash space. It is divisible by every zone size up to 10. */
+export const HASH_BUCKET_COUNT = 2_520;
 
-/** The last hash of each slot. */
-export const SLOT_ENDS = Uint32Array.from(
-  { length: HASH_SLOT_COUNT },
-  (_, slot) => Math.floor(((slot + 1) * 2 ** 32) / HASH_SLOT_COUNT) - 1,
+/** The last hash of each bucket. */
+export const BUCKET_ENDS = Uint32Array.from(
+  { length: HASH_BUCKET_COUNT },
+  (_, bucket) => Math.floor(((bucket + 1) * 2 ** 32) / HASH_BUCKET_COUNT) - 1,
 );
 
 /** A set of nodes, and the hash ranges that they replicate. */
@@ -53,19 +53,19 @@ export function toHashRanges(table: PlacementTable, nodes: readonly string[]): H
 }
 
 /**
- * Orders each range's replicas by zone, and rotates the order from slot to slot. Each replica is then the primary of an
+ * Orders each range's replicas by zone, and rotates the order from bucket to bucket. Each replica is then the primary of an
  * equal share of its keys, and replacing a node within its zone changes no other primary.
  */
 export function withRotatingPrimaries(ranges: HashRanges, zones: Zones): HashRanges {
   const rotationsOf = (set: readonly string[]): string[][] =>
     sortedByZone(set, zones).map((_, first, order) => [...order.slice(first), ...order.slice(0, first)]);
   const rotations = new Map([...new Set(ranges.replicas)].map((set) => [set, rotationsOf(set)]));
-  const ends = mergedEnds(ranges.ends, SLOT_ENDS);
-  let slot = 0;
+  const ends = mergedEnds(ranges.ends, BUCKET_ENDS);
+  let bucket = 0;
   const replicas = Array.from(ends, (end) => {
-    if (end > SLOT_ENDS[slot]!) slot += 1;
+    if (end > BUCKET_ENDS[bucket]!) bucket += 1;
     const set = replicasAt(ranges, end);
-    return rotations.get(set)![slot % set.length]!;
+    return rotations.get(set)![bucket % set.length]!;
   });
   return { ends, replicas };
 }

@@ -1,5 +1,5 @@
-/** Computes each node's fair share of the slots, given that a key's replicas must be spread over the zones. */
-import { HASH_SLOT_COUNT } from './placement-table.js';
+/** Computes each node's fair share of the buckets, given that a key's replicas must be spread over the zones. */
+import { HASH_BUCKET_COUNT } from './placement-table.js';
 import { nodesIn, sortedByZone, zoneNames, type Zones } from './zones.js';
 
 export interface ZonedNodes {
@@ -14,8 +14,8 @@ export interface Quotas {
   readonly replicas: number;
   /** The most replicas of one key in one zone. It is 1 if there are at least as many zones as replicas. */
   readonly perZone: number;
-  /** The number of slots that each node should replicate, ordered by zone and node id. */
-  readonly slots: ReadonlyMap<string, number>;
+  /** The number of buckets that each node should replicate, ordered by zone and node id. */
+  readonly buckets: ReadonlyMap<string, number>;
 }
 
 export function quotasOf({ nodes, zones, replicas: wanted }: ZonedNodes): Quotas {
@@ -25,17 +25,17 @@ export function quotasOf({ nodes, zones, replicas: wanted }: ZonedNodes): Quotas
   let perZone = 1;
   while (replicasWith(perZone) < replicas) perZone += 1;
 
-  // Give the nodes one slot each in turn, skipping full nodes and full zones.
+  // Give the nodes one bucket each in turn, skipping full nodes and full zones.
   const order = sortedByZone(nodes, zones);
-  const slots = new Map(order.map((node) => [node, 0]));
-  const zoneCapacity = new Map(zoneNames(zones).map((zone) => [zone, perZone * HASH_SLOT_COUNT]));
-  for (let turn = 0, left = replicas * HASH_SLOT_COUNT; left > 0; turn += 1) {
+  const buckets = new Map(order.map((node) => [node, 0]));
+  const zoneCapacity = new Map(zoneNames(zones).map((zone) => [zone, perZone * HASH_BUCKET_COUNT]));
+  for (let turn = 0, left = replicas * HASH_BUCKET_COUNT; left > 0; turn += 1) {
     const node = order[turn % order.length]!;
-    const [held, room] = [slots.get(node)!, zoneCapacity.get(zones[node]!)!];
-    if (held === HASH_SLOT_COUNT || room === 0) continue;
-    slots.set(node, held + 1);
+    const [held, room] = [buckets.get(node)!, zoneCapacity.get(zones[node]!)!];
+    if (held === HASH_BUCKET_COUNT || room === 0) continue;
+    buckets.set(node, held + 1);
     zoneCapacity.set(zones[node]!, room - 1);
     left -= 1;
   }
-  return { zones, replicas, perZone, slots };
+  return { zones, replicas, perZone, buckets };
 }
