@@ -61,8 +61,8 @@ export async function measureLargeValues(options: Options, { callers, rounds } =
   };
   const measures = callers.map((): Measurement[] => []);
   for (let round = 0; round < rounds; round += 1) {
-    const inTurn = [...callers.entries()];
-    for (const [index, concurrency] of round % 2 === 0 ? inTurn : inTurn.reverse()) {
+    const turnOrder = [...callers.entries()];
+    for (const [index, concurrency] of round % 2 === 0 ? turnOrder : turnOrder.reverse()) {
       const title = `${concurrency} callers`;
       progress.begins(title);
       const measureMs = options.seconds * 1_000;

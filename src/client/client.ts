@@ -73,7 +73,7 @@ import { ProcessLoad } from './process-load.js';
 import { Scanner } from './scan/scan.js';
 import { Session } from './session/session.js';
 import { bindTransportToContext, bindClockToContext } from './shared-context.js';
-import { AtomicBuffer } from './transaction/atomic-buffer.js';
+import { CommitBuilder } from './transaction/commit-builder.js';
 import { AtomicOperation } from './transaction/atomic.js';
 import { FunctionRunner } from './transaction/function-runner.js';
 import { RequestSender } from './transaction/request-sender.js';
@@ -471,7 +471,7 @@ export class Client {
    * await client.atomic().check('email/ada', 'absent').put('email/ada', 1).put('user/1', { name: 'Ada' }).commit();
    */
   atomic(): AtomicOperation {
-    return new AtomicOperation(new AtomicBuffer(this.#transactions));
+    return new AtomicOperation(new CommitBuilder(this.#transactions));
   }
 
   /**

@@ -89,7 +89,7 @@ export class Console {
       clock,
       savedPolicy,
       changed: () => this.#publish(),
-      inTurn: (work) => this.#enqueue(work),
+      enqueueAction: (work) => this.#enqueue(work),
     });
   }
 

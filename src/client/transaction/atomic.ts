@@ -6,7 +6,7 @@ import { storedKeyOf } from '../collections/prefixed-key-lookup.js';
 import { SchemaCheck } from '../collections/schema-check.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from '../scan/scan-options.js';
-import type { AtomicBuffer } from './atomic-buffer.js';
+import type { CommitBuilder } from './commit-builder.js';
 import { DELETION } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, CommitOptions, CommitResult } from './types.js';
 import { buildIncrement, buildPut } from './write-arguments.js';
@@ -25,12 +25,12 @@ const UNPREFIXED_SCOPE: KeyScope = { storedKey: (key) => key, check: new SchemaC
  * transaction, and the writes of a key apply in order. An invalid argument throws INVALID_ARGUMENT at once.
  */
 export class AtomicOperation<Input = unknown> {
-  readonly #buffer: AtomicBuffer;
+  readonly #builder: CommitBuilder;
   readonly #scope: KeyScope;
 
   /** Internal: use `client.atomic()`. */
-  constructor(buffer: AtomicBuffer, scope: KeyScope = UNPREFIXED_SCOPE) {
-    this.#buffer = buffer;
+  constructor(builder: CommitBuilder, scope: KeyScope = UNPREFIXED_SCOPE) {
+    this.#builder = builder;
     this.#scope = scope;
   }
 
@@ -41,11 +41,11 @@ export class AtomicOperation<Input = unknown> {
   check(key: string, expect: ExpectedVersion): this {
     const stored = this.#scope.storedKey(key);
     checkKey(stored);
-    this.#buffer.check(stored, parseCheckArgument(stored, expect));
+    this.#builder.check(stored, parseCheckArgument(stored, expect));
     const origin =
       typeof expect === 'object' && 'key' in expect && expect.key === key ? storedKeyOf(expect) : undefined;
     if (origin !== undefined && origin !== stored) {
-      this.#buffer.invalidate(
+      this.#builder.invalidate(
         `the check of ${JSON.stringify(stored)} got a collection's read of ${JSON.stringify(origin)}. ` +
           'Nothing was sent; check and write that key through atomic().collection(collection), which adds the prefix',
       );
@@ -56,18 +56,18 @@ export class AtomicOperation<Input = unknown> {
   /** Stores a copy of the value. */
   put(key: string, value: Input, options: AtomicPutOptions = {}): this {
     const stored = this.#scope.storedKey(key);
-    this.#buffer.write(stored, (deps) => buildPut(deps, () => this.#scope.check.written(stored, value), options));
+    this.#builder.write(stored, (deps) => buildPut(deps, () => this.#scope.check.written(stored, value), options));
     return this;
   }
 
   delete(key: string): this {
-    this.#buffer.write(this.#scope.storedKey(key), () => DELETION);
+    this.#builder.write(this.#scope.storedKey(key), () => DELETION);
     return this;
   }
 
   /** Like `client.increment`. The commit returns the sum in `counters`. No schema validates it. */
   increment(key: string, by = 1, options: AtomicIncrementOptions = {}): this {
-    this.#buffer.write(this.#scope.storedKey(key), (deps) => buildIncrement(deps, by, options));
+    this.#builder.write(this.#scope.storedKey(key), (deps) => buildIncrement(deps, by, options));
     return this;
   }
 
@@ -82,7 +82,7 @@ export class AtomicOperation<Input = unknown> {
   collection<In, Out>(collection: Collection<In, Out>): AtomicOperation<In> {
     if (!(collection instanceof Collection))
       refuse('atomic().collection takes the result of client.collection(prefix)');
-    return new AtomicOperation(this.#buffer, Collection.internalsOf(collection));
+    return new AtomicOperation(this.#builder, Collection.internalsOf(collection));
   }
 
   /**
@@ -95,7 +95,7 @@ export class AtomicOperation<Input = unknown> {
    * `error.operation` to `client.resolveTransaction`.
    */
   commit(options: CommitOptions = {}): Promise<CommitResult> {
-    return this.#buffer.commit(options);
+    return this.#builder.commit(options);
   }
 }
 

@@ -31,7 +31,7 @@ export function warning(text: string, figures: TourFact['figures'] = {}): TourFa
   return fact(text, figures, true);
 }
 
-export async function timed<T>(
+export async function measureCall<T>(
   { clock }: TourCluster,
   run: () => Promise<T>,
 ): Promise<{ readonly ms: number; readonly value: T }> {
@@ -49,8 +49,8 @@ export async function measureLatencies(stage: TourCluster, level: Level): Promis
   for (let i = 0; i < LATENCY_SAMPLE_COUNT; i += 1) {
     const caller = stage.caller(stage.nodes[i % stage.nodes.length]!);
     const key = `${KEY_PREFIX}tour/${level}/${i % 6}`;
-    const put = await timed(stage, () => caller.put(key, i, { level, ttlMs: KEY_TTL_MS }));
-    const get = await timed(stage, () => caller.get(key, { level }));
+    const put = await measureCall(stage, () => caller.put(key, i, { level, ttlMs: KEY_TTL_MS }));
+    const get = await measureCall(stage, () => caller.get(key, { level }));
     puts.push(put.ms);
     gets.push(get.ms);
     record(put.value.receipt);

@@ -11,7 +11,7 @@ import {
   keyHeldBy,
   timeText,
   quoted,
-  timed,
+  measureCall,
   pollUntil,
   untilConverged,
   warning,
@@ -28,7 +28,9 @@ function sidesOf({ nodes }: TourCluster): { readonly alone: string; readonly oth
 }
 
 function write(stage: TourCluster, node: string, key: string, value: string) {
-  return timed(stage, () => resultOrError(stage.caller(node).put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS })));
+  return measureCall(stage, () =>
+    resultOrError(stage.caller(node).put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS })),
+  );
 }
 
 const healthyClusterStep: TourStep = {
@@ -40,7 +42,9 @@ const healthyClusterStep: TourStep = {
     const key = await keyHeldBy(stage, sidesOf(stage).alone, state);
     await untilConverged(stage, key);
     const { putMs, getMs, guarantees } = await measureLatencies(stage, 'QUORUM');
-    const { value: read } = await timed(stage, () => stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' }));
+    const { value: read } = await measureCall(stage, () =>
+      stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' }),
+    );
     return [
       fact(`At QUORUM a write takes ${timeText(putMs)} and a read ${timeText(getMs)} (medians over all nodes).`, {
         putMs,
@@ -136,7 +140,7 @@ const healNetworkStep: TourStep = {
   lead: 'The links are restored. The replicas compare their data automatically and converge on the newest write of each key.',
   async perform(stage, state) {
     const key = await keyHeldBy(stage, sidesOf(stage).alone, state);
-    const { ms, value: reads } = await timed(stage, async () => {
+    const { ms, value: reads } = await measureCall(stage, async () => {
       await stage.heal();
       return untilConverged(stage, key);
     });
@@ -150,7 +154,7 @@ const conflictLedgerStep: TourStep = {
   lead: 'Only one of the two acknowledged writes can survive. The conflict ledger records the losing write and the winner. The cluster then returns to PC/EC, which every node must confirm.',
   async perform(stage, state) {
     const facts = await listedConflicts(stage, state);
-    const { ms } = await timed(stage, () => stage.changePolicy('PC/EC'));
+    const { ms } = await measureCall(stage, () => stage.changePolicy('PC/EC'));
     const { alone } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, state);
     await stage.caller(alone).put(key, 'final value', { level: 'QUORUM', ttlMs: KEY_TTL_MS });

@@ -22,7 +22,7 @@ interface TourDeps {
   /** Called when a step begins. */
   readonly changed: () => void;
   /** Queues work behind earlier operator actions. */
-  readonly inTurn: (work: () => Promise<void>) => Promise<void>;
+  readonly enqueueAction: (work: () => Promise<void>) => Promise<void>;
 }
 
 export class Tour {
@@ -78,7 +78,7 @@ export class Tour {
     this.#lastHeartbeatByTab.clear();
     if (this.#changes === undefined) return this.#ending;
     this.#changes.abort();
-    this.#ending ??= this.deps.inTurn(() => this.#undo()).finally(() => (this.#ending = undefined));
+    this.#ending ??= this.deps.enqueueAction(() => this.#undo()).finally(() => (this.#ending = undefined));
     await this.#ending;
   }
 

@@ -187,7 +187,11 @@ export class IdempotentWrite {
     const { key, operation } = this.request;
     if (isProbe(key, this.idempotencyKey)) return this.#end({ do: 'replay', outcome: NOT_APPLIED });
     const { id, fingerprint } = operation;
-    return this.#write({ kind: 'close' }, { key, fingerprint, operation: id, shared: true, outcome: NOT_APPLIED }, nowMs);
+    return this.#write(
+      { kind: 'close' },
+      { key, fingerprint, operation: id, shared: true, outcome: NOT_APPLIED },
+      nowMs,
+    );
   }
 
   /** Chooses the next step for an existing record. */

@@ -148,7 +148,9 @@ class PlacementAdjuster {
 
   /** Returns the replicas that have left the cluster, or whose zone has too many replicas of this set. */
   #misplacedReplicas(nodes: readonly string[]): string[] {
-    return nodes.filter((node) => !this.quotas.buckets.has(node) || !this.#canJoinReplicaSet(node, without(nodes, node)));
+    return nodes.filter(
+      (node) => !this.quotas.buckets.has(node) || !this.#canJoinReplicaSet(node, without(nodes, node)),
+    );
   }
 
   #canJoinReplicaSet(node: string, others: readonly string[]): boolean {

@@ -199,7 +199,7 @@ export class UnaryServer {
         answer(unaryRefusal(error));
       }
     };
-    const inTurn = (call: UnaryCall, answer: sendUnaryData<object>): void => {
+    const scheduleCall = (call: UnaryCall, answer: sendUnaryData<object>): void => {
       const who = this.#guard.identify(call);
       if ('details' in who) return answer(who);
       const caller = {
@@ -212,7 +212,7 @@ export class UnaryServer {
         handle(call, caller, this.#withReplyMemoryLimit(call, caller, answer));
       });
     };
-    return inTurn as UntypedHandleCall;
+    return scheduleCall as UntypedHandleCall;
   }
 
   #checkKeyPermissions(who: Identity, uses: ReturnType<ListKeyUses>): CallStatus | undefined {

@@ -24,7 +24,7 @@ interface BufferedKey {
   readonly endsWithIncrement: boolean;
 }
 
-export class AtomicBuffer {
+export class CommitBuilder {
   readonly #keys = new Map<string, BufferedKey>();
   #validationError: string | undefined;
 
