@@ -11,7 +11,7 @@ import {
   TOMBSTONE_GRACE_MS,
   VIRTUAL_NODES,
 } from '../../src/core/defaults.js';
-import { HASH_SLOT_COUNT } from '../../src/core/placement/placement-table.js';
+import { HASH_BUCKET_COUNT } from '../../src/core/placement/placement-table.js';
 import { PRIORITY_HOLD_MS } from '../../src/core/register/intent.js';
 import { BALLOT_STEP_MAX_MICROS } from '../../src/core/register/register.js';
 import { RETAINED_BYTES_MAX } from '../../src/core/register/retained-outcomes.js';
@@ -31,7 +31,7 @@ const VALUES = {
   'Retained outcomes per key': RETAINED_BYTES_MAX,
   'Hold time with priority': PRIORITY_HOLD_MS,
   'Ring points per node': VIRTUAL_NODES,
-  'Hash ranges': HASH_SLOT_COUNT,
+  'Hash buckets': HASH_BUCKET_COUNT,
   'Commit slots': SLOT_COUNT,
 };
 
