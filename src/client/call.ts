@@ -7,6 +7,7 @@ import type { Work } from '../core/limits/flow.js';
 import { READ_COST, WRITE_COST } from '../core/limits/work-cost.js';
 import type { Policy } from '../core/policy.js';
 import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
+import type { WireFeature } from '../core/wire-version.js';
 import type { AsyncContext } from '../ports/async-contexts.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
@@ -58,26 +59,14 @@ export interface AttemptChannel {
   readonly restartedAtMs?: number;
   /** When a slow transfer to or from this node last made progress. */
   readonly progressMs: number;
-  /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
-  readonly coordinatesScans: boolean;
-  /** False if the node runs a release without increments. */
-  readonly supportsIncrements: boolean;
-  /** False if the node runs a release without transactions. */
-  readonly supportsTransactions: boolean;
-  /** Whether a transaction may increment a key or keep its expiry. */
-  readonly supportsComputedWrites: boolean;
-  /** False if the node runs a release without reservations, or is another kind of database. */
-  readonly keepsReservations: boolean;
-  /** Whether the node accepts `isRetry` on a request. */
-  readonly countsRetries: boolean;
-  /** Whether the node accepts `hasFirstReads` on a request. */
-  readonly validatesByReading: boolean;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
   /** The time until which the node asked this client to back off. Until then, reads prefer other nodes. */
   heldUntilMs: number;
   /** Other nodes are preferred until this time, because this one had no quorum. -Infinity after it has recovered. */
   cutOffUntilMs: number;
+  /** Whether the node had the feature when it last connected. */
+  supports(feature: WireFeature): boolean;
   send(attempt: CallAttempt): void;
   /** Stops tracking the attempt; a late reply is ignored. */
   forget(attempt: CallAttempt): void;
@@ -210,9 +199,14 @@ export abstract class Call extends ListEntry implements Work {
     return null;
   }
 
-  /** Whether the node understands this call's request. */
-  isSupportedBy(_channel: AttemptChannel): boolean {
-    return true;
+  /** The feature without which a node cannot serve this call, if there is one. */
+  protected get requiredFeature(): WireFeature | undefined {
+    return undefined;
+  }
+
+  isSupportedBy(channel: AttemptChannel): boolean {
+    const feature = this.requiredFeature;
+    return feature === undefined || channel.supports(feature);
   }
 
   /** Returns the refusal for a node that does not understand the request. */

@@ -1,6 +1,10 @@
 /**
  * Wire protocol versions, which make a rolling upgrade possible. Each connection uses the highest version that both
  * sides support. A cluster-wide feature stays off until every node supports it.
+ *
+ * Only the codec, the handshakes and the objects that know a node's version call {@link supportsFeature}. Other code
+ * asks such an object's `supports`, and only to choose another algorithm or to refuse. It never removes a field for an
+ * older node; src/adapters/wire/frame-downgrade.ts does that.
  */
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
@@ -55,8 +59,8 @@ const FEATURE_VERSIONS = {
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;
 
-export function supportsFeature(what: WireFeature, wireVersion: number): boolean {
-  return wireVersion >= FEATURE_VERSIONS[what];
+export function supportsFeature(feature: WireFeature, wireVersion: number): boolean {
+  return wireVersion >= FEATURE_VERSIONS[feature];
 }
 
 /** A node's software version. */

@@ -72,7 +72,7 @@ export function createNodeContext(
     attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
     uncommitted: new UncommittedWrites(),
-    retention: new OutcomeRetention(() => context, execute, self.incarnation, options.wireVersion),
+    retention: new OutcomeRetention(() => context, execute, self.incarnation),
     intents: new IntentWaits(() => context, recover),
     writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
     firstWrites: { peerFloor: 0 },

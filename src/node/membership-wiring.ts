@@ -21,7 +21,6 @@ interface MembershipWiringDeps extends Omit<
   readonly background: BackgroundTasks;
   /** The cluster's initial configuration. */
   readonly cluster: NodeOptions['cluster'];
-  readonly wireVersion?: NodeOptions['wireVersion'];
   /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
   /** Called when the membership configuration changes, and when this node becomes a voter. */

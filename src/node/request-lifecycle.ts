@@ -148,7 +148,7 @@ export class RequestLifecycle implements RequestOwner {
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.unknownAfterRebalance(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
-    done(this.deps.router.reservations.answered(pending, visibleReply(this.deps.context, pending, reply)));
+    done(this.deps.router.reservations.answered(pending, visibleReply(pending, reply)));
     // An observer repeats the reply of a write, which must be counted once.
     if (pending.request.reservation?.action !== 'observe') this.deps.live.answered(pending, reply);
   }

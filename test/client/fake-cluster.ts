@@ -1,4 +1,5 @@
 /** A scripted cluster: tests inspect every request and choose the replies. */
+import { downgradeRequest } from '../../src/adapters/wire/frame-downgrade.js';
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import { permanentRefusal, type ErrorDetails } from '../../src/core/errors.js';
 import type { Policy } from '../../src/core/policy.js';
@@ -10,6 +11,7 @@ import type {
   Request,
   ValueReply,
 } from '../../src/core/requests/request.js';
+import { WIRE_VERSION_MIN } from '../../src/core/wire-version.js';
 import { NO_LOAD, type LoadReport } from '../../src/ports/kv.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../src/ports/pipe.js';
 import type { ReceiptShape } from '../../src/core/receipt.js';
@@ -53,10 +55,13 @@ export class FakePipe implements Pipe {
     return this.batches.flat();
   }
 
-  send(batch: readonly PipeRequest[]): void {
-    this.batches.push(batch);
-    const { script } = this.cluster;
+  /** Like the real adapter, removes the fields that the node's wire version lacks. */
+  send(requests: readonly PipeRequest[]): void {
+    const { script, wireVersions } = this.cluster;
     const node = this.cluster.nodeAt(this.address)!;
+    const wireVersion = wireVersions.get(node) ?? WIRE_VERSION_MIN;
+    const batch = requests.map(({ id, request }) => ({ id, request: downgradeRequest(wireVersion, request) }));
+    this.batches.push(batch);
     for (const sent of batch) this.cluster.received.push({ node, request: sent.request, pipe: this, sent });
     if (script === undefined) return;
     for (const sent of batch) {

@@ -70,7 +70,7 @@ export class CountedPipe implements Pipe {
 
   send(batch: readonly PipeRequest[]): void {
     for (const part of splitIntoFrameBatches(batch, ({ request }) => requestBytes(request)))
-      this.#transmit(encodeRequests(part), (bytes) => {
+      this.#transmit(encodeRequests(part, WIRE_VERSION_MAX), (bytes) => {
         const frame = decodeClientFrame(bytes);
         if ('requests' in frame) for (const request of frame.requests) this.#execute(request);
       });

@@ -1,3 +1,4 @@
+import { downgradeReplyFrame, downgradeRequestFrame } from '../../src/adapters/wire/frame-downgrade.js';
 import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import type {
@@ -94,13 +95,16 @@ export class FakeNetwork {
     return this.log.filter(({ frame }) => frame.kind !== 'heartbeat');
   }
 
-  send(from: string, to: string, frame: RequestFrame | Heartbeat): void {
+  /** Like the codec, removes the fields that the link's wire version lacks. */
+  send(from: string, to: string, sent: RequestFrame | Heartbeat, wireVersion = WIRE_VERSION_MAX): void {
+    const frame = sent.kind === 'heartbeat' ? sent : downgradeRequestFrame(wireVersion, sent);
     const opening = this.#links.get(`${from} ${to}`);
     if (opening === undefined) return;
     const [requester, asked] = [this.#members.get(from)!, this.#members.get(to)!];
     const position = requester.receiver!.position();
     this.#deliver({ from, to, frame }, opening, `${from} ${to}`, () => {
-      asked.receiver!.asked(requester.process, position, frame, (reply) => {
+      asked.receiver!.asked(requester.process, position, frame, (answer) => {
+        const reply = downgradeReplyFrame(wireVersion, answer);
         const answered = asked.receiver!.position();
         this.#deliver({ from: to, to: from, frame: reply }, opening, `${from} ${to}`, () => {
           requester.receiver!.answered(asked.process, answered, reply);
@@ -138,7 +142,7 @@ export class FakeTransport implements PeerTransport {
   }
 
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void {
-    for (const peer of to) this.network.send(this.node, peer, frame);
+    for (const peer of to) this.network.send(this.node, peer, frame, this.version);
   }
 
   wireVersion(): number {

@@ -25,7 +25,8 @@ export async function* ballotPages({ nodes, listKeys, onMissing }: BallotPagesDe
     const ids = [...nodes.ready.keys()].sort().reverse();
     const coordinator = nodes.ready.get(ids[failures % ids.length] ?? '');
     try {
-      if (coordinator !== undefined && nodes.support('ballotLists')) return await coordinator.ballots(from, TIMEOUT_MS);
+      if (coordinator !== undefined && nodes.supports('ballotLists'))
+        return await coordinator.ballots(from, TIMEOUT_MS);
     } catch (error) {
       failures += 1;
       await nodes.recoverFrom(error as Error);

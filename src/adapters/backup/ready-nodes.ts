@@ -55,7 +55,7 @@ export class ReadyNodes {
   }
 
   /** Whether every node that answered the last refresh has the feature. */
-  support(feature: WireFeature): boolean {
+  supports(feature: WireFeature): boolean {
     return supportsFeature(feature, this.#wireVersion);
   }
 

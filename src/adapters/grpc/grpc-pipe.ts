@@ -4,6 +4,7 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
 import type { Credentials } from '../../ports/tls.js';
 import { requiredLookup } from '../system/host-lookup.js';
@@ -49,6 +50,7 @@ class GrpcPipe implements Pipe {
   readonly #events: PipeEvents;
   readonly #streams: ClientStreams;
   #isOpen = false;
+  #wireVersion = WIRE_VERSION_MIN;
 
   constructor({ address, dialer, client, pipe, events }: PipeOptions) {
     this.#events = events;
@@ -106,7 +108,7 @@ class GrpcPipe implements Pipe {
 
   #sendFrames(batch: readonly PipeRequest[], bulk: boolean): void {
     for (const part of splitIntoFrameBatches(batch, ({ request }) => requestBytes(request))) {
-      this.#streams.send(encodeRequests(part), bulk);
+      this.#streams.send(encodeRequests(part, this.#wireVersion), bulk);
     }
   }
 
@@ -128,6 +130,7 @@ class GrpcPipe implements Pipe {
   #onHandshake(hello: Hello): void {
     if (this.#isOpen) return this.#events.changed(hello);
     this.#isOpen = true;
+    this.#wireVersion = hello.wireVersion!;
     this.#events.opened(hello);
   }
 }

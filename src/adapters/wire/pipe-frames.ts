@@ -18,6 +18,7 @@ import { readEnum, writeEnum } from './columns/reply-fields.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
+import { downgradeRequest } from './frame-downgrade.js';
 
 const HELLO = 1;
 const BATCH = 2;
@@ -74,10 +75,10 @@ export function encodeClientHello(hello: ClientHello): Buffer {
   return writer.finish();
 }
 
-export function encodeRequests(batch: readonly PipeRequest[]): Buffer {
+export function encodeRequests(batch: readonly PipeRequest[], wireVersion = WIRE_VERSION_MIN): Buffer {
   beginFrame(BATCH);
   writeIds(batch);
-  const requests = batch.map((item) => item.request);
+  const requests = batch.map((item) => downgradeRequest(wireVersion, item.request));
   writeRequests(writer, requests);
   return writer.finish();
 }

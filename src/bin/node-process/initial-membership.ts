@@ -13,8 +13,7 @@ import {
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
 import type { Store } from '../../ports/store.js';
-import { supportsFeature } from '../../core/wire-version.js';
-import { localNodeVersion } from './node-version.js';
+import { localNodeSupports } from './node-version.js';
 import type { Log } from '../../ports/log.js';
 import { readNodeMetadata } from './node-store.js';
 
@@ -80,7 +79,7 @@ async function startingConfig(
 
 /** Whether the node may assume that its cluster is new, until a peer says otherwise (docs/protocol.md rule T13). */
 async function startsAsNewCluster({ isNewCluster, log }: PersistentMetadata, store: Store): Promise<boolean> {
-  if (!isNewCluster || !supportsFeature('transactions', localNodeVersion().wireVersion)) return false;
+  if (!isNewCluster || !localNodeSupports('transactions')) return false;
   // Store format 2 has records but no WAL id.
   return log !== undefined || isEmpty(store);
 }

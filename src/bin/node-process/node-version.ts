@@ -25,6 +25,11 @@ export function localNodeVersion(held = process.env['FULCRUM_WIRE_VERSION']): So
   throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', undefined, message);
 }
 
+/** Whether this node's wire version has the feature. */
+export function localNodeSupports(feature: WireFeature): boolean {
+  return supportsFeature(feature, localNodeVersion().wireVersion);
+}
+
 /** Throws a {@link StartFailure} if this node is held at a wire version without the cluster's zones or transactions. */
 export function checkWireVersionFor({ layout, transactions }: MembershipConfig): void {
   const { wireVersion } = localNodeVersion();
@@ -43,8 +48,6 @@ export function storeFormatAt(
   commonWireVersion: () => number | undefined,
 ): Pick<NodeStoreOptions, 'valueFiles' | 'recordHeaders'> {
   const useOf = (feature: WireFeature): NodeStoreOptions['valueFiles'] =>
-    supportsFeature(feature, localNodeVersion().wireVersion)
-      ? () => supportsFeature(feature, commonWireVersion() ?? WIRE_VERSION_MIN)
-      : 'remove';
+    localNodeSupports(feature) ? () => supportsFeature(feature, commonWireVersion() ?? WIRE_VERSION_MIN) : 'remove';
   return { valueFiles: useOf('valueFiles'), recordHeaders: useOf('recordHeaders') };
 }

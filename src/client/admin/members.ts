@@ -6,7 +6,7 @@ import type { MemberReport, NodeReport } from '../../ports/admin.js';
 import type { NodeAddress } from '../../ports/pipe.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { invalidArgument, retryableRefusal } from '../../core/errors.js';
-import { supportsFeature, WIRE_VERSION_MIN } from '../../core/wire-version.js';
+import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
 import { zoneStatuses, type ZoneStatus } from '../../core/members/zone-survival.js';
 import { zoneOf } from '../../core/placement/zones.js';
 
@@ -95,13 +95,18 @@ export function buildMembersView(nodes: readonly NodeStatus[], latest: MemberRep
   };
 }
 
+/** Returns the members that lack the feature. These include the members that are down, whose version is unknown. */
+export function nodesWithout<M extends Pick<Member, 'wireVersion'>>(feature: WireFeature, nodes: readonly M[]): M[] {
+  return nodes.filter(({ wireVersion }) => !supportsFeature(feature, wireVersion));
+}
+
 /**
  * Throws INVALID_ARGUMENT if any node may run a release that does not support `accept-loss`. Nodes that are down and
  * listed in `lost` are not checked, because their version may be impossible to find out.
  */
 export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: readonly string[]): void {
   if (supportsFeature('acceptedLoss', wireVersion)) return;
-  for (const node of nodes.filter((one) => !supportsFeature('acceptedLoss', one.wireVersion))) {
+  for (const node of nodesWithout('acceptedLoss', nodes)) {
     if (node.state !== 'down')
       throw invalidArgument(`Upgrade ${node.id} to this release before accepting a data loss. Nothing was changed.`);
     if (!lost.includes(node.id))
@@ -111,11 +116,9 @@ export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: 
 
 /** Throws INVALID_ARGUMENT if a member is too old for transactions, or is down and may return with any release. */
 export function checkTransactionsSupported({ nodes }: Members): void {
-  const problems = nodes
-    .filter(({ wireVersion }) => !supportsFeature('transactions', wireVersion))
-    .map(({ id, state, wireVersion }) =>
-      state === 'down' ? `${id} does not answer` : `${id} uses wire version ${wireVersion}`,
-    );
+  const problems = nodesWithout('transactions', nodes).map(({ id, state, wireVersion }) =>
+    state === 'down' ? `${id} does not answer` : `${id} uses wire version ${wireVersion}`,
+  );
   if (problems.length === 0) return;
   throw invalidArgument(
     `Transactions need release 0.3.0 or later on every node, but ${problems.join(', ')}. Nothing was changed. ` +

@@ -147,7 +147,7 @@ export class Dispatch {
 
   /** Whether any node keeps reservations. */
   get canReserve(): boolean {
-    return this.engine.nodes.members.some(({ pipe }) => pipe?.keepsReservations === true);
+    return this.engine.nodes.members.some(({ pipe }) => pipe?.supports('reservations') === true);
   }
 
   /** Sends one request that looks up the outcome of an earlier write. */

@@ -2,8 +2,7 @@
 import { OPERATION_LIFETIME_MS, PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
 import { FulcrumError, type ErrorDetails } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
-import { type ErrorReply, type Reply, withoutValidation } from '../../core/requests/request.js';
-import { withoutReservation } from '../../core/requests/reservation.js';
+import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { CachedClock } from '../../ports/cached-clock.js';
 import {
   CallAttempt,
@@ -471,12 +470,10 @@ export class Engine implements AttemptListener, AdmissionHandler {
   }
 }
 
-/** Builds a call's next attempt for the node's release, and registers it with the node's breaker and load score. */
+/** Builds a call's next attempt, and registers it with the node's breaker and load score. */
 function beginAttempt(call: Call, channel: AttemptChannel, now: number, clock: ClusterClock): CallAttempt {
   const attempt = new CallAttempt(call, channel, call.request(call.deadlineMs - now, now, clock), call.last);
-  if (!channel.keepsReservations) attempt.request = withoutReservation(attempt.request);
-  if (!channel.validatesByReading) attempt.request = withoutValidation(attempt.request);
-  if (call.hasCountedError && channel.countsRetries) attempt.request = { ...attempt.request, isRetry: true };
+  if (call.hasCountedError) attempt.request = { ...attempt.request, isRetry: true };
   call.hasCountedError = false;
   const permit = channel.breaker.tryAcquire(now);
   if (!permit.granted) throw new Error(`node ${channel.name} was chosen although its breaker is open`);

@@ -9,7 +9,8 @@ import { makeOperation, readsState, type Operation } from '../../core/register/o
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { Reply, Request } from '../../core/requests/request.js';
-import { Call, type AttemptChannel, type CallClass, type Waiter } from '../call.js';
+import type { WireFeature } from '../../core/wire-version.js';
+import { Call, type CallClass, type Waiter } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { toMutateResult, type MutateResult } from '../results.js';
 import { mutationName, type Write } from './writes.js';
@@ -57,8 +58,8 @@ export class MutateCall extends Call {
     return this.write.level;
   }
 
-  override isSupportedBy(channel: AttemptChannel): boolean {
-    return this.write.mutation.kind !== 'increment' || channel.supportsIncrements;
+  protected override get requiredFeature(): WireFeature | undefined {
+    return this.write.mutation.kind === 'increment' ? 'increments' : undefined;
   }
 
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */

@@ -7,7 +7,7 @@ import {
   SUSPECT_AFTER_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
-import { supportsFeature } from '../../core/wire-version.js';
+import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
@@ -51,6 +51,9 @@ export interface NodeChannelOwner {
   timed(pipe: NodeChannel, exchange: ClockRoundTrip): void;
 }
 
+/** A back end that is not a Fulcrum node applies operations in this process, with this release's code. */
+const BACK_END_FEATURES: readonly WireFeature[] = ['increments', 'transactions', 'computedWrites'];
+
 export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /** The node's ID. Undefined for a bare address until the first connection succeeds. */
   id: string | undefined;
@@ -70,13 +73,6 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   cutOffUntilMs = -Infinity;
   activity = new NodeActivity();
   progressMs = -Infinity;
-  keepsReservations = false;
-  countsRetries = false;
-  validatesByReading = false;
-  coordinatesScans = false;
-  supportsIncrements = false;
-  supportsTransactions = false;
-  supportsComputedWrites = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isBypassed = false;
   /** The state reported in the last `connection` event. */
@@ -103,6 +99,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   hasRecovered = false;
   restartedAtMs = -Infinity;
   #incarnation: string | undefined;
+  /** Undefined for a back end that is not a Fulcrum node. */
+  #wireVersion: number | undefined = WIRE_VERSION_MIN;
 
   constructor(place: NodeEndpoint, deps: NodeChannelDeps, owner: NodeChannelOwner) {
     this.id = place.id;
@@ -159,6 +157,11 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
    */
   mayRecoverSoon(nowMs: number): boolean {
     return this.#isConnected || (!isAuthFailure(this.problem) && nowMs - this.#disconnectedAtMs < TOTAL_TIMEOUT_MS);
+  }
+
+  supports(feature: WireFeature): boolean {
+    const wireVersion = this.#wireVersion;
+    return wireVersion === undefined ? BACK_END_FEATURES.includes(feature) : supportsFeature(feature, wireVersion);
   }
 
   beat(awakeMs: number): void {
@@ -259,14 +262,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.tried = true;
     this.problem = undefined;
     this.activity = new NodeActivity();
-    this.validatesByReading = supportsFeature('validation', hello.wireVersion ?? 0);
-    this.countsRetries = supportsFeature('retryFlag', hello.wireVersion ?? 0);
-    this.keepsReservations = supportsFeature('reservations', hello.wireVersion ?? 0);
-    this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
-    // A back end without a wire version runs in this process, and applies operations with this release's code.
-    this.supportsTransactions = supportsFeature('transactions', hello.wireVersion ?? Infinity);
-    this.supportsComputedWrites = supportsFeature('computedWrites', hello.wireVersion ?? Infinity);
-    this.supportsIncrements = supportsFeature('increments', hello.wireVersion ?? Infinity);
+    this.#wireVersion = hello.wireVersion;
     this.#isConnected = true;
     this.#connectFailureCount = 0;
     this.breaker.heard(exchange.receivedMs);

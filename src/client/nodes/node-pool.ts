@@ -7,6 +7,7 @@ import type { Policy } from '../../core/policy.js';
 import type { Hello } from '../../ports/pipe.js';
 import type { CallAttempt, Call, AttemptChannel } from '../call.js';
 import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
+import type { WireFeature } from '../../core/wire-version.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import type { NodeMetrics } from '../metrics.js';
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
@@ -104,15 +105,11 @@ export class NodePool implements NodeChannelOwner {
     return this.#requireClusterInfo().nodes.map(({ id }) => ({ id, pipe: this.#channelsByNodeId.get(id) }));
   }
 
-  /**
-   * Whether every connected node can coordinate a scan. If none is connected, whether any node could when last
-   * connected.
-   */
-  get coordinatesScans(): boolean {
+  /** Whether every connected node has the feature. If none is connected, whether any had it when last connected. */
+  supports(feature: WireFeature): boolean {
     const open = this.#channels.filter((pipe) => pipe.open);
-    return open.length > 0
-      ? open.every((pipe) => pipe.coordinatesScans)
-      : this.#channels.some((pipe) => pipe.coordinatesScans);
+    const hasFeature = (pipe: NodeChannel): boolean => pipe.supports(feature);
+    return open.length > 0 ? open.every(hasFeature) : this.#channels.some(hasFeature);
   }
 
   /** The hash ring that maps keys to replicas. */

@@ -20,7 +20,7 @@ export function requestPage(
   query: ScanQuery,
   { anchor, deadlineMs, isExtendable, signal }: PageRequestOptions,
 ): Promise<PageReply | undefined> {
-  if (!engine.nodes.coordinatesScans) return Promise.resolve(undefined);
+  if (!engine.nodes.supports('rangeReads')) return Promise.resolve(undefined);
   return new Promise((resolve, fail) => {
     const reject = (error: FulcrumError): void =>
       refusalReason(error) === 'scan-unsupported' ? resolve(undefined) : fail(error);

@@ -2,7 +2,8 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { pageWorkCost } from '../../core/limits/work-cost.js';
 import type { PageReply, Reply, Request, ScanRequest } from '../../core/requests/request.js';
-import { Call, type AttemptChannel, type PageUsage, type Waiter } from '../call.js';
+import type { WireFeature } from '../../core/wire-version.js';
+import { Call, type PageUsage, type Waiter } from '../call.js';
 import { newestTimeOf } from '../calls/reply-timestamp.js';
 
 /** The parameters of one page of a scan. */
@@ -39,8 +40,8 @@ export class ScanCall extends Call {
     return 'listing of keys';
   }
 
-  override isSupportedBy(channel: AttemptChannel): boolean {
-    return channel.coordinatesScans;
+  protected override get requiredFeature(): WireFeature {
+    return 'rangeReads';
   }
 
   request(timeoutMs: number): Request {

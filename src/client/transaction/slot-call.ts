@@ -9,10 +9,11 @@ import { slotKey } from '../../core/transaction/slot.js';
 import { formatTransactionHandle } from '../../core/transaction/transaction-handle.js';
 import { failedKeyOf } from '../../core/transaction/transaction-replies.js';
 import { transactionBytes } from '../../core/register/transaction.js';
-import { Call, type AttemptChannel } from '../call.js';
+import { Call } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
 import type { Micros } from '../../core/register/ballot.js';
+import type { WireFeature } from '../../core/wire-version.js';
 import { newestTimeOf } from '../calls/reply-timestamp.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */
@@ -68,8 +69,8 @@ export class SlotCall extends Call {
     return 'client.resolveTransaction(error.operation)';
   }
 
-  override isSupportedBy(channel: AttemptChannel): boolean {
-    return hasComputedWrite(this.asked.transaction) ? channel.supportsComputedWrites : channel.supportsTransactions;
+  protected override get requiredFeature(): WireFeature {
+    return hasComputedWrite(this.asked.transaction) ? 'computedWrites' : 'transactions';
   }
 
   override unsupported(): ErrorReply {

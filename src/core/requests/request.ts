@@ -113,12 +113,6 @@ export function isTransaction(request: Request): boolean {
   return request.kind === 'mutate' && request.operation.mutation.kind === 'transaction';
 }
 
-/** Returns the request as a node below wire version 13 must receive it. */
-export function withoutValidation(request: Request): Request {
-  if (request.kind === 'get' && request.validation !== undefined) return { ...request, validation: undefined };
-  return request.kind === 'mutate' && request.hasFirstReads ? { ...request, hasFirstReads: undefined } : request;
-}
-
 /** Adds the result of an increment, if there is one, to a reply or an outcome. */
 export function withCounter<T extends object>(target: T, counter: CounterResult | undefined): T {
   return counter === undefined ? target : { ...target, counter };

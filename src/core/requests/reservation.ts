@@ -15,8 +15,3 @@ export interface Reservation {
   readonly client: string;
   readonly action: ReservationAction;
 }
-
-/** Returns the request as a node of an older release must receive it. */
-export function withoutReservation<R extends { readonly reservation?: Reservation | undefined }>(request: R): R {
-  return request.reservation === undefined ? request : { ...request, reservation: undefined };
-}

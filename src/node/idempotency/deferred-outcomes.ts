@@ -23,7 +23,7 @@ export class DeferredOutcomes implements TickListener {
 
   /** Whether the reply may be sent before its outcome is stored. */
   allows(request: MutateRequest, reply: Reply): boolean {
-    const { shapes, ring, links, self } = this.context;
+    const { shapes, ring, links } = this.context;
     if (!('isRetained' in reply) || this.#isStopped || this.#unstoredCount >= DEFERRED_OUTCOMES_MAX) return false;
     // An LWW write would erase the retained outcome.
     if (shapes.ordersByTime || reply.receipt?.guarantee !== 'linearizable') return false;
@@ -32,7 +32,7 @@ export class DeferredOutcomes implements TickListener {
     if (isOutcomeLookup(request.operation.mutation)) return false;
     // The request stays in memory, but admission control stops counting it.
     if (sizeOf(request) > LARGE_VALUE_BYTES) return false;
-    return ring.nodes.every((id) => id === self.node || links.supports(id, 'retainedOutcomes'));
+    return ring.nodes.every((id) => links.supports(id, 'retainedOutcomes'));
   }
 
   /** Schedules `store`, which must lead to one call of {@link ended}. */

@@ -5,7 +5,6 @@ import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { NOTHING_DROPPED } from '../../core/register/owner-path.js';
 import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 import type { State } from '../../core/register/state.js';
-import { supportsFeature, WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import type { Kv } from '../../ports/kv.js';
 import type { CoordinatorContext, OutcomeRecording } from '../requests/coordinator-context.js';
 import { OutcomeRecovery } from './outcome-recovery.js';
@@ -18,7 +17,6 @@ const UNRECORDED_MAX = 50_000;
 
 export class OutcomeRetention {
   readonly #recovery: OutcomeRecovery;
-  readonly #isSupported: boolean;
   #recorderId: string;
   /** Counts, by operation time, this recorder's executions whose outcome is not known to be in its record. */
   #unrecorded = new Map<Micros, number>();
@@ -29,11 +27,14 @@ export class OutcomeRetention {
     private readonly context: () => CoordinatorContext,
     execute: Kv['execute'],
     incarnation: string,
-    wireVersion = WIRE_VERSION_MAX,
   ) {
     this.#recovery = new OutcomeRecovery(context, execute);
     this.#recorderId = incarnation;
-    this.#isSupported = supportsFeature('retainedOutcomes', wireVersion);
+  }
+
+  get #isSupported(): boolean {
+    const { links, self } = this.context();
+    return links.supports(self.node, 'retainedOutcomes');
   }
 
   /**
@@ -41,9 +42,9 @@ export class OutcomeRetention {
    * be rolled back without converting data.
    */
   get mayStart(): boolean {
-    const { ring, links, self } = this.context();
+    const { ring, links } = this.context();
     const isUpgraded = (id: string): boolean =>
-      id === self.node || links.supports(id, 'retainedOutcomes') || (this.#hasSeenRetainedOutcomes && !links.isUp(id));
+      links.supports(id, 'retainedOutcomes') || (this.#hasSeenRetainedOutcomes && !links.isUp(id));
     return this.#isSupported && ring.nodes.every(isUpgraded);
   }
 

@@ -17,7 +17,7 @@ import type { RefusedChange } from '../../ports/admin.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { MembershipRegister } from './membership-register.js';
-import { supportsFeature, WIRE_VERSION_MAX, type WireFeature } from '../../core/wire-version.js';
+import type { WireFeature } from '../../core/wire-version.js';
 
 interface MemberChangesDeps {
   /** The cluster's initial layout. */
@@ -25,7 +25,6 @@ interface MemberChangesDeps {
   readonly members: Pick<MemberLifecycle, 'votes' | 'memberStatus' | 'config' | 'voterId' | 'adopt'>;
   readonly register: MembershipRegister;
   readonly context: CoordinatorContext;
-  readonly wireVersion?: number | undefined;
   readonly onFatal: OnFatal;
 }
 
@@ -92,9 +91,8 @@ export class MemberChanges {
   }
 
   #nodesWithout(feature: WireFeature): string[] {
-    const { context, wireVersion = WIRE_VERSION_MAX } = this.#deps;
-    const { self, links } = context;
-    if (!supportsFeature(feature, wireVersion)) return [self.node];
+    const { self, links } = this.#deps.context;
+    if (!links.supports(self.node, feature)) return [self.node];
     const peers = Object.keys(this.layout.addresses).filter((node) => node !== self.node);
     // A node that is down may return with another release.
     return peers.filter((node) => !links.isUp(node) || !links.supports(node, feature));

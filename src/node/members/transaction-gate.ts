@@ -79,7 +79,7 @@ export class TransactionGate implements TickListener {
   /** Whether an older node has connected, and has yet to exchange its status with this one. */
   get #hasOlderPeer(): boolean {
     const { ring, links } = this.deps.context;
-    return ring.members.some((peer) => links.isUp(peer) && !links.supports(peer, 'transactions'));
+    return links.hasOlderPeer(ring.members, 'transactions');
   }
 
   #startAll(): void {

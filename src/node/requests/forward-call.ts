@@ -1,7 +1,6 @@
 /** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
-import { withoutReservation } from '../../core/requests/reservation.js';
 import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
-import { withoutValidation, type Reply } from '../../core/requests/request.js';
+import type { Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
@@ -36,8 +35,7 @@ export class ForwardCall implements ReplySink, TickListener {
       this.#target = target;
       this.#isLastResort = !links.coordinates(target);
       calls.begins(this);
-      const known = links.supports(target, 'validation') ? request : withoutValidation(request);
-      links.forward(target, links.supports(target, 'reservations') ? known : withoutReservation(known), this, 0);
+      links.forward(target, request, this, 0);
     } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(unsupportedReply(request));
     else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: replicas }));
   }

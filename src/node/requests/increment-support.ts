@@ -24,12 +24,8 @@ export function unsupportedReply(request: Request): Reply {
   return isIncrement(request) ? incrementUnsupported() : computedWritesUnsupported();
 }
 
-/**
- * Removes an increment's result from the reply to a lookup, unless a node needs it for an idempotency record. A lookup
- * needs no read permission, and may come from an older release.
- */
-export function visibleReply({ links }: CoordinatorContext, { request, source }: PendingRequest, reply: Reply): Reply {
-  if (!('counter' in reply) || isIncrement(request) || isTransaction(request) || source.origin === 'self') return reply;
-  if (source.origin === 'peer' && links.supports(source.connection, 'increments')) return reply;
-  return { ...reply, counter: undefined };
+/** Removes an increment's result from the reply to a client's look-up, which needs no read permission. */
+export function visibleReply({ request, source }: PendingRequest, reply: Reply): Reply {
+  if (!('counter' in reply) || isIncrement(request) || isTransaction(request)) return reply;
+  return source.origin === 'client' ? { ...reply, counter: undefined } : reply;
 }

@@ -20,7 +20,6 @@ import type { OwnerWrites } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
-import type { WireFeature } from '../../core/wire-version.js';
 import { canForwardTo, requiredWireFeature } from '../requests/increment-support.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
@@ -52,11 +51,12 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements 
 
   /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, self, timed, uncommitted, retention } = this.context;
+    const { links, replica, self, timed, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, idempotencyKey } = request;
     const feature = requiredWireFeature(request);
-    if (feature !== undefined && !this.#allSupport(replicas, feature)) return false;
+    // An older replica cannot compute the write. The slow path sends it the resulting state instead (rule 26c).
+    if (feature !== undefined && links.hasOlderPeer(replicas, feature)) return false;
     // Replicas expire values by the time in the frame (rule 30b).
     if (!this.#isTimeSupported) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
@@ -94,16 +94,9 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements 
     const { window, windowFloor } = record.state;
     if (id.time > windowFloor || window.find(id) !== undefined) return false;
     // This floor may not be chosen yet, and an older replica needs a chosen floor to refuse a placeholder id.
-    const { links } = this.context;
-    if (pending.replicas.some((peer) => links.isUp(peer) && !links.supports(peer, 'writeForwarding'))) return false;
+    if (this.context.links.hasOlderPeer(pending.replicas, 'writeForwarding')) return false;
     pending.answer(refusals.tooOld(windowFloor));
     return true;
-  }
-
-  /** An older replica cannot compute the write. The slow path sends it the resulting state instead (rule 26c). */
-  #allSupport(replicas: readonly string[], feature: WireFeature): boolean {
-    const { links } = this.context;
-    return replicas.every((id) => !links.isUp(id) || links.supports(id, feature));
   }
 
   /** An older replica may have connected since the batch took its writes. */

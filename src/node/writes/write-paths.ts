@@ -135,7 +135,7 @@ export class WritePaths {
     if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL') return false;
     const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
     if (!shouldOwn || !ring.isAt(key, replicas)) return false;
-    return replicas.every((id) => id === self.node || links.supports(id, 'firstWrites'));
+    return replicas.every((id) => links.supports(id, 'firstWrites'));
   }
 }
 

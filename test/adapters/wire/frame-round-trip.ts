@@ -20,7 +20,7 @@ export function readAndWritten(from: Sender, frame: Buffer, wireVersion: number)
     case 'client': {
       const said = decodeClientFrame(frame);
       if (said.kind === 'hello') return [said, encodeClientHello(said.hello)];
-      return [said, said.kind === 'echo' ? encodeEcho(said.echoes) : encodeRequests(said.requests)];
+      return [said, said.kind === 'echo' ? encodeEcho(said.echoes) : encodeRequests(said.requests, wireVersion)];
     }
     case 'node': {
       const said = decodeNodeFrame(frame);

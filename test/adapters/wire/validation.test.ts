@@ -8,7 +8,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import { NO_VERSION, versionOf } from '../../../src/core/register/version.js';
-import { withoutValidation, type Reply, type Request } from '../../../src/core/requests/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { refusalOf } from '../../../src/node/requests/request-check.js';
 
 const ballot = { time: 1_700_000_000_000_000, node: 'n1', incarnation: '0123456789abcdef', sub: 0 };
@@ -25,15 +25,7 @@ test('validations and first reads stay with their requests', (t) => {
     { ...write, hasFirstReads: true as const },
     { ...write, hasFirstReads: undefined },
   ]);
-  t.like(decodeClientFrame(encodeRequests(requests)), { requests });
-});
-
-test('an older node gets the bytes of plain requests', (t) => {
-  const flagged: Request[] = [
-    { ...get, validation: 'no-wait' as const },
-    { ...write, hasFirstReads: true as const },
-  ];
-  t.deepEqual(encodeRequests(batchOf(flagged.map(withoutValidation))), encodeRequests(batchOf([get, write])));
+  t.like(decodeClientFrame(encodeRequests(requests, 13)), { requests });
 });
 
 test('only nodes may send a validation', (t) => {

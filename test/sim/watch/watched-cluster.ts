@@ -2,6 +2,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { hmacCursorSigner } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
+import { downgradeRequest } from '../../../src/adapters/wire/frame-downgrade.js';
+import { WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
 import { Client } from '../../../src/client/client.js';
@@ -116,12 +118,17 @@ export class WatchedCluster {
     return {
       open: (address, _client, events) => {
         const { node, send, close } = this.#link(address, blocked, (reason) => events.closed(reason));
-        send(() => events.opened({ ...helloOf(node), wireVersion: this.wireVersion }));
+        const { wireVersion } = this;
+        send(() => events.opened({ ...helloOf(node), wireVersion }));
         return {
           queuedBytes: 0,
           send: (batch) => {
             for (const { id, request } of batch)
-              send(() => node.execute(request, (reply) => send(() => events.replied([{ id, reply }], node.now()))));
+              send(() =>
+                node.execute(downgradeRequest(wireVersion ?? WIRE_VERSION_MIN, request), (reply) =>
+                  send(() => events.replied([{ id, reply }], node.now())),
+                ),
+              );
           },
           echo: (batch) => send(() => events.echoed(batch.map(({ id }) => id))),
           close,
