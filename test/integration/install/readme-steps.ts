@@ -6,7 +6,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
-import { savedAs } from '../../docs/readme.js';
+import { EXIT } from '../../../src/bin/terminal/exit-codes.js';
+import { README, savedAs, transcriptOf } from '../../docs/readme.js';
 import { until } from '../../until.js';
 import { EXAMPLE_OUTPUTS } from '../cli/example-outputs.js';
 import { ownPorts } from '../cli/run-cli.js';
@@ -21,31 +22,26 @@ export type Steps = ReadonlyMap<string, Step>;
 
 const HELLO_OUTPUT = /^user\/1 \{ name: 'Ada L\.' \}\n\{[^]*guarantee: 'linearizable'/;
 
+/** `get` prints its receipt only to a terminal. These variables make a pipe count as one, without colours. */
+const AS_TERMINAL = 'NO_COLOR=1 NODE_OPTIONS=--import=data:text/javascript,process.stdout.isTTY=true';
+
 /** The commands that need no installation and take only seconds. */
 export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
   ['npm start', startsCluster(/n1 [^]*n2 [^]*n3 /)],
-  ['npx fulcrum put greeting hello --level QUORUM', prints(/linearizable/)],
-  ['npx fulcrum get greeting --level ONE', prints(/hello/)],
+  ['npx fulcrum put greeting hello', matchesTranscript],
+  ['npx fulcrum policy PC/EC', prints(/changed from PA\/EC to PC\/EC/)],
   ['npx fulcrum status', showsHealthyCluster],
   ['npx fulcrum console', serves('--port 0', /Console for \S+: (http\S+)\n/, '', /<title>/)],
-  ['npx fulcrum inspect greeting', prints(/n1 .*hello.*\n.*n2 .*hello.*\n.*n3 .*hello/)],
+  ['npx fulcrum inspect greeting', prints(/n1 .*"hi".*\n.*n2 .*"hi".*\n.*n3 .*"hi"/)],
   ['node hello.mjs', withFile('hello.mjs', prints(HELLO_OUTPUT))],
   ['npm run example shop', example('shop')],
   ['node --test partition.test.mjs', withFile('partition.test.mjs', prints(/ pass 1$/m))],
-  ['npx fulcrum chaos partition "n1 | n2 n3"', prints(/n1 > n2 +cut/)],
-  [
-    'npx fulcrum chaos heal',
-    async (t, command, { second }) => {
-      t.regex(await second.run(command), /is healed.*4 network faults removed/);
-      t.regex(await second.run('npx fulcrum get greeting --level ALL'), /hello/);
-    },
-  ],
   [
     'npm start -- --direct',
     async (t, command, { first, second }) => {
       await first.interrupt();
       await startCluster(t, first, command);
-      t.regex(await second.run('npx fulcrum get greeting'), /hello/, 'the data is kept');
+      t.regex(await second.run('npx fulcrum get greeting'), /^hi$/, 'the data is kept');
     },
   ],
   ['npm run example rate-limited-api', example('rate-limited-api')],
@@ -58,6 +54,7 @@ export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
 /** All commands. Those added here install, run a benchmark, or repeat what other real-process tests check. */
 export const FRESH_CLONE_STEPS: Steps = new Map<string, Step>([
   ...BUILT_CHECKOUT_STEPS,
+  ['git clone REPOSITORY_URL fulcrum && cd fulcrum', clonesRepository],
   ['npm start', startsCluster(/installing dependencies[^]*building[^]*n1 [^]*n2 [^]*n3 /)],
   // One file only. CI runs the whole quick suite itself.
   ['npm test', shortened('-- test/core/register/ballot.test.ts', prints(/^[1-9]\d* passed, 0 failed$/m))],
@@ -103,6 +100,28 @@ function prints(...patterns: readonly RegExp[]): Step {
     const output = await second.run(command);
     for (const pattern of patterns) t.regex(output, pattern);
   };
+}
+
+/** Runs the transcript that starts with the command, and compares each command's output with the README's. */
+async function matchesTranscript(...[t, firstCommand, { second }]: Parameters<Step>): Promise<void> {
+  for (const { command, output } of transcriptOf(README, firstCommand)) {
+    const job = second.start(`env ${AS_TERMINAL} ${command} 2>&1`);
+    const exitCode = await job.ended;
+    t.is(masked(job.output), masked(output), command);
+    t.is(exitCode, output.startsWith('error ') ? EXIT.failed : EXIT.done, command);
+  }
+}
+
+/**
+ * Masks what differs between runs: durations, the cluster's name, the replicas that complete a quorum first, and the
+ * notice that a command prints after three seconds of waiting.
+ */
+function masked(output: string): string {
+  return output
+    .replaceAll(/^Waiting for .*\n/gm, '')
+    .replaceAll(/\d+\.\d ms$/gm, 'DURATION')
+    .replaceAll(/\blocal-[\da-f]+/g, 'CLUSTER')
+    .replaceAll(/\b[23] acks \(.*?\)/g, 'MAJORITY');
 }
 
 /** The command exits with 1 while a node is slow to answer, as it may be on a busy machine. */
@@ -159,6 +178,14 @@ async function startCluster(t: ExecutionContext, terminal: Terminal, command: st
   const [, url] = await job.prints(/Console +(http\S+)[^]*Ctrl-C/);
   t.regex(await pageAt(url!), /<title>/);
   return job.output;
+}
+
+/** The terminals are already in a git repository, so this step clones that one into another folder. */
+async function clonesRepository(t: ExecutionContext, command: string, { second }: Reader): Promise<void> {
+  const elsewhere = new Terminal(join(second.folder, '..', 'elsewhere'), second.env);
+  await mkdir(elsewhere.folder);
+  const output = await elsewhere.run(`${command.replace('REPOSITORY_URL', `'${second.folder}'`)} && cat package.json`);
+  t.regex(output, /"name": "fulcrum-kv"/);
 }
 
 async function installsInOwnProject(t: ExecutionContext, command: string, { second }: Reader): Promise<void> {
