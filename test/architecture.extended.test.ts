@@ -79,6 +79,16 @@ test('there are no import cycles between the folders of a layer', (t) => {
   );
 });
 
+test('only the files that assemble a node take its whole context', (t) => {
+  const inFolders = [...product].filter(([path]) => /^src\/node\/.+\//.test(path));
+  const takesAll = /(?::|=>|extends|&) CoordinatorContext\b/;
+  t.regex(product.get('src/node/create-node-context.ts')!, takesAll);
+  t.deepEqual(
+    inFolders.filter(([, text]) => takesAll.test(text)).map(([path]) => path),
+    [],
+  );
+});
+
 test('only the Cassandra adapter, the SDK entry point and the cassandra command mention Cassandra', (t) => {
   const knows = [...product].filter(([path, text]) => /^(src|cluster)\//.test(path) && /cassandra/i.test(text));
   const allowed = ['src/index.ts', 'src/bin/commands.ts', 'src/bin/commands/cassandra.ts'];

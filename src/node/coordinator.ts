@@ -11,7 +11,8 @@ import { ReadCall } from './reads/read-call.js';
 import { ReadBatch } from './reads/read-batch.js';
 import * as refusals from '../core/requests/refusals.js';
 import { RequestBatcher } from './requests/request-batch.js';
-import { unreachableMaskOf, type CoordinatorContext } from './requests/coordinator-context.js';
+import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { unreachableMaskOf } from './requests/key-replicas.js';
 import { withBallotFloorInReply } from './reads/floor-report.js';
 import { readLocally } from './reads/local-read.js';
 

@@ -14,7 +14,8 @@ import { Replica } from './replica/replica.js';
 import type { Admission } from './admission/load-shedding.js';
 import { KeyQueue } from './requests/key-queue.js';
 import { PrepareQuorums } from './requests/prepare-quorums.js';
-import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
+import { CallsInProgress } from './requests/calls-in-progress.js';
+import type { CoordinatorContext } from './requests/coordinator-context.js';
 import { UncommittedWrites } from './requests/uncommitted-writes.js';
 import { SpacePolicy } from './replica/space-policy.js';
 import { IntentWaits } from './transaction/intent-waits.js';
@@ -76,7 +77,7 @@ export function createNodeContext(
     intents: new IntentWaits(() => context, recover),
     writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
     firstWrites: { peerFloor: 0 },
-    timed: () => undefined,
+    sampleWrite: () => undefined,
   };
   return context;
 }

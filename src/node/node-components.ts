@@ -99,7 +99,7 @@ export class NodeComponents implements NodeClock {
     this.shutdown = new Shutdown(this.context, this.admission, options.store, () => this.#stopBackground());
     this.readiness = new Readiness(this.context, options.store, () => this.acceptsRequests && this.#users.isKnown);
     this.requests = this.#createRequestLifecycle();
-    this.context.timed = (write) => this.live.timed(write);
+    this.context.sampleWrite = (write) => this.live.sampleWrite(write);
     this.context.replica.watchedBy(this.background);
   }
 

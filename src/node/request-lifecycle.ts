@@ -25,7 +25,8 @@ import {
   type NodeClock,
   type RequestSource,
 } from './requests/request-check.js';
-import { reachesMajority, type CoordinatorContext } from './requests/coordinator-context.js';
+import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { reachesMajority } from './requests/key-replicas.js';
 import type { MemberLifecycle } from './members/member-lifecycle.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';

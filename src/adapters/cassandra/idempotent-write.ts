@@ -31,7 +31,7 @@ interface IdempotentWriteDeps {
 
 /** An idempotency record with its stored version. */
 interface StoredIdempotencyRecord {
-  readonly claim: IdempotencyRecord;
+  readonly record: IdempotencyRecord;
   readonly version: Version;
 }
 
@@ -67,15 +67,15 @@ export class IdempotentWrite {
     if (written.kind === 'mutated') {
       return isLookupOnly
         ? this.#buildRecordedReply(NOT_APPLIED)
-        : this.#execute({ claim: own, version: written.version }, true);
+        : this.#execute({ record: own, version: written.version }, true);
     }
-    if (written.kind !== 'error' || written.error.code !== 'CONDITION_FAILED') return this.#claimFailedReply(written);
+    if (written.kind !== 'error' || written.error.code !== 'CONDITION_FAILED') return this.#notRegisteredReply(written);
     const held = await this.#readIdempotencyRecord();
-    if ('kind' in held) return this.#claimFailedReply(held);
-    const isSame = isLookupOnly || held.claim.fingerprint === fingerprint;
-    if (held.claim.key !== key) return refusals.opOfOtherKey();
+    if ('kind' in held) return this.#notRegisteredReply(held);
+    const isSame = isLookupOnly || held.record.fingerprint === fingerprint;
+    if (held.record.key !== key) return refusals.opOfOtherKey();
     if (!isSame) return refusals.opMismatch();
-    if (held.claim.outcome !== null) return this.#buildRecordedReply(held.claim.outcome);
+    if (held.record.outcome !== null) return this.#buildRecordedReply(held.record.outcome);
     return this.#joinPendingWrite(held);
   }
 
@@ -83,21 +83,21 @@ export class IdempotentWrite {
    * Marks another caller's unfinished write as shared, then executes it under the same operation ID so that it applies
    * once.
    */
-  async #joinPendingWrite({ claim, version }: StoredIdempotencyRecord): Promise<Reply> {
-    if (claim.shared) return this.#execute({ claim, version }, false);
-    const shared = { ...claim, shared: true };
+  async #joinPendingWrite({ record, version }: StoredIdempotencyRecord): Promise<Reply> {
+    if (record.shared) return this.#execute({ record, version }, false);
+    const shared = { ...record, shared: true };
     const written = await this.#putIdempotencyRecord(shared, version);
-    if (written.kind === 'mutated') return this.#execute({ claim: shared, version: written.version }, false);
+    if (written.kind === 'mutated') return this.#execute({ record: shared, version: written.version }, false);
     // The idempotency record could not be updated, usually because another caller changed it. The client's retry
     // rereads it.
-    return this.#claimFailedReply(written);
+    return this.#notRegisteredReply(written);
   }
 
-  async #execute({ claim, version }: StoredIdempotencyRecord, isFirst: boolean): Promise<Reply> {
-    const operation = makeOperation(claim.operation, 'consensus', this.request.operation.mutation);
+  async #execute({ record, version }: StoredIdempotencyRecord, isFirst: boolean): Promise<Reply> {
+    const operation = makeOperation(record.operation, 'consensus', this.request.operation.mutation);
     const reply = await this.deps.rows.mutate({ ...this.request, operation, timeoutMs: this.#remainingMs });
     if (reply.kind === 'error' && reply.error.code === 'TOO_OLD') {
-      if (isFirst) return this.#retryWithNewId({ claim, version }, reply.error.floor ?? 0);
+      if (isFirst) return this.#retryWithNewId({ record, version }, reply.error.floor ?? 0);
       return refusals.outcomeUnknown(
         "the operation with this idempotency key is older than the key's deduplication window",
       );
@@ -106,7 +106,7 @@ export class IdempotentWrite {
     if (outcome === undefined) return isFirst ? reply : refusalAsUnknown(reply);
     // Ignore a failure to store the outcome: the written key lists its recent operations, so a prompt retry still finds
     // the result.
-    await this.#putIdempotencyRecord({ ...claim, outcome }, version);
+    await this.#putIdempotencyRecord({ ...record, outcome }, version);
     return reply;
   }
 
@@ -114,12 +114,12 @@ export class IdempotentWrite {
    * Retries a write under a new operation ID after the old ID was rejected as too old. Fails if another caller is
    * already using the old ID.
    */
-  async #retryWithNewId({ claim, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
+  async #retryWithNewId({ record, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
     const { mint, time } = this.deps;
-    const again = { ...claim, operation: mint.mint(this.request.key, time.now(), floor) };
+    const again = { ...record, operation: mint.mint(this.request.key, time.now(), floor) };
     const written = await this.#putIdempotencyRecord(again, version);
-    if (written.kind !== 'mutated') return this.#claimFailedReply(written);
-    return this.#execute({ claim: again, version: written.version }, true);
+    if (written.kind !== 'mutated') return this.#notRegisteredReply(written);
+    return this.#execute({ record: again, version: written.version }, true);
   }
 
   async #readIdempotencyRecord(): Promise<StoredIdempotencyRecord | Reply> {
@@ -132,19 +132,19 @@ export class IdempotentWrite {
       timeoutMs: this.#remainingMs,
     } as const;
     const reply = await rows.get(read);
-    const claim =
+    const record =
       reply.kind === 'value' && reply.value !== null
         ? parseIdempotencyRecord(new TextDecoder().decode(reply.value))
         : undefined;
-    return reply.kind === 'value' && claim !== undefined ? { claim, version: reply.version } : reply;
+    return reply.kind === 'value' && record !== undefined ? { record, version: reply.version } : reply;
   }
 
-  #putIdempotencyRecord(claim: IdempotencyRecord, expect: Expectation): Promise<Reply> {
+  #putIdempotencyRecord(record: IdempotencyRecord, expect: Expectation): Promise<Reply> {
     const { mint, time, rows } = this.deps;
     const operation = makeOperation(
       mint.mint(this.#recordKey, time.now()),
       'consensus',
-      idempotencyRecordPut(claim, expect),
+      idempotencyRecordPut(record, expect),
     );
     const timeoutMs = this.#remainingMs;
     return rows.mutate({
@@ -176,7 +176,7 @@ export class IdempotentWrite {
   }
 
   /** Reports a failure to acquire the idempotency record. This attempt did not execute the operation. */
-  #claimFailedReply(reply: Reply): ErrorReply {
+  #notRegisteredReply(reply: Reply): ErrorReply {
     return refusals.idempotencyKeyNotRegistered(this.idempotencyKey, reply.kind === 'error' ? reply.error : undefined);
   }
 

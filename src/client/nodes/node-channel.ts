@@ -48,7 +48,7 @@ export interface NodeChannelOwner {
   livenessChanged(pipe: NodeChannel): void;
   /** The node's breaker opened, closed, or became half-open. */
   breakerChanged(pipe: NodeChannel): void;
-  timed(pipe: NodeChannel, exchange: ClockRoundTrip): void;
+  onRoundTrip(pipe: NodeChannel, exchange: ClockRoundTrip): void;
 }
 
 /** A back end that is not a Fulcrum node applies operations in this process, with this release's code. */
@@ -318,8 +318,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.#owner.livenessChanged(this);
   }
 
-  timed(exchange: ClockRoundTrip): void {
-    this.#owner.timed(this, exchange);
+  onRoundTrip(exchange: ClockRoundTrip): void {
+    this.#owner.onRoundTrip(this, exchange);
   }
 
   #replaceWith(successor: PipeConnection): void {

@@ -239,7 +239,7 @@ export class NodePool implements NodeChannelOwner {
     this.#isBreakerTripped = this.#channels.some((pipe) => pipe.isBreakerTripped);
   }
 
-  timed(pipe: NodeChannel, exchange: ClockRoundTrip): void {
+  onRoundTrip(pipe: NodeChannel, exchange: ClockRoundTrip): void {
     if (pipe.id !== undefined) this.#clusterClock.learn(pipe.id, exchange);
   }
 

@@ -41,7 +41,7 @@ export interface ConnectionOwner {
   /** Called repeatedly while a slow frame is moving, in either direction. */
   progressed(): void;
   /** Called with a sample of the node's clock, taken from a reply. */
-  timed(exchange: ClockRoundTrip): void;
+  onRoundTrip(exchange: ClockRoundTrip): void;
   /** Called when the open stream should be replaced, because the server or a proxy is draining it. */
   draining(): void;
 }
@@ -56,7 +56,7 @@ export const NO_OP_CONNECTION_OWNER: ConnectionOwner = {
   silent: ignore,
   responsiveAgain: ignore,
   progressed: ignore,
-  timed: ignore,
+  onRoundTrip: ignore,
   draining: ignore,
 };
 
@@ -301,7 +301,7 @@ export class PipeConnection implements PipeEvents {
   #sampleClock(batch: readonly PipeReply[], clock: Micros): void {
     const attempt = this.#unanswered.get(batch[batch.length - 1]?.id ?? 0);
     if (attempt === undefined) return;
-    this.owner.timed(this.#measureRoundTrip(attempt.sentMs, clock));
+    this.owner.onRoundTrip(this.#measureRoundTrip(attempt.sentMs, clock));
   }
 
   #measureRoundTrip(sentMs: number, clock: Micros): ClockRoundTrip {

@@ -1,7 +1,7 @@
 /**
- * Builds one scan page in the client if no node can coordinate scans, as during a rolling upgrade. Lists the keys and
- * reads their values until an item, size or time limit is reached. A keys-only scan reads a key only if the nodes' key
- * lists do not show whether it belongs in the page.
+ * Builds one scan page in the client if no node can coordinate scans: always on another kind of database, and during
+ * some rolling upgrades. Lists the keys and reads their values until an item, size or time limit is reached. A
+ * keys-only scan reads a key only if the nodes' key lists do not show whether it belongs in the page.
  */
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';

@@ -3,14 +3,15 @@
  * rule 20).
  *
  * An idempotency key identifies one fixed write, but an update may need several compare-and-set attempts. Every process
- * therefore derives the same sequence of idempotency keys, called slots, from the opId. A slot is used only after the
- * cluster has confirmed that all earlier slots failed, so at most one is ever applied.
+ * therefore derives the same sequence of idempotency keys from the opId, one per attempt. An attempt runs only after
+ * the cluster has confirmed that all earlier attempts failed, so at most one is ever applied.
  *
  * Looking up an unused idempotency key permanently ties it to the data key of the lookup. Tying it to a marker key,
  * which is never written, serves as a flag. On the opId, the flag means "this is an update", so `resolve` in an older
- * SDK gets OP_MISMATCH instead of a false `notApplied`. On a slot, it means "`resolve` has forbidden further attempts".
+ * SDK gets OP_MISMATCH instead of a false `notApplied`. On a derived key, it means "`resolve` has forbidden further
+ * attempts".
  *
- * Slot names and the marker key are a stored format: all SDK versions must derive the same ones.
+ * The derived keys and the marker key are a stored format: all SDK versions must derive the same ones.
  */
 import { FulcrumError } from '../../core/errors.js';
 import { keyProblem } from '../../core/limits/key-value-limits.js';
@@ -31,11 +32,11 @@ export function markerKey(key: string): string {
 }
 
 /**
- * Derives the idempotency key for attempt number `slot` of an update. The opId is hashed to stay within the length
+ * Derives the idempotency key for attempt number `index` of an update. The opId is hashed to stay within the length
  * limit.
  */
-function attemptIdempotencyKey(seal: CursorSigner, opId: string, slot: number): string {
-  return `update/${seal.toText(seal.mac('fulcrum-update', new TextEncoder().encode(opId)))}/${slot}`;
+function attemptIdempotencyKey(seal: CursorSigner, opId: string, index: number): string {
+  return `update/${seal.toText(seal.mac('fulcrum-update', new TextEncoder().encode(opId)))}/${index}`;
 }
 
 interface AppliedWrite {
@@ -138,8 +139,8 @@ export async function resolveIdempotencyKey(
     if (marked.outcome === 'applied') throw error;
     if (marked.outcome === 'unknown') return { ...marked, key };
   }
-  for (let slot = 0; ; slot += 1) {
-    const idempotencyKey = attemptIdempotencyKey(seal, opId, slot);
+  for (let index = 0; ; index += 1) {
+    const idempotencyKey = attemptIdempotencyKey(seal, opId, index);
     try {
       // If this attempt's idempotency key is unused, the lookup reserves it, which blocks all further attempts of the
       // update.

@@ -44,7 +44,7 @@ export interface GetRequest extends RequestBase {
   /**
    * Include the key's replication metadata in the reply, as well as its value. Only for a node's requests to itself.
    */
-  readonly fullState?: true | undefined;
+  readonly includesState?: true | undefined;
   /**
    * Set by the coordinator of a transaction (docs/protocol.md rule T14). The read follows rule 9 under every policy.
    * With `no-wait`, it is answered as blocked if it would have to wait for another transaction.
@@ -140,7 +140,7 @@ export interface ValueReply {
   readonly behind?: true | undefined;
   /** The expiry time on the cluster's clock, if the value has one. */
   readonly expiresAt?: Micros | undefined;
-  /** The full state, if the request set `fullState` and the key has a value. */
+  /** The full state, if the request set `includesState` and the key has a value. */
   readonly state?: State | undefined;
   /**
    * For a validation of a key without a state: the answering replica's ballot floor and membership epoch (rule T15).

@@ -15,11 +15,11 @@ interface RecordRead extends Pick<ReplicaRecord, 'accepted' | 'state'> {
 
 /** Returns the full state if it was requested and has a value. */
 function stateIfRequested(
-  fullState: true | undefined,
+  includesState: true | undefined,
   value: Uint8Array | null,
   state: State | null,
 ): State | undefined {
-  return fullState === true && value !== null ? state! : undefined;
+  return includesState === true && value !== null ? state! : undefined;
 }
 
 function expiryOfValue(value: Uint8Array | null, state: State | null): Micros | undefined {
@@ -28,7 +28,7 @@ function expiryOfValue(value: Uint8Array | null, state: State | null): Micros | 
 
 /** Omits the value if the caller has this version, and sets `behind` if the caller's session has seen a newer one. */
 export function valueReply(
-  { known, after, fullState }: GetRequest,
+  { known, after, includesState }: GetRequest,
   { accepted, state, expired }: RecordRead,
   receipt: ReceiptShape,
   serverMicros: number,
@@ -45,7 +45,7 @@ export function valueReply(
     unchanged: isKnown ? (value === null ? 'absent' : 'found') : undefined,
     behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,
     expiresAt: expiryOfValue(value, state),
-    state: stateIfRequested(fullState, value, state),
+    state: stateIfRequested(includesState, value, state),
     receipt,
     serverMicros,
   };

@@ -8,7 +8,7 @@ import * as refusals from '../../core/requests/refusals.js';
 import { isRangeRequest, sizeOf, type ErrorReply, type Reply, type Request } from '../../core/requests/request.js';
 import type { Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { AdmissionContext } from './context.js';
 import type { RequestSource } from '../requests/request-check.js';
 import { LimitFloor } from './limit-floor.js';
 import type { Admission } from './load-shedding.js';
@@ -89,7 +89,7 @@ class ClientRequest implements Work {
 }
 
 interface ClientQueueDeps {
-  readonly context: CoordinatorContext;
+  readonly context: AdmissionContext;
   /** Whether an earlier process of this node has been a voter. */
   readonly hasRestarted: boolean;
   /** The node's memory budget, against which waiting requests count. */

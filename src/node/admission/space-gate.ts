@@ -10,7 +10,7 @@ import { payloadBytes, type Mutation } from '../../core/register/operation.js';
 import { sameVersion, type Version } from '../../core/register/version.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { AdmissionContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 /**
@@ -24,7 +24,7 @@ const IN_FLIGHT_BYTES_MIN = 5 * 1024 * 1024;
 export class SpaceGate {
   /** @param execute - runs an internal request */
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: AdmissionContext,
     private readonly execute: Kv['execute'],
   ) {}
 

@@ -90,7 +90,7 @@ function readFullRecord(
   level: Level,
   done: (fullRead: FullRead | FulcrumError) => void,
 ): void {
-  execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, fullState: true }, (reply) => {
+  execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, includesState: true }, (reply) => {
     // A degraded read does not wait for a pending write, which may already be committed (rule T8).
     if (reply.kind === 'value' && !reply.receipt.degraded && reply.receipt.replicas.length >= majority(replicas)) {
       const { accepted, state, value } = reply;

@@ -5,7 +5,8 @@
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { isOutcomeLookup } from '../../core/register/operation.js';
 import { sizeOf, type MutateRequest, type Reply } from '../../core/requests/request.js';
-import type { CoordinatorContext, TickListener } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import type { IdempotencyContext } from './context.js';
 
 /** How long an outcome waits for another write. */
 const WAIT_MS = 20;
@@ -19,7 +20,7 @@ export class DeferredOutcomes implements TickListener {
   #unstoredCount = 0;
   #isStopped = false;
 
-  constructor(private readonly context: CoordinatorContext) {}
+  constructor(private readonly context: IdempotencyContext) {}
 
   /** Whether the reply may be sent before its outcome is stored. */
   allows(request: MutateRequest, reply: Reply): boolean {

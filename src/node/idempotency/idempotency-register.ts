@@ -10,7 +10,7 @@ import { makeOperation, type Expectation } from '../../core/register/operation.j
 import { isConflict } from '../../core/requests/idempotency-outcome.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { IdempotencyContext } from './context.js';
 
 export class IdempotencyRegister {
   readonly #key: string;
@@ -18,7 +18,7 @@ export class IdempotencyRegister {
   #lastSeenRecord: IdempotencyRecord | undefined;
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: IdempotencyContext,
     private readonly execute: Kv['execute'],
     idempotencyKey: string,
     /** When requests time out, in milliseconds on the monotonic clock. */

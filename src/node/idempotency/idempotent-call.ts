@@ -5,7 +5,9 @@ import { needsNewOperationId } from '../../core/requests/idempotency-outcome.js'
 import * as refusals from '../../core/requests/refusals.js';
 import type { MutateRequest, Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext, OutcomeRecording, TickListener } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import type { OutcomeRecording } from '../requests/coordinator-context.js';
+import type { IdempotencyContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { recordedReply } from '../writes/consensus-reply.js';
 import type { DeferredOutcomes } from './deferred-outcomes.js';
@@ -15,7 +17,7 @@ import { IdempotencyRegister } from './idempotency-register.js';
 const REPORT_TIMEOUT_MS = 1_000;
 
 export interface IdempotentCallDeps {
-  readonly context: CoordinatorContext;
+  readonly context: IdempotencyContext;
   readonly sources: IdempotentWriteSources;
   /** Executes an internal request, forwarding it if necessary. */
   readonly execute: Kv['execute'];

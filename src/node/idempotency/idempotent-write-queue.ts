@@ -4,7 +4,7 @@ import type { IdempotentWriteSources } from '../../core/idempotency/idempotent-w
 import type { MutateRequest } from '../../core/requests/request.js';
 import { TransientMap } from '../../core/util/transient-map.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { IdempotencyContext } from './context.js';
 import { DeferredOutcomes } from './deferred-outcomes.js';
 import { IdempotentCall, type IdempotentCallDeps } from './idempotent-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
@@ -15,7 +15,7 @@ export class IdempotentWriteQueue {
   readonly #deps: IdempotentCallDeps;
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: IdempotencyContext,
     execute: Kv['execute'],
   ) {
     const sources: IdempotentWriteSources = {

@@ -3,7 +3,7 @@ import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { RetainedOutcome } from '../../core/register/retained-outcomes.js';
 import type { State } from '../../core/register/state.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { IdempotencyContext } from './context.js';
 import { IdempotencyRegister } from './idempotency-register.js';
 
 /** The age from which an outcome counts as abandoned, and the pause between two passes over a key. */
@@ -29,7 +29,7 @@ export class OutcomeRecovery {
   readonly #passes = new Map<string, RecoveryPass>();
 
   constructor(
-    private readonly context: () => CoordinatorContext,
+    private readonly context: () => IdempotencyContext,
     private readonly execute: Kv['execute'],
   ) {}
 

@@ -6,7 +6,8 @@ import { NOTHING_DROPPED } from '../../core/register/owner-path.js';
 import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 import type { State } from '../../core/register/state.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext, OutcomeRecording } from '../requests/coordinator-context.js';
+import type { OutcomeRecording } from '../requests/coordinator-context.js';
+import type { IdempotencyContext } from './context.js';
 import { OutcomeRecovery } from './outcome-recovery.js';
 
 /**
@@ -24,7 +25,7 @@ export class OutcomeRetention {
   #hasSeenRetainedOutcomes = false;
 
   constructor(
-    private readonly context: () => CoordinatorContext,
+    private readonly context: () => IdempotencyContext,
     execute: Kv['execute'],
     incarnation: string,
   ) {

@@ -15,10 +15,10 @@ import { freshnessOf, type Freshness } from '../../core/live/unverified-reads.js
 import type { PendingRequest } from '../requests/pending-request.js';
 import { SampledRead } from './sampled-read.js';
 import { SampledWrite, type WriteToTime } from '../requests/sampled-write.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { LiveStatsContext } from './context.js';
 
 interface SamplerDeps {
-  readonly context: CoordinatorContext;
+  readonly context: LiveStatsContext;
   /** Fraction of requests to sample, 0 to 1. 0 disables sampling. */
   readonly share: number;
   /** Called for each sampled read with its level and whether it returned stale data. */
@@ -82,7 +82,7 @@ export class CounterfactualSampler {
   }
 
   /** Starts timing a write that is about to be sent to the replicas. Returns undefined if it is not sampled. */
-  timed(write: WriteToTime): SampledWrite | undefined {
+  sampleWrite(write: WriteToTime): SampledWrite | undefined {
     if (this.#deps.share === 0 || !this.#writeSampler.takes()) return undefined;
     const sampled = new SampledWrite(write, this.#deps.context.clock, this.#onWritten);
     this.#writesInFlight.add(sampled);

@@ -22,13 +22,14 @@ import { CounterfactualSampler } from './counterfactual-sampler.js';
 import { operationKind, type PendingRequest } from '../requests/pending-request.js';
 import type { Origin } from '../requests/request-check.js';
 import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
-import { serverMicros, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { LiveStatsContext } from './context.js';
 import { isLockOrRelease } from '../../core/register/operation.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 
 interface LiveStatsDeps {
   readonly cluster: string;
-  readonly context: CoordinatorContext;
+  readonly context: LiveStatsContext;
   /** Fraction of requests to sample, 0 to 1. */
   readonly share: number;
   readonly state: () => NodeState;
@@ -126,8 +127,8 @@ export class LiveStatsCollector implements LiveSource {
     this.#requests.add(operationKind(request), level, reply, 0, origin === 'client', transactionCallOf(request));
   }
 
-  timed(write: WriteToTime): SampledWrite | undefined {
-    return this.#counterfactuals.timed(write);
+  sampleWrite(write: WriteToTime): SampledWrite | undefined {
+    return this.#counterfactuals.sampleWrite(write);
   }
 
   acknowledgedOf(key: string): ReturnType<CounterfactualSampler['acknowledgedOf']> {

@@ -11,7 +11,7 @@ import type { State } from '../../core/register/state.js';
 import type { HeldVersion } from '../../core/live/staleness.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { LiveStatsContext } from './context.js';
 
 interface ReadToSample {
   readonly key: string;
@@ -29,7 +29,7 @@ export class SampledRead implements ReplySink {
   readonly read: CounterfactualRead;
   /** The reply to the client. Undefined until it is sent, and if it is an error. */
   actual: ActualAnswer | undefined;
-  readonly #context: CoordinatorContext;
+  readonly #context: LiveStatsContext;
   readonly #key: string;
   readonly #otherReplicas: readonly string[];
   readonly #onTimed: ReadToSample['onTimed'];
@@ -38,7 +38,7 @@ export class SampledRead implements ReplySink {
   #localVersion: HeldVersion | undefined;
   #outstanding: number;
 
-  constructor(context: CoordinatorContext, sample: ReadToSample, onDone: (done: SampledRead) => void) {
+  constructor(context: LiveStatsContext, sample: ReadToSample, onDone: (done: SampledRead) => void) {
     const { self, clock } = context;
     this.#context = context;
     this.#key = sample.key;

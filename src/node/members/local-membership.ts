@@ -12,10 +12,10 @@ import {
 import { isVoterOrLeaving, isArcStoredOn, type Arc, type Ring } from '../../core/placement/ring.js';
 import type { PeerWalPositions } from '../peers/peer-wal-positions.js';
 import { membershipConfigEntry } from '../replica/persistent-metadata.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 
 export interface LocalMembershipDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly ring: Ring;
   readonly heard: PeerWalPositions;
   /** Called when the current or planned placement of keys changes. */

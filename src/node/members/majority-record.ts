@@ -8,10 +8,10 @@ import type { Ring } from '../../core/placement/ring.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from '../repair/key-repair.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 
 export interface MajorityRecordDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly ring: Ring;
   readonly keyRepair: KeyRepair;
   /** Returns the membership epoch. Replies from other epochs are ignored. */

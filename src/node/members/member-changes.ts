@@ -14,7 +14,7 @@ import {
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
 import type { RefusedChange } from '../../ports/admin.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { MembershipRegister } from './membership-register.js';
 import type { WireFeature } from '../../core/wire-version.js';
@@ -24,7 +24,7 @@ interface MemberChangesDeps {
   readonly cluster: Omit<Layout, 'goal' | 'move'>;
   readonly members: Pick<MemberLifecycle, 'votes' | 'memberStatus' | 'config' | 'voterId' | 'adopt'>;
   readonly register: MembershipRegister;
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly onFatal: OnFatal;
 }
 

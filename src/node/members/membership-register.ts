@@ -9,7 +9,7 @@ import { makeOperation, type Expectation } from '../../core/register/operation.j
 import type { Micros } from '../../core/register/ballot.js';
 import type { GetRequest } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 
 type ConfigChangeCallback = (config: MembershipConfig | undefined, error?: ErrorDetails) => void;
 
@@ -28,14 +28,14 @@ const READ_CONFIG_REQUEST: GetRequest = {
 };
 
 export class MembershipRegister {
-  readonly #context: CoordinatorContext;
+  readonly #context: MembershipContext;
   readonly #execute: Kv['execute'];
   readonly #adopt: (config: MembershipConfig) => void;
   readonly #onFatal: OnFatal;
 
   /** `execute` runs an internal request. `adopt` switches this node to a newer configuration. */
   constructor(
-    context: CoordinatorContext,
+    context: MembershipContext,
     execute: Kv['execute'],
     adopt: (config: MembershipConfig) => void,
     onFatal: OnFatal,

@@ -1,5 +1,5 @@
 import { REMOVAL_WAIT_MS } from '../../core/defaults.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 
 /** The time between reports. The caller plans a whole rebalance for each. */
 const REPORT_PERIOD_MS = 5_000;
@@ -14,7 +14,7 @@ export class OutageTimer {
    * Returns the nodes that have been down for `REMOVAL_WAIT_MS`. Returns none while any other node is not voting,
    * because the majorities may depend on that node. Must be called regularly.
    */
-  poll({ ring, links, self, clock }: CoordinatorContext, epoch: number): readonly string[] {
+  poll({ ring, links, self, clock }: MembershipContext, epoch: number): readonly string[] {
     const nowMs = clock.monotonicMs();
     if (epoch !== this.#epoch) this.#downSinceMs.clear();
     this.#epoch = epoch;

@@ -3,10 +3,10 @@
  * node's voting status (docs/protocol.md rule 2).
  */
 import type { Ring } from '../../core/placement/ring.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 
 interface PeerWalReportsDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly ring: Ring;
 }
 

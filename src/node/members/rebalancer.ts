@@ -16,7 +16,7 @@ import { isLeaving, type Arc, type Ring } from '../../core/placement/ring.js';
 import type { Timer } from '../../ports/clock.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MembershipContext } from './context.js';
 import type { MembershipRegister } from './membership-register.js';
 import { OutageTimer } from './outage-timer.js';
 import { PeerRoundRobin } from './round-robin.js';
@@ -25,7 +25,7 @@ import type { RangeHandoff } from './sync/range-handoff.js';
 import { SyncProgress, type SyncDone, type SyncTask } from './sync/sync-task.js';
 
 interface RebalancerDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly ring: Ring;
   readonly learner: Learner;
   readonly handoff: RangeHandoff;

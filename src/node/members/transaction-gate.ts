@@ -7,13 +7,15 @@ import {
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
-import { reachesMajority, type CoordinatorContext, type TickListener } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import { reachesMajority } from '../requests/key-replicas.js';
+import type { MembershipContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { MembershipRegister } from './membership-register.js';
 
 interface TransactionGateDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly members: Pick<MemberLifecycle, 'config' | 'isNewCluster' | 'adopt'>;
   readonly register: MembershipRegister;
 }

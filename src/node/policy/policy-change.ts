@@ -5,10 +5,10 @@ import type { Ring } from '../../core/placement/ring.js';
 import type { PolicyStep } from '../../ports/admin.js';
 import type { Timer } from '../../ports/clock.js';
 import { requestFromPeer } from '../requests/peer-request.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { PolicyContext } from './context.js';
 
 interface PolicyChangeDeps {
-  readonly context: CoordinatorContext;
+  readonly context: PolicyContext;
   readonly ring: Ring;
 }
 

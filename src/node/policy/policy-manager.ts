@@ -15,10 +15,10 @@ import type { AntiEntropy, RunningComparison } from '../repair/anti-entropy.js';
 import type { HintedHandoff } from '../repair/hinted-handoff.js';
 import { policyEntry } from '../replica/persistent-metadata.js';
 import { POLICY_POLL_MS, PolicyChange } from './policy-change.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { PolicyContext } from './context.js';
 
 interface PolicyManagerDeps {
-  readonly context: CoordinatorContext;
+  readonly context: PolicyContext;
   readonly ring: Ring;
   readonly policyState: PolicyState;
   readonly hints: HintedHandoff;

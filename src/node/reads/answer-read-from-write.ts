@@ -4,7 +4,9 @@
 import { sameVersion } from '../../core/register/version.js';
 import type { GetRequest, MutateReply } from '../../core/requests/request.js';
 import { valueReply } from '../../core/requests/value-reply.js';
-import { serverMicros, unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf } from '../requests/key-replicas.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { ReadContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 export interface CommittedWrite {
@@ -14,7 +16,7 @@ export interface CommittedWrite {
 
 /** Returns false unless the write took effect while the read was waiting, and this node still has its value. */
 export function readFromWrite(
-  context: CoordinatorContext,
+  context: ReadContext,
   read: PendingRequest<GetRequest>,
   { startedMs, reply }: CommittedWrite,
 ): boolean {

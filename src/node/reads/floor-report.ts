@@ -1,7 +1,7 @@
 /** Lets a transaction find out whether a key without a state was collected between two reads (rule T15). */
 import { isNoBallot } from '../../core/register/ballot.js';
 import type { GetRequest } from '../../core/requests/request.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { ReadContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 /**
@@ -9,7 +9,7 @@ import type { PendingRequest } from '../requests/pending-request.js';
  * ends. A purge needs the tombstone on every replica, so this one would have the tombstone or a higher floor.
  */
 export function withBallotFloorInReply(
-  { replica, links, ring }: CoordinatorContext,
+  { replica, links, ring }: ReadContext,
   pending: PendingRequest<GetRequest>,
 ): PendingRequest<GetRequest> {
   const { key, replicas, request } = pending;

@@ -13,7 +13,7 @@ import type { Epochs } from '../../ports/peers.js';
 import type { Done, HeaderEntry, RangePage, Store } from '../../ports/store.js';
 import type { Admission } from '../admission/load-shedding.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { ReadContext } from './context.js';
 import type { Layout } from '../../core/members/rebalance-plan.js';
 import type { LocalCopy } from '../../ports/inspect.js';
 
@@ -104,7 +104,7 @@ export function listLocalConflicts(
 
 /** Reports this node's durable record of a key, and the key's replicas. */
 export function inspectLocalCopy(
-  { ring, replica }: CoordinatorContext,
+  { ring, replica }: ReadContext,
   { addresses }: Layout,
   key: string,
   done: (local: LocalCopy) => void,

@@ -8,7 +8,8 @@ import { sizeOf, type GetRequest, type ValueReply } from '../../core/requests/re
 import type { Caller } from '../../ports/kv.js';
 import type { Admission } from '../admission/load-shedding.js';
 import { refusalOf, type NodeClock } from '../requests/request-check.js';
-import { unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf } from '../requests/key-replicas.js';
+import type { ReadContext } from './context.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 
 /** The node's clock and request statistics. */
@@ -30,7 +31,7 @@ export class LocalReadFastPath {
   /** `policies.policyState` is the node's current policy. */
   constructor(
     private readonly node: FastPathNode,
-    private readonly context: CoordinatorContext,
+    private readonly context: ReadContext,
     private readonly policies: { readonly policyState: PolicyState },
     private readonly admission: Admission,
   ) {}

@@ -12,7 +12,8 @@ import type { GetRequest, ValueReply } from '../../core/requests/request.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { ReadCall } from './read-call.js';
 import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
-import { serverMicros, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { ReadContext } from './context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 import { nearestFirst, quorumDistanceMs } from '../requests/replica-distance.js';
@@ -25,11 +26,11 @@ interface BatchedRead extends BatchedRequest<GetRequest> {
 /** Multiplies the timeout when slow reads are retried on all replicas, because no other replica is left to try. */
 const SECOND_BATCH_TIMEOUT_FACTOR = 5;
 
-export class ReadBatch extends RequestBatch<BatchedRead> {
+export class ReadBatch extends RequestBatch<BatchedRead, ReadContext> {
   #retryBatch: ReadBatch | undefined;
 
   constructor(
-    context: CoordinatorContext,
+    context: ReadContext,
     private readonly plan: ReadPlan,
     private readonly asksAll = false,
   ) {

@@ -12,15 +12,10 @@ import { type PeerAnswer, type ReplySink, UNREACHABLE } from '../peers/pending-r
 import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { SlowPath } from '../requests/slow-path.js';
-import {
-  sendToReplicas,
-  reachesMajority,
-  buildRepairAccept,
-  serverMicros,
-  unreachableMaskOf,
-  type TickListener,
-  type CoordinatorContext,
-} from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import { sendToReplicas, reachesMajority, buildRepairAccept, unreachableMaskOf } from '../requests/key-replicas.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { ReadContext } from './context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 import { nearestFirst, quorumDistanceMs } from '../requests/replica-distance.js';
@@ -33,7 +28,7 @@ const READ_TOKEN = 1;
 const REPAIR_TOKEN = 2;
 
 export class ReadCall implements ReplySink, TickListener {
-  readonly #context: CoordinatorContext;
+  readonly #context: ReadContext;
   readonly #pending: PendingRequest<GetRequest>;
   readonly #plan: ReadPlan;
   readonly #read: QuorumRead;
@@ -48,7 +43,7 @@ export class ReadCall implements ReplySink, TickListener {
 
   /** @param awaited - the intent in this request's first result, if the request has waited for one */
   constructor(
-    context: CoordinatorContext,
+    context: ReadContext,
     pending: PendingRequest<GetRequest>,
     plan: ReadPlan,
     private readonly awaited?: Intent,

@@ -10,12 +10,12 @@ import { sharedArcFilter, type Ring } from '../../core/placement/ring.js';
 import { PeriodicTask } from './periodic-task.js';
 import type { KeyRepair } from './key-repair.js';
 import { watermarksEntry } from '../replica/persistent-metadata.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import { TreeComparison, type RepairAction } from './tree-comparison.js';
 import type { MerkleIndex } from './merkle-index.js';
 
 interface AntiEntropyDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly trees: MerkleIndex;
   readonly keyRepair: KeyRepair;
   readonly ring: Ring;

@@ -26,11 +26,11 @@ import type { ConflictsCallback } from '../../ports/admin.js';
 import type { MetadataCodec } from '../../ports/codecs.js';
 import type { MetadataEntry, Store } from '../../ports/store.js';
 import type { RecordChange } from '../replica/record-watcher.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import { PeriodicTask } from './periodic-task.js';
 
 interface ConflictLedgerDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly store: Store;
   readonly codec: MetadataCodec;
 }

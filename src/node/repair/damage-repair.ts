@@ -9,14 +9,15 @@ import { isDamaged, revertsValue } from '../../core/register/damaged-record.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
 import type { Store } from '../../ports/store.js';
 import type { RecordChange } from '../replica/record-watcher.js';
-import { buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { buildRepairAccept } from '../requests/key-replicas.js';
+import type { RepairContext } from './context.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from './key-repair.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import { PeriodicTask } from './periodic-task.js';
 
 interface DamageRepairDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly store: Pick<Store, 'read'>;
   readonly keyRepair: KeyRepair;
   /** Called with each damaged record that was not known before. */

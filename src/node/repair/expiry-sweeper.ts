@@ -11,14 +11,14 @@ import type { Ring } from '../../core/placement/ring.js';
 import type { Version } from '../../core/register/version.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Expiry, Store } from '../../ports/store.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import { IndexPasses, type IndexPass } from './index-passes.js';
 import { PeriodicTask } from './periodic-task.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 interface ExpirySweeperDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly ring: Ring;
   readonly store: Store;
   /** Executes a read or write that the node itself issues. */

@@ -15,10 +15,10 @@ import type { MetadataChange, Store } from '../../ports/store.js';
 import { PeriodicTask } from './periodic-task.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { KeyRepair } from './key-repair.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 
 interface HintedHandoffDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly store: Store;
   readonly codec: MetadataCodec;
   readonly keyRepair: KeyRepair;

@@ -4,7 +4,7 @@
  * would make LevelDB step over all deleted entries that it has not compacted yet.
  */
 import type { Micros } from '../../core/register/ballot.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 
 /** The time between passes over all due entries, which also limits the delay of a retry. */
 const FULL_PASS_PERIOD_MS = 3_600_000;
@@ -28,7 +28,7 @@ export class IndexPasses {
 
   /** @param retryMsPerEntry - How much each remaining entry delays the next retry. This limits the CPU share. */
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: RepairContext,
     private readonly retryMsPerEntry: number,
   ) {}
 

@@ -13,7 +13,9 @@ import { requestFromPeer, requestFromReplica } from '../requests/peer-request.js
 import type { PeerAnswer } from '../peers/pending-replies.js';
 import { holdsData, isClusterMetadata } from '../replica/space-policy.js';
 import { SlowPath } from '../requests/slow-path.js';
-import { buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { buildRepairAccept } from '../requests/key-replicas.js';
+import type { ConsensusContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 
 export class KeyRepair {
   /**
@@ -23,7 +25,7 @@ export class KeyRepair {
   readonly counts = { pushed: 0, pulled: 0, settled: 0 };
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: RepairContext & ConsensusContext,
     private readonly ring: Ring,
   ) {}
 

@@ -5,12 +5,12 @@
 import { keyOfLeafIndexName, leafPrefix, leafIndexName } from '../../core/repair/merkle-tree.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 export interface LeafIndexDeps {
-  readonly context: Pick<CoordinatorContext, 'clock'> & {
-    readonly replica: Pick<CoordinatorContext['replica'], 'writeMetadata' | 'whenWritten'>;
+  readonly context: Pick<RepairContext, 'clock'> & {
+    readonly replica: Pick<RepairContext['replica'], 'writeMetadata' | 'whenWritten'>;
   };
   readonly store: Pick<Store, 'metadata'>;
   /** The fraction of {@link LEAF_CACHE_BYTES_MAX} to use. Default: 1. */

@@ -21,10 +21,10 @@ import type { TransferThrottle } from './transfer-throttle.js';
 import { LeafIndex, type LeafIndexDeps } from './leaf-index.js';
 import { isEmptyRecord } from '../replica/group-commit.js';
 import type { RecordStep } from '../replica/record-watcher.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 
 interface MerkleIndexDeps extends LeafIndexDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly ring: Ring;
   readonly store: Store;
   readonly throttle: Pick<TransferThrottle, 'run'>;

@@ -1,8 +1,8 @@
 import type { Timer } from '../../ports/clock.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 
 /** Base class for periodic background tasks, which run while the node is a voter. */
-export abstract class PeriodicTask<Deps extends { readonly context: CoordinatorContext }> {
+export abstract class PeriodicTask<Deps extends { readonly context: RepairContext }> {
   #timer: Timer | undefined;
   /**
    * True until the node becomes a voter, because a node that may have lost data must not take part in repairs

@@ -7,7 +7,7 @@ import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import { DIGEST_WORDS, leafOfHash, leafHashOf } from '../../core/repair/merkle-tree.js';
 import { changeHashOf } from '../../core/repair/recent-changes.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { MerkleIndex } from './merkle-index.js';
 import { requestFromPeer } from '../requests/peer-request.js';
@@ -15,7 +15,7 @@ import { requestFromPeer } from '../requests/peer-request.js';
 type RecentRequest = Extract<RepairRequest, { readonly kind: 'recent' }>;
 
 interface ListingDeps {
-  readonly context: CoordinatorContext;
+  readonly context: Pick<RepairContext, 'clock' | 'replica' | 'links'>;
   readonly trees: MerkleIndex;
   readonly peer: string;
 }

@@ -2,7 +2,7 @@
 import { majority } from '../../core/level.js';
 import { compareBallots, isNoBallot, type Ballot, type Micros } from '../../core/register/ballot.js';
 import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 
 export interface OldRecord {
@@ -17,7 +17,7 @@ export type Redundancy = 'redundant' | 'needed' | 'unknown';
 
 export type RedundancyCheck = (record: OldRecord, done: (result: Redundancy) => void) => void;
 
-type Deps = Pick<CoordinatorContext, 'self' | 'ring' | 'replica' | 'links' | 'clock' | 'space'>;
+type Deps = Pick<RepairContext, 'self' | 'ring' | 'replica' | 'links' | 'clock' | 'space'>;
 type Done = Parameters<RedundancyCheck>[1];
 
 /** Sorts after nearly every key, so that the reply has the ballot floor and no list of keys. */

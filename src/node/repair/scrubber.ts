@@ -4,14 +4,14 @@
  */
 import { NO_SCRUB_COUNTS, type ScrubStats, type ScrubStep } from '../../core/live/damage-stats.js';
 import type { Store } from '../../ports/store.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import type { DamageRepair } from './damage-repair.js';
 import { PeriodicTask } from './periodic-task.js';
 import { ScrubPass, type ScrubFailure } from './scrub-pass.js';
 import { loadScrubState, scrubStateEntry, type ScrubState } from './scrub-state.js';
 
 interface ScrubberDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly store: Store;
   readonly repair: Pick<DamageRepair, 'repair' | 'stats'>;
   /** Returns an estimate of the number of stored records. */

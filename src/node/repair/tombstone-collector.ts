@@ -19,10 +19,10 @@ import { PeriodicTask } from './periodic-task.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import type { RecordStep } from '../replica/record-watcher.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 
 interface TombstoneCollectorDeps {
-  readonly context: CoordinatorContext;
+  readonly context: RepairContext;
   readonly ring: Ring;
   readonly store: Store;
   /** Minimum age of a tombstone before it may be purged. */

@@ -15,7 +15,7 @@ import {
 import { RECENT_KEYS_PER_LEAF } from '../../core/repair/recent-changes.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Arc } from '../../core/placement/ring.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { RepairContext } from './context.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
 import { listRecent, type Listing } from './recent-listing.js';
@@ -25,7 +25,7 @@ import type { MerkleIndex } from './merkle-index.js';
 export type RepairAction = (repaired: (isRepaired: boolean) => void) => void;
 
 interface TreeComparisonOptions {
-  readonly context: CoordinatorContext;
+  readonly context: Pick<RepairContext, 'clock' | 'replica' | 'links' | 'log'>;
   readonly trees: MerkleIndex;
   readonly peer: string;
   /** Selects the key ranges to compare. The peer must have trees for them too. */

@@ -385,8 +385,8 @@ export class Replica {
   }
 
   /** Returns the record if it is cached, durable and intact, decoding only the parts that this read needs. */
-  cachedDurable({ key, after, fullState }: GetRequest): ReplicaRecord | undefined {
-    const entry = this.#recordLoader.cached(key, after === undefined && fullState !== true ? 'windowless' : 'full');
+  cachedDurable({ key, after, includesState }: GetRequest): ReplicaRecord | undefined {
+    const entry = this.#recordLoader.cached(key, after === undefined && includesState !== true ? 'windowless' : 'full');
     return entry?.commit === 0 && !isDamaged(entry.record) ? entry.record : undefined;
   }
 

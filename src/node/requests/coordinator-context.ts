@@ -1,10 +1,9 @@
-/** The shared context and helper functions for coordinating requests. */
+/**
+ * The components that a node's modules share. Only the files that assemble the node take the whole context. Each folder
+ * selects the members that it uses in its own `context.ts`.
+ */
 import type { Ballot, Micros, ProcessId } from '../../core/register/ballot.js';
 import type { BallotGenerator } from '../../core/register/hlc.js';
-import type { AcceptMessage, PeerMessage } from '../../core/register/peer-message.js';
-import { skewEvidenceOf } from '../../core/register/register.js';
-import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
-import { countBits, majority } from '../../core/level.js';
 import type { ReceiptShapeCache } from '../../core/receipt.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import type { State } from '../../core/register/state.js';
@@ -12,10 +11,10 @@ import type { Ring } from '../../core/placement/ring.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
-import { type ReplySink, UNREACHABLE } from '../peers/pending-replies.js';
 import type { PeerLinks } from '../peers/peer-links.js';
 import type { Replica } from '../replica/replica.js';
 import type { SpacePolicy } from '../replica/space-policy.js';
+import type { CallsInProgress } from './calls-in-progress.js';
 import type { KeyQueue } from './key-queue.js';
 import type { PendingRequest } from './pending-request.js';
 import type { PrepareQuorums } from './prepare-quorums.js';
@@ -82,11 +81,34 @@ export interface CoordinatorContext {
     recover(key: string, intent: Intent, done: () => void): void;
   };
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
-  timed: (write: WriteToTime) => SampledWrite | undefined;
+  sampleWrite: (write: WriteToTime) => SampledWrite | undefined;
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
   readonly attemptTimeoutMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
 }
+
+/** What a function needs to tell which peers are reachable and how far away they are. */
+export type PeerContext = Pick<CoordinatorContext, 'self' | 'links'>;
+
+/** What a batch of requests needs to send its messages and time them out. */
+export type BatchContext = PeerContext &
+  Pick<CoordinatorContext, 'clock' | 'ring' | 'replica' | 'calls' | 'attemptTimeoutMs'>;
+
+/** What a two-phase consensus round needs. */
+export type ConsensusContext = BatchContext &
+  Pick<
+    CoordinatorContext,
+    | 'random'
+    | 'mint'
+    | 'shapes'
+    | 'queue'
+    | 'prepareQuorums'
+    | 'firstWrites'
+    | 'uncommitted'
+    | 'retention'
+    | 'sampleWrite'
+    | 'counters'
+  >;
 
 export type ConsensusPath = 'owner' | 'first' | 'slow';
 
@@ -122,94 +144,4 @@ export interface IntentWaiter {
   /** Runs the request again. `mayBeStale` means that the local record still has the intent after a recovery. */
   resume(mayBeStale: boolean): void;
   timeOut(): void;
-}
-
-/** How often in-flight calls check their deadlines. */
-const TICK_MS = 20;
-
-/** An in-flight call that checks its deadlines periodically. */
-export interface TickListener {
-  tick(nowMs: number): void;
-}
-
-/** Drives the deadline checks of all in-flight calls from a single timer. */
-export class CallsInProgress {
-  #calls = new Set<TickListener>();
-  #ticking = false;
-
-  constructor(private readonly clock: Clock) {}
-
-  begins(call: TickListener): void {
-    this.#calls.add(call);
-    if (!this.#ticking) this.#tick();
-  }
-
-  ends(call: TickListener): void {
-    this.#calls.delete(call);
-  }
-
-  #tick(): void {
-    this.#ticking = this.#calls.size > 0;
-    if (!this.#ticking) return;
-    this.clock.setTimer(TICK_MS, () => {
-      const nowMs = this.clock.monotonicMs();
-      for (const call of this.#calls) call.tick(nowMs);
-      // Recreate the set: once it is in V8's old generation, it keeps short-lived calls from being collected cheaply.
-      this.#calls = new Set(this.#calls);
-      this.#tick();
-    });
-  }
-}
-
-/** Returns the bitmask, in ring order, of a key's unreachable replicas. */
-export function unreachableMaskOf({ links, self }: CoordinatorContext, replicas: readonly string[]): number {
-  let mask = 0;
-  for (let i = 0; i < replicas.length; i += 1)
-    if (replicas[i] !== self.node && !links.reachable(replicas[i]!)) mask |= 1 << i;
-  return mask;
-}
-
-/** Whether docs/protocol.md rule 24 applies to the key. Reserved keys are written only by consensus. */
-export function isOrderedByTime({ shapes }: CoordinatorContext, key: string): boolean {
-  return shapes.ordersByTime && !isReservedKey(key);
-}
-
-export function reachesMajority(context: CoordinatorContext, replicas: readonly string[]): boolean {
-  return replicas.length - countBits(unreachableMaskOf(context, replicas)) >= majority(replicas.length);
-}
-
-/**
- * Sends a message to a key's replicas, the local one first. Replicas whose link is down or full are reported as
- * `unreachable` immediately. `targets` selects some of `replicas`.
- */
-export function sendToReplicas(
-  context: CoordinatorContext,
-  replicas: readonly string[],
-  message: PeerMessage,
-  sink: ReplySink,
-  token: number,
-  targets = replicas,
-): void {
-  const { self, replica, links, ring } = context;
-  // A rebalance has moved the key. Fail this attempt, so that the request is retried on the new replicas.
-  if (!ring.isAt(message.key, replicas)) return targets.forEach((id) => sink.onReply(token, id, UNREACHABLE));
-  if (targets.includes(self.node)) replica.handle(message, sink, token);
-  const others = targets.filter((id) => id !== self.node && links.canSend(id));
-  links.request(others, message, sink, token);
-  if (others.length + 1 >= targets.length && targets.includes(self.node)) return;
-  for (const id of targets) if (id !== self.node && !others.includes(id)) sink.onReply(token, id, UNREACHABLE);
-}
-
-/**
- * Builds the Paxos accept message that copies an existing record to a replica (docs/protocol.md rule 16).
- * `skewEvidence` shows that the ballot already exists, so a future-dated record is not rejected for clock skew.
- */
-export function buildRepairAccept(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
-  return { kind: 'accept', key, ballot, state, skewEvidence: skewEvidenceOf(ballot, clock.physicalMicros()) };
-}
-
-/** Returns the time since a request began. One that waited for nothing would still see its first, cached reading. */
-export function serverMicros(clock: Clock, startedMs: number): Micros {
-  if (clock.monotonicMs() === startedMs) clock.refresh?.();
-  return Math.max(0, Math.round((clock.monotonicMs() - startedMs) * 1_000));
 }

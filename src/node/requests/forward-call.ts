@@ -4,19 +4,22 @@ import type { Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { TickListener, CoordinatorContext } from './coordinator-context.js';
+import type { TickListener } from './calls-in-progress.js';
+import type { CoordinatorContext, PeerContext } from './coordinator-context.js';
 import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
 
+type ForwardContext = PeerContext & Pick<CoordinatorContext, 'calls'>;
+
 export class ForwardCall implements ReplySink, TickListener {
-  readonly #context: CoordinatorContext;
+  readonly #context: ForwardContext;
   readonly #pending: PendingRequest;
   readonly #routeAgain: () => void;
   #target = '';
   /** Whether the target was already known to be stopping, so that no better one is left. */
   #isLastResort = false;
 
-  constructor(context: CoordinatorContext, pending: PendingRequest, routeAgain: () => void) {
+  constructor(context: ForwardContext, pending: PendingRequest, routeAgain: () => void) {
     this.#routeAgain = routeAgain;
     this.#context = context;
     this.#pending = pending;

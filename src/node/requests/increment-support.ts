@@ -3,7 +3,7 @@ import { computedWritesUnsupported, incrementUnsupported } from '../../core/requ
 import { hasComputedWrite } from '../../core/register/operation.js';
 import { isIncrement, isTransaction, type Reply, type Request } from '../../core/requests/request.js';
 import type { WireFeature } from '../../core/wire-version.js';
-import type { CoordinatorContext } from './coordinator-context.js';
+import type { PeerContext } from './coordinator-context.js';
 import type { PendingRequest } from './pending-request.js';
 
 /** Returns the feature that a node needs to compute the request's writes, if there is one. */
@@ -14,7 +14,7 @@ export function requiredWireFeature(request: Request): WireFeature | undefined {
 }
 
 /** Whether the peer can decode the request. */
-export function canForwardTo({ links }: CoordinatorContext, peer: string, request: Request): boolean {
+export function canForwardTo({ links }: PeerContext, peer: string, request: Request): boolean {
   const feature = requiredWireFeature(request);
   return feature === undefined || links.supports(peer, feature);
 }

@@ -5,7 +5,8 @@ import { PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import type { PrepareMessage } from '../../core/register/peer-message.js';
 import type { Epochs } from '../../ports/peers.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import { sendToReplicas, type CoordinatorContext } from './coordinator-context.js';
+import type { BatchContext, CoordinatorContext } from './coordinator-context.js';
+import { sendToReplicas } from './key-replicas.js';
 
 const STALE_EPOCH = Object.freeze({ kind: 'refused', code: 'STALE_EPOCH' } as const);
 
@@ -18,7 +19,7 @@ export class MajorityPrepare implements ReplySink {
   #isOver = false;
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: BatchContext & Pick<CoordinatorContext, 'prepareQuorums'>,
     private readonly replicas: readonly string[],
     private readonly quorum: readonly string[],
     private readonly message: PrepareMessage,

@@ -7,7 +7,9 @@ import type { ErrorDetails } from '../../core/errors.js';
 import { majority, requiredReplicas } from '../../core/level.js';
 import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { PendingRequest } from './pending-request.js';
-import { reachesMajority, type TickListener, type CoordinatorContext } from './coordinator-context.js';
+import type { TickListener } from './calls-in-progress.js';
+import type { CoordinatorContext } from './coordinator-context.js';
+import { reachesMajority } from './key-replicas.js';
 
 /**
  * Fraction of a request's timeout that it may spend waiting for a rebalance to move its key. The rest is left for the
@@ -21,7 +23,7 @@ const WAITING_SHARE = 0.75;
  * client would run out of retries too early.
  */
 export function awaitsVoteTransfer(
-  context: CoordinatorContext,
+  context: Pick<CoordinatorContext, 'self' | 'links' | 'ring'>,
   { key, replicas, level }: PendingRequest,
   { retryable }: ErrorDetails,
 ): boolean {
@@ -38,7 +40,7 @@ export function awaitsVoteTransfer(
 
 /** Calls `done` when the key's voters change or the request has waited as long as it may. */
 export function whenMoved(
-  { ring, calls }: CoordinatorContext,
+  { ring, calls }: Pick<CoordinatorContext, 'ring' | 'calls'>,
   { key, replicas, startedMs, request }: PendingRequest,
   done: () => void,
 ): void {
@@ -54,7 +56,7 @@ export function whenMoved(
 
 /** Returns the request with its remaining timeout if the key has moved and a retry is possible, else undefined. */
 export function retryAfterMove(
-  { ring, clock }: CoordinatorContext,
+  { ring, clock }: Pick<CoordinatorContext, 'ring' | 'clock'>,
   { request, replicas, deadlineMs }: PendingRequest,
   { retryable, definite }: ErrorDetails,
 ): PendingRequest['request'] | undefined {

@@ -12,7 +12,8 @@ import type { FrameSink } from '../peers/pending-replies.js';
 import type { FrameFactory } from '../peers/peer-links.js';
 import type { PendingRequest } from './pending-request.js';
 import type { SampledWrite } from './sampled-write.js';
-import type { TickListener, CoordinatorContext } from './coordinator-context.js';
+import type { TickListener } from './calls-in-progress.js';
+import type { BatchContext } from './coordinator-context.js';
 
 /** One request in a batch. Replica sets are bitmasks in ring order. */
 export interface BatchedRequest<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
@@ -38,12 +39,14 @@ export interface BatchedRequest<R extends GetRequest | MutateRequest = GetReques
  */
 const RECEIPTS_KEPT = 8;
 
-export abstract class RequestBatch<R extends BatchedRequest> implements FrameSink, TickListener {
+export abstract class RequestBatch<R extends BatchedRequest, Context extends BatchContext = BatchContext>
+  implements FrameSink, TickListener
+{
   /** True until the batch is sent. */
   isOpen = true;
   protected readonly rows: R[] = [];
   /** The write that was sampled for latency statistics. A batch has at most one. */
-  protected timed: SampledWrite | undefined;
+  protected latencySample: SampledWrite | undefined;
   /** The requests sent to each peer, in the order sent. */
   readonly #requestsByPeer = new Map<string, readonly R[]>();
   #bytes = 0;
@@ -55,7 +58,7 @@ export abstract class RequestBatch<R extends BatchedRequest> implements FrameSin
 
   /** `bulk` marks a batch of large values, which use a separate stream. */
   constructor(
-    protected readonly context: CoordinatorContext,
+    protected readonly context: Context,
     readonly bulk: boolean,
   ) {
     this.#ringVersion = context.ring.version;
@@ -235,7 +238,7 @@ export abstract class RequestBatch<R extends BatchedRequest> implements FrameSin
 
   /** Records a replica's acknowledgement for the latency statistics. */
   protected sample(who: string): void {
-    if (this.timed?.write.replicas.includes(who) === true) this.timed.onReply(0, who, ACCEPTED);
+    if (this.latencySample?.write.replicas.includes(who) === true) this.latencySample.onReply(0, who, ACCEPTED);
   }
 
   #endIfDone(): void {

@@ -24,7 +24,9 @@ import { UNREACHABLE, type PeerAnswer, type ReplySink } from '../peers/pending-r
 import type { QueuedCall } from './key-queue.js';
 import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
-import { isOrderedByTime, sendToReplicas, type TickListener, type CoordinatorContext } from './coordinator-context.js';
+import type { TickListener } from './calls-in-progress.js';
+import type { ConsensusContext } from './coordinator-context.js';
+import { isOrderedByTime, sendToReplicas } from './key-replicas.js';
 
 type ProposerOptionName = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'requiredReplica' | 'promises';
 
@@ -43,7 +45,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   /** The Paxos proposer for this round. Created by `enter`, when the round starts. */
   proposer!: Proposer;
   hasEnded = false;
-  readonly #context: CoordinatorContext;
+  readonly #context: ConsensusContext;
   readonly #plan: SlowPathPlan;
   readonly #onEnd: (proposer: Proposer | undefined) => void;
   #isAtQueueHead = false;
@@ -62,7 +64,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   #latencySample: SampledWrite | null | undefined;
 
   /** `onEnd` receives the finished proposer, or undefined if the round timed out in the key's queue. */
-  constructor(context: CoordinatorContext, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
+  constructor(context: ConsensusContext, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
     this.#context = context;
     this.#plan = plan;
     this.#onEnd = onEnd;
@@ -218,7 +220,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     const { replicas, startedMs, waitForAll } = this.#plan;
     if (startedMs === undefined) return this;
     const required = waitForAll ? replicas.length : majority(replicas.length);
-    this.#latencySample ??= this.#context.timed({ replicas, required, startedMs }) ?? null;
+    this.#latencySample ??= this.#context.sampleWrite({ replicas, required, startedMs }) ?? null;
     return this.#latencySample?.around(this, this.proposer.attempt, ballot) ?? this;
   }
 
@@ -268,7 +270,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
  * bitmask of up-to-date replicas.
  */
 export function catchUp(
-  context: CoordinatorContext,
+  context: ConsensusContext,
   { key, replicas, deadlineMs }: Pick<SlowPathPlan, 'key' | 'replicas' | 'deadlineMs'>,
   done: (holding: number) => void,
 ): void {

@@ -8,7 +8,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import { publicRange } from '../../core/scan/key-range.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';
 import { BALLOTS_GRACE_MS, type BallotPage } from '../../ports/admin.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { ScanContext } from './context.js';
 import type { PageCallDeps } from './page-call.js';
 import { RangeReader, type RangeReaderDeps } from './range-reader.js';
 
@@ -51,7 +51,7 @@ export function readerOfAllReplicas(deps: RangeReaderDeps, graceMs: number): Ran
 }
 
 /** Whether every replica holds the same live value, except for a minority that is known to be down. */
-export function isAgreed({ ring, links }: CoordinatorContext, { status, replicas, holding }: MergedRow): boolean {
+export function isAgreed({ ring, links }: ScanContext, { status, replicas, holding }: MergedRow): boolean {
   return (
     status === 'live' &&
     replicas.every((node, at) => (holding & (1 << at)) !== 0 || (ring.nodes.includes(node) && !links.reachable(node)))

@@ -6,10 +6,10 @@ import { publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
 import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
 import { NO_ROWS, type RowPage, type ValueKeyFilter } from '../replica/range-loader.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { ScanContext } from './context.js';
 
 export interface LocalRangeDeps {
-  readonly context: CoordinatorContext;
+  readonly context: ScanContext;
 }
 
 const everyKey = (): boolean => true;
@@ -35,14 +35,14 @@ export function readLocalRange(
 }
 
 function checkCreations(
-  { self, replica }: CoordinatorContext,
+  { self, replica }: ScanContext,
   check: CreationCheck | null,
 ): Pick<RangeReply, 'isChecked' | 'created'> {
   const isChecked = check?.since.incarnation === self.incarnation && replica.created.remembers(check.since.position);
   return { isChecked, created: isChecked ? replica.created.since(check.since.position, check) : null };
 }
 
-function valueChoiceOf({ self, ring }: CoordinatorContext, { valuesFrom, digestOnly }: RangeMessage): ValueKeyFilter {
+function valueChoiceOf({ self, ring }: ScanContext, { valuesFrom, digestOnly }: RangeMessage): ValueKeyFilter {
   if (valuesFrom.length === 0) return undefined;
   if (digestOnly || !valuesFrom.includes(self.node)) return noKey;
   const ahead = valuesFrom.slice(0, valuesFrom.indexOf(self.node));
@@ -55,7 +55,7 @@ function valueChoiceOf({ self, ring }: CoordinatorContext, { valuesFrom, digestO
 
 /** Marks expired rows, drops the values that this node does not send, and ends the page at the size limit. */
 function rowsOf(
-  { links }: CoordinatorContext,
+  { links }: ScanContext,
   page: RowPage,
   { digestOnly }: RangeMessage,
   sends: ValueKeyFilter,

@@ -5,7 +5,7 @@ import { compareInScanOrder, type KeyRange } from '../../core/scan/key-range.js'
 import { digestOf, sameDigest } from '../../core/scan/range-digest.js';
 import type { RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import type { TickListener } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
 import { readLocalRange, type LocalRangeDeps } from './local-range.js';
 import type { ReplicaChoice } from './replica-choice.js';
 

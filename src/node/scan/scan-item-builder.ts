@@ -4,7 +4,9 @@ import { isConsensus, type Policy } from '../../core/policy.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';
-import { serverMicros, unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf } from '../requests/key-replicas.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { ScanContext } from './context.js';
 import { guaranteeOf } from '../reads/read-receipt.js';
 
 /** The last receipt that was built for a replica set. Nearly all keys of a set share it. */
@@ -15,14 +17,14 @@ interface CachedReceipt {
 }
 
 export class ScanItemBuilder {
-  readonly #context: CoordinatorContext;
+  readonly #context: ScanContext;
   readonly #level: Level;
   readonly #isConsistent: boolean;
   readonly #serverMicros: number;
   readonly #receiptByReplicaSet = new Map<readonly string[], CachedReceipt>();
 
   constructor(
-    { context, policy }: { readonly context: CoordinatorContext; readonly policy: () => Policy },
+    { context, policy }: { readonly context: ScanContext; readonly policy: () => Policy },
     { level, startedMs }: { readonly level: Level; readonly startedMs: number },
   ) {
     this.#context = context;

@@ -4,7 +4,7 @@ import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '
 import type { TransactionAttempt } from '../../core/register/intent.js';
 import { commitOf, isPaused, withCommit, type CommitEntry, type StampedKey } from '../../core/transaction/slot.js';
 import { isBlocked, isMismatch } from '../../core/transaction/transaction-replies.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { farthestMs } from '../requests/replica-distance.js';
 import { commitReserveMs, slotRefusal } from './commit-conditions.js';
@@ -21,7 +21,7 @@ const FAILURES_MAX = 4;
 const PAUSE_POLL_MS = 25;
 
 export interface TransactionDeps {
-  readonly context: CoordinatorContext;
+  readonly context: TransactionContext;
   readonly calls: InternalCalls;
   readonly slots: SlotStore;
   readonly releases: IntentReleaser;

@@ -21,7 +21,7 @@ import { NO_VERSION } from '../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import { failedCheckReply, isMismatch, withSums } from '../../core/transaction/transaction-replies.js';
 import type { ItemWrite, Transaction } from '../../core/register/transaction.js';
-import { serverMicros } from '../requests/coordinator-context.js';
+import { serverMicros } from '../requests/server-time.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';

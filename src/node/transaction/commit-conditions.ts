@@ -2,7 +2,8 @@
 import { majority } from '../../core/level.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { shortfallOf } from '../writes/consensus-reply.js';
-import { reachesMajority, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { reachesMajority } from '../requests/key-replicas.js';
+import type { TransactionContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
 import type { SlotStore } from './slots.js';
@@ -15,7 +16,7 @@ const COMMIT_ROUND_TRIPS = 2;
 
 /** Returns how much of a transaction's timeout is kept for its commit, and for the reply to a forwarding node. */
 export function commitReserveMs(
-  { context, slots }: { readonly context: CoordinatorContext; readonly slots: SlotStore },
+  { context, slots }: { readonly context: TransactionContext; readonly slots: SlotStore },
   { request, replicas, source }: PendingRequest,
 ): number {
   const roundsMs = COMMIT_ROUND_TRIPS * quorumDistanceMs(context, replicas, majority(replicas.length));
@@ -27,7 +28,7 @@ export function commitReserveMs(
 }
 
 /** Returns an error if the transaction's slot has no majority. Nobody could recover the locks of its commit. */
-export function slotRefusal(context: CoordinatorContext, pending: PendingRequest): ErrorReply | undefined {
+export function slotRefusal(context: TransactionContext, pending: PendingRequest): ErrorReply | undefined {
   if (reachesMajority(context, pending.replicas)) return undefined;
   const { received, missing } = shortfallOf(context, pending, 0);
   const required = majority(pending.replicas.length);

@@ -3,7 +3,9 @@ import { compareBallots, type Ballot } from '../../core/register/ballot.js';
 import { sameAttempt, sameIntent, type AttemptId, type Intent } from '../../core/register/intent.js';
 import { isLockRefused } from '../../core/register/mutation.js';
 import type { RecordStep } from '../replica/record-watcher.js';
-import type { CoordinatorContext, IntentWaiter, TickListener } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import type { IntentWaiter } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 
 interface LockedKey {
   intent: Intent;
@@ -19,7 +21,7 @@ export class IntentWaits implements TickListener {
 
   /** @param recover - runs rule T6, and calls `done` whether or not that succeeded */
   constructor(
-    private readonly context: () => CoordinatorContext,
+    private readonly context: () => TransactionContext,
     readonly recover: (key: string, intent: Intent, done: () => void) => void,
   ) {}
 

@@ -6,14 +6,14 @@ import type { Operation } from '../../core/register/operation.js';
 import type { ErrorReply, GetRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type { Lock, Release } from '../../core/register/intent.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 
 const BACKOFF_MIN_MS = 5;
 const BACKOFF_MAX_MS = 100;
 
 export class InternalCalls {
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: TransactionContext,
     private readonly execute: Kv['execute'],
   ) {}
 

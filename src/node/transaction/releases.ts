@@ -3,7 +3,7 @@ import type { Version } from '../../core/register/version.js';
 import { sameAttempt, type TransactionAttempt, type AttemptId, type Release } from '../../core/register/intent.js';
 import { commitOf, type CommitEntry } from '../../core/transaction/slot.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 import type { InternalCalls } from './internal-calls.js';
 import type { SlotStore, SlotView } from './slots.js';
 
@@ -28,7 +28,7 @@ export class IntentReleaser {
   readonly #entries = new Map<number, SlotCommitTracking>();
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: TransactionContext,
     private readonly calls: InternalCalls,
     private readonly slots: SlotStore,
   ) {}

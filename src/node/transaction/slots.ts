@@ -7,7 +7,7 @@ import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/
 import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { decodeSlot, encodeSlot } from '../../core/transaction/slot-codec.js';
 import { EMPTY_SLOT, slotKey, type Slot } from '../../core/transaction/slot.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 import type { InternalCalls } from './internal-calls.js';
 
 const COMMITS_MAX = 1_024;
@@ -35,7 +35,7 @@ export class SlotStore {
   writeMs = 0;
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: TransactionContext,
     private readonly calls: InternalCalls,
   ) {}
 

@@ -8,7 +8,7 @@ import { valuesProblem } from '../../core/requests/transaction-limits.js';
 import { snapshotReply } from '../../core/transaction/transaction-replies.js';
 import type { Transaction } from '../../core/register/transaction.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
-import { serverMicros } from '../requests/coordinator-context.js';
+import { serverMicros } from '../requests/server-time.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';

@@ -1,6 +1,6 @@
 import type { OperationKind, ReceiptShape } from '../../core/receipt.js';
 import type { MutateReply } from '../../core/requests/request.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 
 /** The replies to a transaction's locks and reads. */
@@ -32,7 +32,7 @@ export function readOnlyFinalReceipt(reads: StepReplies): ReceiptShape {
 
 /** Combines the receipts of a transaction's steps. The weakest step sets the guarantee. */
 export function transactionReceipt(
-  { shapes }: CoordinatorContext,
+  { shapes }: TransactionContext,
   { replicas }: PendingRequest,
   { operation, last, earlier, replayed }: ReceiptParts,
 ): ReceiptShape {

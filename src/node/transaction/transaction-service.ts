@@ -4,7 +4,7 @@ import { SlotChooser, type ChooseSlot } from '../../core/transaction/slot-choice
 import { slotNumber } from '../../core/transaction/slot.js';
 import type { Transaction } from '../../core/register/transaction.js';
 import type { Kv } from '../../ports/kv.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { TransactionContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import type { TransactionDeps } from './attempts.js';
 import { CommitCall } from './commit-call.js';
@@ -22,7 +22,7 @@ export class TransactionService implements TransactionDeps {
 
   /** @param execute - executes an internal request */
   constructor(
-    readonly context: CoordinatorContext,
+    readonly context: TransactionContext,
     execute: Kv['execute'],
   ) {
     this.calls = new InternalCalls(context, execute);

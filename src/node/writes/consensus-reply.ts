@@ -6,7 +6,9 @@ import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
 import { withCounter, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { conditionFailed, type ObservedKeyState, type ReplicaShortfall } from '../../core/requests/refusals.js';
-import { serverMicros, unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf } from '../requests/key-replicas.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { WriteContext } from './context.js';
 import { readsState } from '../../core/register/operation.js';
 import type { State } from '../../core/register/state.js';
 import type { RecordedOutcome } from '../../core/idempotency/idempotency-record.js';
@@ -22,7 +24,7 @@ interface ReplicationStatus {
 }
 
 export function receiptOf(
-  { shapes }: CoordinatorContext,
+  { shapes }: WriteContext,
   pending: PendingRequest<MutateRequest>,
   { afterLww, replayed, superseded }: Pick<DecidedOutcome, 'afterLww' | 'replayed' | 'superseded'>,
   { accepted, acknowledged, rounds, degraded }: ReplicationStatus,
@@ -46,7 +48,7 @@ export function receiptOf(
 
 /** Builds the result of a write: the version that it created or, if its condition failed, the version it found. */
 export function buildWriteReply(
-  { clock }: CoordinatorContext,
+  { clock }: WriteContext,
   { startedMs, request: { operation } }: PendingRequest<MutateRequest>,
   { version, existed, counter, replayed }: DecidedOutcome,
   { ballot: accepted, state }: { readonly ballot: Ballot; readonly state: State },
@@ -63,7 +65,7 @@ export function buildWriteReply(
 
 /** Builds the reply to a repeated write from its idempotency record. */
 export function recordedReply(
-  context: CoordinatorContext,
+  context: Pick<WriteContext, 'self' | 'links' | 'clock' | 'shapes'>,
   pending: PendingRequest,
   { applied, existed, version, accepted, guarantee, counter }: RecordedOutcome,
 ): Reply {
@@ -88,7 +90,7 @@ export function recordedReply(
 
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(
-  context: CoordinatorContext,
+  context: Pick<WriteContext, 'self' | 'links'>,
   { replicas, level }: Pick<PendingRequest, 'replicas' | 'level'>,
   acknowledged: number,
 ): ReplicaShortfall {

@@ -16,6 +16,7 @@ import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
 import { readsState } from '../../core/register/operation.js';
+import type { WriteContext } from './context.js';
 
 interface BatchedFirstWrite extends BatchedRequest<MutateRequest> {
   readonly message: AcceptMessage;
@@ -34,7 +35,7 @@ const SLOW_DISK_TICKS_MIN = 4;
 
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
-export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite> {
+export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite, WriteContext> {
   readonly #epochs = this.context.links.epochs;
   readonly #now = this.context.links.now();
   readonly #openedAtMs = this.context.clock.monotonicMs();
@@ -43,7 +44,7 @@ export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite> {
 
   /** Adds a write that is at the head of its key's queue. The batch releases the queue when the write ends. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, self, mint, clock, firstWrites, timed } = this.context;
+    const { replica, self, mint, clock, firstWrites, sampleWrite } = this.context;
     const { key, replicas, startedMs, request } = pending;
     const { operation, idempotencyKey } = request;
     const base = State.absent(Math.max(replica.floor.time, firstWrites.peerFloor));
@@ -57,7 +58,7 @@ export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite> {
     if (outcome.kind !== 'applied' || !replica.promiseFirst(message)) return false;
     const required = majority(replicas.length);
     const decided = readsState(operation.mutation) || idempotencyKey !== null;
-    if (!decided) this.timed ??= timed({ replicas, required, startedMs });
+    if (!decided) this.latencySample ??= sampleWrite({ replicas, required, startedMs });
     this.add({
       pending,
       required,

@@ -7,7 +7,8 @@ import * as refusals from '../../core/requests/refusals.js';
 import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import type { CoordinatorContext, TickListener } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import type { WriteContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs } from '../requests/replica-distance.js';
 
@@ -44,7 +45,7 @@ export class ForwardedWrite implements ReplySink, TickListener {
   #localAttempt: 'idle' | 'running' | ErrorReply = 'idle';
 
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: WriteContext,
     private readonly node: ForwardingNode,
     private readonly pending: PendingRequest<MutateRequest>,
     private readonly target: string,

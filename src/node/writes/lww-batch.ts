@@ -10,16 +10,16 @@ import type { MutateReply, MutateRequest } from '../../core/requests/request.js'
 import { LwwCall, lwwReceipt, lwwReply, type HintSender } from './lww-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { WriteContext } from './context.js';
 
 interface BatchedLwwWrite extends BatchedRequest<MutateRequest> {
   /** The ballot of the local record that this write replaced. */
   readonly base: Ballot;
 }
 
-export class LwwBatch extends RequestBatch<BatchedLwwWrite> {
+export class LwwBatch extends RequestBatch<BatchedLwwWrite, WriteContext> {
   constructor(
-    context: CoordinatorContext,
+    context: WriteContext,
     bulk: boolean,
     private readonly hintSender: HintSender,
   ) {
@@ -27,12 +27,12 @@ export class LwwBatch extends RequestBatch<BatchedLwwWrite> {
   }
 
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, timed } = this.context;
+    const { replica, sampleWrite } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const base = replica.applyLwwWrite(key, request.operation);
     if (base === undefined) return false;
     const required = requiredReplicas(level, replicas.length);
-    this.timed ??= timed({ replicas, required, startedMs });
+    this.latencySample ??= sampleWrite({ replicas, required, startedMs });
     this.add({ pending, required, base, afterLww: false, decided: false, holding: 0, lost: 0, isAnswered: false });
     return true;
   }

@@ -16,13 +16,10 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { SampledWrite } from '../requests/sampled-write.js';
-import {
-  sendToReplicas,
-  reachesMajority,
-  serverMicros,
-  type TickListener,
-  type CoordinatorContext,
-} from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import { sendToReplicas, reachesMajority } from '../requests/key-replicas.js';
+import { serverMicros } from '../requests/server-time.js';
+import type { WriteContext } from './context.js';
 
 /** Hinted handoff: stores writes for unreachable replicas on fallback nodes. */
 export interface HintSender {
@@ -45,7 +42,7 @@ interface LwwPlan {
 }
 
 export class LwwCall implements ReplySink, TickListener {
-  readonly #context: CoordinatorContext;
+  readonly #context: WriteContext;
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #plan: LwwPlan;
   readonly #write: LwwWrite;
@@ -62,12 +59,7 @@ export class LwwCall implements ReplySink, TickListener {
   /** Whether the write is being retried with two-phase consensus. */
   #isOnSlowPath = false;
 
-  constructor(
-    context: CoordinatorContext,
-    pending: PendingRequest<MutateRequest>,
-    plan: LwwPlan,
-    hintSender: HintSender,
-  ) {
+  constructor(context: WriteContext, pending: PendingRequest<MutateRequest>, plan: LwwPlan, hintSender: HintSender) {
     this.#context = context;
     this.#pending = pending;
     this.#plan = plan;
@@ -148,7 +140,7 @@ export class LwwCall implements ReplySink, TickListener {
 
   #startLatencySample(): SampledWrite | undefined {
     const { replicas, startedMs } = this.#pending;
-    return this.#context.timed({ replicas, required: this.#plan.required, startedMs });
+    return this.#context.sampleWrite({ replicas, required: this.#plan.required, startedMs });
   }
 
   #sendHints(state: State): void {
@@ -214,7 +206,7 @@ interface LwwReplicationStatus {
 }
 
 export function lwwReceipt(
-  { shapes, self }: CoordinatorContext,
+  { shapes, self }: WriteContext,
   pending: PendingRequest,
   { required, degraded }: LwwPlan,
   { accepted, acknowledged, superseded, hinted }: LwwReplicationStatus,
@@ -232,7 +224,7 @@ export function lwwReceipt(
 }
 
 export function lwwReply(
-  { clock }: CoordinatorContext,
+  { clock }: WriteContext,
   { request, startedMs }: PendingRequest<MutateRequest>,
   receipt: ReceiptShape,
 ): MutateReply {

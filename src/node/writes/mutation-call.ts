@@ -8,7 +8,9 @@ import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { QueuedCall } from '../requests/key-queue.js';
 import { catchUp, SlowPath } from '../requests/slow-path.js';
-import type { TickListener, CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
+import type { TickListener } from '../requests/calls-in-progress.js';
+import type { ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
+import type { WriteContext } from './context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import { isLockOrRelease, readsState } from '../../core/register/operation.js';
@@ -26,14 +28,14 @@ interface RoundWrite extends QueuedWrite {
 
 export class MutationCall implements QueuedCall, TickListener {
   readonly isRetry: boolean;
-  readonly #context: CoordinatorContext;
+  readonly #context: WriteContext;
   readonly #key: string;
   readonly #replicas: readonly string[];
   #writes: readonly RoundWrite[];
   /** The running consensus round. Undefined while this call waits behind other operations on the key. */
   #slowPath: SlowPath | undefined;
 
-  constructor(context: CoordinatorContext, member: RoundWrite) {
+  constructor(context: WriteContext, member: RoundWrite) {
     this.#context = context;
     this.#key = member.pending.key;
     this.#replicas = member.pending.replicas;

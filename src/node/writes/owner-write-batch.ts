@@ -25,7 +25,8 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
 import { catchUp } from '../requests/slow-path.js';
-import { isOrderedByTime, buildRepairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { isOrderedByTime, buildRepairAccept } from '../requests/key-replicas.js';
+import type { WriteContext } from './context.js';
 import type { UncommittedWrite } from '../requests/uncommitted-writes.js';
 
 interface BatchedOwnerWrite extends BatchedRequest<MutateRequest>, UncommittedWrite {
@@ -35,11 +36,11 @@ interface BatchedOwnerWrite extends BatchedRequest<MutateRequest>, UncommittedWr
 
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
-export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements ReplySink {
+export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContext> implements ReplySink {
   readonly #context: OwnerWriteContext;
   readonly #isTimeSupported = this.context.links.clocks.isSupported;
 
-  constructor(context: CoordinatorContext, bulk: boolean) {
+  constructor(context: WriteContext, bulk: boolean) {
     super(context, bulk);
     this.#context = {
       now: context.links.now(),
@@ -51,7 +52,7 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements 
 
   /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { links, replica, self, timed, uncommitted, retention } = this.context;
+    const { links, replica, self, sampleWrite, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, idempotencyKey } = request;
     const feature = requiredWireFeature(request);
@@ -66,7 +67,8 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite> implements 
     const { afterLww } = write.outcome;
     const decided = readsState(operation.mutation) || idempotencyKey !== null;
     // A write that needs consensus at every level says nothing about the cost of a level.
-    if (!decided) this.timed ??= timed({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
+    if (!decided)
+      this.latencySample ??= sampleWrite({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
     const required = majority(replicas.length);
     const row = {
       batch: this,

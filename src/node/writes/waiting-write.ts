@@ -2,7 +2,8 @@
 import { PRIORITY_HOLD_MS } from '../../core/register/intent.js';
 import { isLockOrRelease } from '../../core/register/operation.js';
 import type { MutateRequest } from '../../core/requests/request.js';
-import type { CoordinatorContext, IntentWaiter } from '../requests/coordinator-context.js';
+import type { IntentWaiter } from '../requests/coordinator-context.js';
+import type { WriteContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { farthestMs } from '../requests/replica-distance.js';
 
@@ -12,7 +13,7 @@ const WRITE_MARGIN_MS = 100;
 type PendingWrite = PendingRequest<MutateRequest>;
 
 export function queuePosition(
-  { clock, links }: CoordinatorContext,
+  { clock, links }: WriteContext,
   { request, startedMs }: PendingWrite,
 ): Pick<IntentWaiter, 'startedMs' | 'priorityTime'> {
   const { mutation } = request.operation;
@@ -24,7 +25,7 @@ export function queuePosition(
 }
 
 /** Returns when the write stops waiting, so that its result still reaches a node that has forwarded it. */
-export function waitDeadlineMs(context: CoordinatorContext, { request, replicas, deadlineMs }: PendingWrite): number {
+export function waitDeadlineMs(context: WriteContext, { request, replicas, deadlineMs }: PendingWrite): number {
   return deadlineMs - Math.min(WRITE_MARGIN_MS + 2 * farthestMs(context, replicas), request.timeoutMs / 4);
 }
 
@@ -32,7 +33,7 @@ export function waitDeadlineMs(context: CoordinatorContext, { request, replicas,
  * Gives a resumed write time for its round, even past its deadline. The SDK accepts a late reply, whereas its retry
  * would find that the other waiters have pushed the write out of the window.
  */
-export function withTimeToFinish({ clock, attemptTimeoutMs }: CoordinatorContext, pending: PendingWrite): PendingWrite {
+export function withTimeToFinish({ clock, attemptTimeoutMs }: WriteContext, pending: PendingWrite): PendingWrite {
   const { request, startedMs } = pending;
   const timeoutMs = clock.monotonicMs() - startedMs + Math.min(request.timeoutMs, attemptTimeoutMs());
   if (timeoutMs <= request.timeoutMs || isLockOrRelease(request.operation.mutation)) return pending;

@@ -15,7 +15,8 @@
 import { PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { MutateRequest } from '../../core/requests/request.js';
-import type { CoordinatorContext, ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
+import type { ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
+import type { WriteContext } from './context.js';
 import { FirstWriteBatch } from './first-write-batch.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { RequestBatcher } from '../requests/request-batch.js';
@@ -58,7 +59,7 @@ export function pathAfterQueue(write: QueuedWrite, isOnlyWriteOfNewKey: boolean)
 }
 
 interface WritePathsDeps {
-  readonly context: () => CoordinatorContext;
+  readonly context: () => WriteContext;
   readonly hintSender: () => HintSender;
   readonly load: { readonly requests: number };
   readonly firstWriteLoadMin: number | undefined;

@@ -7,7 +7,8 @@ import * as refusals from '../../core/requests/refusals.js';
 import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { isTransaction, type MutateRequest } from '../../core/requests/request.js';
-import { unreachableMaskOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { unreachableMaskOf } from '../requests/key-replicas.js';
+import type { WriteContext } from './context.js';
 import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
@@ -36,7 +37,7 @@ export class WriteRouter implements ForwardingNode {
 
   /** @param execute - coordinates a write on this node */
   constructor(
-    private readonly context: CoordinatorContext,
+    private readonly context: WriteContext,
     private readonly execute: (pending: PendingWrite) => void,
   ) {}
 

@@ -273,7 +273,7 @@ test('a cached read is unaffected by later writes and decodes recent operation I
   bench.after({ kind: 'accept', key: 'k', ballot: ballotAt(10), state });
   const request = { kind: 'get', key: 'k', level: 'ONE', allowStale: false, timeoutMs: 1 } as const;
   const seen = { accepted: ballotAt(10), version: state.version };
-  const found = [{}, { after: seen }, { fullState: true as const }].map(
+  const found = [{}, { after: seen }, { includesState: true as const }].map(
     (more) => bench.replica.cachedDurable({ ...request, ...more })!.state!,
   );
   bench.after(accept('k', ballotAt(11), 'new'.repeat(10)));

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { serverMicros } from '../../../src/node/requests/coordinator-context.js';
+import { serverMicros } from '../../../src/node/requests/server-time.js';
 import { CachedClock } from '../../../src/ports/cached-clock.js';
 import { FakeClock } from '../../client/fake-clock.js';
 

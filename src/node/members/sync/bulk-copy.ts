@@ -6,14 +6,14 @@ import { MEMBERSHIP_KEY, type Arc } from '../../../core/placement/ring.js';
 import { mergeForCatchUp, mergeForCopy, transferBytes } from '../../../core/register/replica-catch-up.js';
 import type { MerkleIndex } from '../../repair/merkle-index.js';
 import type { TransferThrottle } from '../../repair/transfer-throttle.js';
-import type { CoordinatorContext } from '../../requests/coordinator-context.js';
+import type { MembershipContext } from '../context.js';
 import type { DifferingKeys } from './differing-keys.js';
 import { groupsToStream, RangeStream } from './range-stream.js';
 import type { ImportRule, RecordImporter } from './record-importer.js';
 import type { SyncDone, SyncTask } from './sync-task.js';
 
 export interface BulkCopyDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly trees: MerkleIndex;
   readonly throttle: TransferThrottle;
   readonly importer: RecordImporter;

@@ -8,12 +8,12 @@ import type { KeyBallot } from '../../../core/repair/merkle-comparison.js';
 import { forEachLimited } from '../../../core/util/for-each-limited.js';
 import type { MerkleIndex } from '../../repair/merkle-index.js';
 import { TreeComparison, type RepairAction } from '../../repair/tree-comparison.js';
-import type { CoordinatorContext } from '../../requests/coordinator-context.js';
+import type { MembershipContext } from '../context.js';
 import { requestFromPeer } from '../../requests/peer-request.js';
 import type { SyncDone, SyncKey, SyncTask } from './sync-task.js';
 
 interface DifferingKeysDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly trees: MerkleIndex;
   /** Returns the membership epoch. The peer must be in the same epoch. */
   readonly epoch: () => number;

@@ -2,13 +2,14 @@
 import { NO_BALLOT } from '../../../core/register/ballot.js';
 import type { KeyRepair } from '../../repair/key-repair.js';
 import type { TransferThrottle } from '../../repair/transfer-throttle.js';
-import { buildRepairAccept, type CoordinatorContext } from '../../requests/coordinator-context.js';
+import { buildRepairAccept } from '../../requests/key-replicas.js';
+import type { MembershipContext } from '../context.js';
 import { requestFromReplica } from '../../requests/peer-request.js';
 import type { DifferingKeys } from './differing-keys.js';
 import type { SyncDone, SyncKey, SyncTask } from './sync-task.js';
 
 interface RangeHandoffDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly keyRepair: KeyRepair;
   readonly throttle: TransferThrottle;
   readonly differing: DifferingKeys;

@@ -11,10 +11,10 @@ import { forEachLimited } from '../../../core/util/for-each-limited.js';
 import type { MerkleIndex } from '../../repair/merkle-index.js';
 import { requestFromPeer } from '../../requests/peer-request.js';
 import type { TransferThrottle } from '../../repair/transfer-throttle.js';
-import type { CoordinatorContext } from '../../requests/coordinator-context.js';
+import type { MembershipContext } from '../context.js';
 
 interface RangeStreamDeps {
-  readonly context: CoordinatorContext;
+  readonly context: MembershipContext;
   readonly trees: MerkleIndex;
   readonly throttle: TransferThrottle;
 }

@@ -9,7 +9,7 @@ import {
   type TransferredRecord,
 } from '../../../core/register/replica-catch-up.js';
 import { forEachLimited } from '../../../core/util/for-each-limited.js';
-import type { CoordinatorContext } from '../../requests/coordinator-context.js';
+import type { MembershipContext } from '../context.js';
 import { requestFromPeer } from '../../requests/peer-request.js';
 import type { SyncDone } from './sync-task.js';
 
@@ -26,7 +26,7 @@ export class RecordImporter {
   lacksSpace = false;
   #bytes = 0;
 
-  constructor(private readonly context: CoordinatorContext) {}
+  constructor(private readonly context: MembershipContext) {}
 
   /**
    * Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue, and a
