@@ -1,6 +1,6 @@
 /** Performs the steps of an {@link IdempotentWrite} for one request, and answers the request by its deadline. */
 import type { IdempotencyRecord, RecordedOutcome } from '../../core/idempotency/idempotency-record.js';
-import { IdempotentWrite, type IdempotentWriteSources, type Step } from '../../core/idempotency/idempotent-write.js';
+import { IdempotentWrite, type IdempotentWriteSources, type Step } from './idempotent-write.js';
 import { needsNewOperationId } from '../../core/requests/idempotency-outcome.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { MutateRequest, Reply } from '../../core/requests/request.js';

@@ -1,6 +1,6 @@
 /** Runs one attempt per idempotency key at a time. Duplicates wait for its outcome (docs/protocol.md rule 20). */
 import type { IdempotencyRecord } from '../../core/idempotency/idempotency-record.js';
-import type { IdempotentWriteSources } from '../../core/idempotency/idempotent-write.js';
+import type { IdempotentWriteSources } from './idempotent-write.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import { TransientMap } from '../../core/util/transient-map.js';
 import type { Kv } from '../../ports/kv.js';

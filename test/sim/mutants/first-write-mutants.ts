@@ -47,7 +47,7 @@ export const FIRST_WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an operation id replaced although another attempt is listed',
-    file: 'core/idempotency/idempotent-write',
+    file: 'node/idempotency/idempotent-write',
     find: '!record.shared && others.length === 0',
     by: '!record.shared',
   },

@@ -289,7 +289,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: "a write replayed from another user's record",
     scenario: 'write of another user',
-    file: 'core/idempotency/idempotent-write',
+    file: 'node/idempotency/idempotent-write',
     find: 'areOfDifferentUsers(record.operation, operation.id)',
     by: 'false',
   },

@@ -1,11 +1,11 @@
 import test from 'ava';
-import type { IdempotencyRecord } from '../../src/core/idempotency/idempotency-record.js';
-import { IdempotentWrite, type Step } from '../../src/core/idempotency/idempotent-write.js';
-import { NO_BALLOT } from '../../src/core/register/ballot.js';
-import { makeOperation, type Mutation } from '../../src/core/register/operation.js';
-import { NO_VERSION } from '../../src/core/register/version.js';
-import * as refusals from '../../src/core/requests/refusals.js';
-import type { MutateRequest, Reply } from '../../src/core/requests/request.js';
+import type { IdempotencyRecord } from '../../../src/core/idempotency/idempotency-record.js';
+import { IdempotentWrite, type Step } from '../../../src/node/idempotency/idempotent-write.js';
+import { NO_BALLOT } from '../../../src/core/register/ballot.js';
+import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
+import { NO_VERSION } from '../../../src/core/register/version.js';
+import * as refusals from '../../../src/core/requests/refusals.js';
+import type { MutateRequest, Reply } from '../../../src/core/requests/request.js';
 
 const NOW = 1_000_000_000;
 const TIMEOUT_MS = 5_000;

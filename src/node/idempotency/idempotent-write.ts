@@ -3,17 +3,27 @@
  * record that maps the idempotency key to an operation ID, runs the write under that ID, and saves the outcome in the
  * record. It is a state machine that takes replies and returns the next action, without doing I/O.
  */
-import { areOfDifferentUsers, isSameOperation, OTHER_USER_REPLY } from '../access/operation-user.js';
-import { CLOCK_BOUND_MS } from '../defaults.js';
-import { NO_BALLOT, type Ballot, type Micros } from '../register/ballot.js';
-import { hasTtl, isOutcomeLookup } from '../register/operation.js';
-import { NO_VERSION } from '../register/version.js';
-import { isConflict, needsNewOperationId, outcomeToRecord, refusalAsUnknown } from '../requests/idempotency-outcome.js';
-import * as refusals from '../requests/refusals.js';
-import type { ErrorReply, MutateRequest, Reply } from '../requests/request.js';
-import { exponentialBackoffMs } from '../util/backoff.js';
-import { CREATOR_ATTEMPT, otherAttempts, type IdempotencyRecord, type RecordedOutcome } from './idempotency-record.js';
-import { isProbe } from './user-scoped-id.js';
+import { areOfDifferentUsers, isSameOperation, OTHER_USER_REPLY } from '../../core/access/operation-user.js';
+import { CLOCK_BOUND_MS } from '../../core/defaults.js';
+import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
+import { hasTtl, isOutcomeLookup } from '../../core/register/operation.js';
+import { NO_VERSION } from '../../core/register/version.js';
+import {
+  isConflict,
+  needsNewOperationId,
+  outcomeToRecord,
+  refusalAsUnknown,
+} from '../../core/requests/idempotency-outcome.js';
+import * as refusals from '../../core/requests/refusals.js';
+import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
+import { exponentialBackoffMs } from '../../core/util/backoff.js';
+import {
+  CREATOR_ATTEMPT,
+  otherAttempts,
+  type IdempotencyRecord,
+  type RecordedOutcome,
+} from '../../core/idempotency/idempotency-record.js';
+import { isProbe } from '../../core/idempotency/user-scoped-id.js';
 
 /** How long after an operation's time its attempt is presumed to be in flight. */
 const IN_FLIGHT_MS = 1_000;
@@ -39,7 +49,7 @@ export interface IdempotentWriteSources {
   newOperationId(time: Micros): Ballot;
 }
 
-/** An action that the attempt returns for node/idempotency/idempotent-call to perform. */
+/** An action that the attempt returns for idempotent-call.ts to perform. */
 export type Step =
   /** Read the record, after `delayMs` if it is set. Then call `onRead` or `onReadFailed`. */
   | { readonly do: 'read'; readonly delayMs?: number }
