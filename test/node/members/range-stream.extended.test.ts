@@ -47,6 +47,8 @@ function streamed({ network }: TestCluster): number {
 
 test('streaming stores the same records as the per-key copy from older peers', (t) => {
   const [current, older] = [filled(10), filled(10)];
+  // Neither version transfers retained outcomes.
+  for (const { transport } of current.cluster.members.values()) transport.version = 11;
   for (const { transport } of older.cluster.members.values()) transport.version = 10;
   const [fast, plain] = [current, older].map(({ cluster, keys }) => {
     decommission(cluster);
@@ -57,6 +59,20 @@ test('streaming stores the same records as the per-key copy from older peers', (
   t.deepEqual(fast, plain);
   t.is(requests(current.cluster, 'record'), 0);
   t.is(requests(older.cluster, 'stream') + requests(older.cluster, 'recent'), 0);
+});
+
+test('a streamed state keeps its retained outcomes', (t) => {
+  const { cluster, keys } = filled(10);
+  const retainedOn = (node: string, key: string) => cluster.of(node).store.records.get(key)!.state!.retained;
+  const before = keys.map((key) => retainedOn(cluster.replicasOf(key)[0]!, key));
+  decommission(cluster);
+  t.is(requests(cluster, 'record'), 0);
+  t.false(before.includes(null));
+  for (const node of STAYING)
+    t.deepEqual(
+      keys.map((key) => retainedOn(node, key)),
+      before,
+    );
 });
 
 test('records older than a purged tombstone are copied in bulk, without a consensus round per key', (t) => {
