@@ -1,15 +1,19 @@
 /** Builds the errors of failed attempts and derives the final error of a call from them. */
 import { exponentialBackoffMs } from '../core/util/backoff.js';
 import {
+  causeTextOf,
+  definiteError,
   FulcrumError,
-  invalidArgument,
   permanentRefusal,
+  quoteCause,
+  quoteThrown,
   retryableRefusal,
   withoutFinalPeriod,
   type ErrorCode,
+  type Explanation,
 } from '../core/errors.js';
-import { extractCause, removeNoEffectClaim } from '../core/requests/error-cause-extraction.js';
 import { OVERLOAD_RETRY_AFTER_MS, RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
+import { mayHaveBeenApplied } from '../core/requests/refusals.js';
 import type { ErrorReply } from '../core/requests/request.js';
 
 /** The fields of a call that determine its error. */
@@ -25,8 +29,6 @@ export interface CallSummary {
 }
 
 const RESOLVE_CALL_HINT = 'client.resolve(key, error.operation)';
-/** Matches the retry advice in a node's OUTCOME_UNKNOWN message. That advice applies only to single-key writes. */
-const RETRY_ADVICE_PATTERN = /\. Retry with the same operation id.*$/;
 
 /**
  * Error codes that are the final outcome of an operation. Replicas remember the outcomes of a key's recent operations
@@ -55,7 +57,7 @@ export function finalCallError(call: CallSummary, failure: FulcrumError): Fulcru
   if (isFinalErrorCode(failure.code)) return failure;
   if (failure.code === 'OUTCOME_UNKNOWN') return adaptUnknownOutcome(call, failure);
   if (!call.mutates || call.unresolved === 0) return asDefinite(failure);
-  const last = extractCause(failure.message);
+  const last = quoteCause(failure);
   const why = failure.definite ? `one attempt got no reply, and the last attempt failed (${last})` : last;
   const message =
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
@@ -83,11 +85,16 @@ function asDefinite(failure: FulcrumError): FulcrumError {
  * but the caller may retry only a write that has an idempotency key.
  */
 function adaptUnknownOutcome({ isSafeToRepeat, resolveCall }: CallSummary, failure: FulcrumError): FulcrumError {
-  const reported = removeNoEffectClaim(failure.message);
   const remedy = `${isSafeToRepeat ? 'Send it again with the same opId, or call' : 'Call'} ${resolveCall} to find out`;
-  const message = resolveCall === undefined ? reported : `${reported.replace(RETRY_ADVICE_PATTERN, '')}. ${remedy}`;
+  const message = resolveCall === undefined ? failure.message : withRemedy(failure, remedy);
   if (failure.retryable === isSafeToRepeat && message === failure.message) return failure;
   return new FulcrumError({ ...failure.toJSON(), message, retryable: isSafeToRepeat }, { cause: failure.cause });
+}
+
+/** Replaces the remedy in a node's OUTCOME_UNKNOWN, which suits only single-key writes. */
+function withRemedy(failure: FulcrumError, remedy: string): string {
+  const cause = causeTextOf(failure);
+  return cause === undefined ? `${failure.message}. ${remedy}` : mayHaveBeenApplied(cause, remedy).message;
 }
 
 /**
@@ -110,14 +117,18 @@ export function sharedReadTimeoutError(call: CallSummary): FulcrumError {
 }
 
 export function connectionLost(call: CallSummary, node: string, sent: boolean, cause: Error): FulcrumError {
-  const message = `the connection to node ${node} was lost ${sent ? 'during' : 'before'} the ${call.title}: ${withoutFinalPeriod(cause.message)}`;
+  const lost = `the connection to node ${node} was lost ${sent ? 'during' : 'before'} the ${call.title}`;
+  const text = {
+    message: `${lost}: ${withoutFinalPeriod(cause.message)}`,
+    causeText: `${lost}: ${quoteThrown(cause)}`,
+  };
   const definite = !sent || !call.mutates;
-  return new FulcrumError({ code: 'UNAVAILABLE', message, definite, retryable: true }, { cause });
+  return new FulcrumError({ code: 'UNAVAILABLE', ...text, definite, retryable: true }, { cause });
 }
 
-export function noNodeAvailable(call: CallSummary, nodes: string, cause: Error | undefined): FulcrumError {
-  const message = `no node is available for the ${call.title}: ${nodes}`;
-  return unreachableError(message, cause);
+export function noNodeAvailable(call: CallSummary, nodes: Explanation, cause: Error | undefined): FulcrumError {
+  const none = `no node is available for the ${call.title}`;
+  return unreachableError({ message: `${none}: ${nodes.message}`, causeText: `${none}: ${nodes.causeText}` }, cause);
 }
 
 /** Returns whether a node closed the connection because authentication failed. */
@@ -126,10 +137,10 @@ export function isAuthFailure(reason: Error | undefined): reason is FulcrumError
 }
 
 /** Returns the error for a call with no usable node: UNAUTHENTICATED if that was the cause, otherwise UNAVAILABLE. */
-export function unreachableError(message: string, cause: Error | undefined): FulcrumError {
+export function unreachableError(text: string | Explanation, cause: Error | undefined): FulcrumError {
   const isUnknown = isAuthFailure(cause);
   const code = isUnknown ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
-  return new FulcrumError({ code, message, definite: true, retryable: !isUnknown }, { cause });
+  return new FulcrumError(definiteError(code, text, !isUnknown), { cause });
 }
 
 /** Returns the error for a scan or an increment that only an older node could receive. */
@@ -146,38 +157,40 @@ export function unexpectedReplyError(call: CallSummary, node: string, kind: stri
  * Builds the error for a call that fails in the client's queue. Overload can fail 100,000 calls at once, so the error
  * has no stack trace: it would show only the client's timer, and capturing it would delay the calls in flight.
  */
-function queueError(code: ErrorCode, message: string, retryAfterMs?: number): FulcrumError {
+function queueError(code: ErrorCode, text: Explanation, retryAfterMs?: number): FulcrumError {
   const { stackTraceLimit } = Error;
   // Unlike an assignment, Reflect.set does not throw if Error is frozen.
   Reflect.set(Error, 'stackTraceLimit', 0);
-  const error = new FulcrumError({ code, message, definite: true, retryable: true, retryAfterMs });
+  const error = new FulcrumError({ code, ...text, definite: true, retryable: true, retryAfterMs });
   Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
   return error;
 }
 
+/** Explains one of the client's own refusals, which state the effect first. */
+function notSent(call: CallSummary, cause: string, remedy?: string): Explanation {
+  const message = `the ${call.title} was not sent: ${cause}${remedy === undefined ? '' : `. ${remedy}`}`;
+  return { message, causeText: cause };
+}
+
 export function queueTimeoutError(call: CallSummary): FulcrumError {
-  const message =
-    `the ${call.title} ran out of time while it was queued in this client; nothing was sent. ` +
-    'Send it again, with fewer calls at once or a longer timeoutMs';
-  return queueError('TIMEOUT', message);
+  const causeText = `the ${call.title} ran out of time while it was queued in this client`;
+  const message = `${causeText}; nothing was sent. Send it again, with fewer calls at once or a longer timeoutMs`;
+  return queueError('TIMEOUT', { message, causeText });
 }
 
 export function shedByClient(call: CallSummary): FulcrumError {
-  const message =
-    `the ${call.title} was not sent: this client makes calls faster than the cluster completes them. ` +
-    'Send it again later, and make fewer calls at once';
-  return queueError('OVERLOADED', message, OVERLOAD_RETRY_AFTER_MS);
+  const cause = 'this client makes calls faster than the cluster completes them';
+  const text = notSent(call, cause, 'Send it again later, and make fewer calls at once');
+  return queueError('OVERLOADED', text, OVERLOAD_RETRY_AFTER_MS);
 }
 
 export function queueIsFull(call: CallSummary, waiting: number): FulcrumError {
-  const message =
-    `the ${call.title} was not sent: ${waiting} calls are already queued in this client. ` +
-    'Wait for some of them, or raise maxWaiting';
-  return queueError('OVERLOADED', message);
+  const cause = `${waiting} calls are already queued in this client`;
+  return queueError('OVERLOADED', notSent(call, cause, 'Wait for some of them, or raise maxWaiting'));
 }
 
 export function clientIsClosed(call: CallSummary): FulcrumError {
-  return permanentRefusal('UNAVAILABLE', `the ${call.title} was not sent: this client is closed`);
+  return permanentRefusal('UNAVAILABLE', notSent(call, 'this client is closed'));
 }
 
 /** Returns the error for a call that has too few usable replicas because circuit breakers are open. */
@@ -185,13 +198,12 @@ export function circuitOpen(
   call: CallSummary,
   { broken, required, received, retryAfterMs }: OpenBreakers,
 ): FulcrumError {
-  const message =
-    `the ${call.title} was not sent: the circuit breakers of ${broken.join(', ')} are open after repeated failures ` +
-    `(replicas needed: ${required}, available: ${received}). ` +
-    `Try again in ${Math.ceil(retryAfterMs)} ms, or use a lower level`;
+  const cause =
+    `the circuit breakers of ${broken.join(', ')} are open after repeated failures ` +
+    `(replicas needed: ${required}, available: ${received})`;
   return new FulcrumError({
     code: 'CIRCUIT_OPEN',
-    message,
+    ...notSent(call, cause, `Try again in ${Math.ceil(retryAfterMs)} ms, or use a lower level`),
     definite: true,
     required,
     received,
@@ -224,7 +236,7 @@ export function aborted(call: CallSummary, reason: unknown): FulcrumError {
 /** Returns the error for a call refused by the client's own rate limit. `reason` is the throttle's error. */
 export function throttledByClient(call: CallSummary, reason: unknown): FulcrumError {
   const known = reason instanceof FulcrumError ? reason : undefined;
-  const message = `the ${call.title} was not sent: ${known?.message ?? String(reason)}`;
+  const { message } = notSent(call, known?.message ?? String(reason));
   const { retryAfterMs } = known ?? {};
   const details = { code: 'THROTTLED', message, definite: true, retryable: true, retryAfterMs } as const;
   return new FulcrumError(details, { cause: reason });
@@ -232,15 +244,12 @@ export function throttledByClient(call: CallSummary, reason: unknown): FulcrumEr
 
 /** Returns the error for a call that got its tokens too close to its deadline. */
 export function throttledTooLong(call: CallSummary): FulcrumError {
-  const message =
-    `the ${call.title} was not sent: too little of its timeout was left after it waited for the rate limit. ` +
-    'Send it again, or raise the limit or timeoutMs';
-  return new FulcrumError({ code: 'THROTTLED', message, definite: true, retryable: true, retryAfterMs: 1 });
+  const cause = 'too little of its timeout was left after it waited for the rate limit';
+  const text = notSent(call, cause, 'Send it again, or raise the limit or timeoutMs');
+  return new FulcrumError({ code: 'THROTTLED', ...text, definite: true, retryable: true, retryAfterMs: 1 });
 }
 
 export function burstExceededError(call: CallSummary, cost: number, burst: number): FulcrumError {
-  const message =
-    `the ${call.title} was not sent: it costs ${cost} tokens, but the burst size of this client's throttle is ` +
-    `${burst}. Raise the burst size, or send a smaller request`;
-  return invalidArgument(message);
+  const cause = `it costs ${cost} tokens, but the burst size of this client's throttle is ${burst}`;
+  return permanentRefusal('INVALID_ARGUMENT', notSent(call, cause, 'Raise the burst size, or send a smaller request'));
 }

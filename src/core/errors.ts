@@ -55,8 +55,18 @@ export interface ValueIssue {
   readonly path: readonly PropertyKey[];
 }
 
-/** The refusals that have no error code of their own, because older releases cannot decode a new code. */
-type RefusalReason = 'starting' | 'stopping' | 'scan-unsupported' | 'increment-unsupported' | 'op-of-other-key';
+/**
+ * The refusals that have no error code of their own, because older releases cannot decode a new code. The order is part
+ * of the wire format.
+ */
+export const REFUSAL_REASONS = [
+  'starting',
+  'stopping',
+  'scan-unsupported',
+  'increment-unsupported',
+  'op-of-other-key',
+] as const;
+type RefusalReason = (typeof REFUSAL_REASONS)[number];
 
 /** The serializable fields of a {@link FulcrumError}. */
 export interface ErrorDetails {
@@ -75,6 +85,11 @@ export interface ErrorDetails {
   readonly retryAfterMs?: number | undefined;
   /** Internal: identifies a refusal that the SDK or a node handles itself. */
   readonly reason?: RefusalReason | undefined;
+  /**
+   * Internal: the cause that `message` states, without the effect and the remedy. A message that claims that nothing was
+   * done must have it, if another error may quote this one.
+   */
+  readonly causeText?: string | undefined;
   /** For TOO_OLD: the cluster time, in microseconds, that a new operation's timestamp must exceed. */
   readonly floor?: number | undefined;
   /**
@@ -99,12 +114,43 @@ export interface ErrorDetails {
   readonly issues?: readonly ValueIssue[] | undefined;
 }
 
-/** Reasons are internal, so they are not properties of the errors that applications see. */
-const refusalReasons = new WeakMap<FulcrumError, RefusalReason>();
+/** The internal fields are not properties of the errors that applications see. */
+const internalFields = new WeakMap<ErrorDetails, Pick<ErrorDetails, 'reason' | 'causeText'>>();
 
 /** Returns the `reason` of the details from which the error was created. */
 export function refusalReason(error: FulcrumError): RefusalReason | undefined {
-  return refusalReasons.get(error);
+  return internalFields.get(error)?.reason;
+}
+
+/** Returns the `causeText` of plain details, or of the details from which a FulcrumError was created. */
+export function causeTextOf(error: ErrorDetails): string | undefined {
+  return error.causeText ?? internalFields.get(error)?.causeText;
+}
+
+/** An error's message, and the cause that it states. */
+export type Explanation = Pick<ErrorDetails, 'message' | 'causeText'>;
+
+/**
+ * Builds a message from its parts. A remedy that starts with a capital letter is a sentence of its own, and any other
+ * follows the effect after a semicolon.
+ */
+export function explain(cause: string, effect: string, remedy?: string): Explanation {
+  const rest = remedy === undefined ? '' : `${/^[A-Z]/.test(remedy) ? '.' : ';'} ${remedy}`;
+  return { message: `${cause}. ${effect}${rest}`, causeText: cause };
+}
+
+/**
+ * Returns the text with which another error quotes a failed attempt. It omits "Nothing was done" and the advice to
+ * retry, which hold for that attempt only and could lead the user to apply a write twice. An OUTCOME_UNKNOWN makes no
+ * such claim, so it is quoted in full.
+ */
+export function quoteCause(error: ErrorDetails): string {
+  return (error.code === 'OUTCOME_UNKNOWN' ? undefined : causeTextOf(error)) ?? withoutFinalPeriod(error.message);
+}
+
+/** Like {@link quoteCause}, for any thrown value. */
+export function quoteThrown(error: unknown): string {
+  return error instanceof FulcrumError ? quoteCause(error) : withoutFinalPeriod(messageOf(error));
 }
 
 export class FulcrumError extends Error implements ErrorDetails {
@@ -140,7 +186,9 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.key = details.key;
     this.incrementFailure = details.incrementFailure;
     this.issues = details.issues;
-    if (details.reason !== undefined) refusalReasons.set(this, details.reason);
+    const { reason } = details;
+    const causeText = causeTextOf(details);
+    if (reason !== undefined || causeText !== undefined) internalFields.set(this, { reason, causeText });
   }
 
   toJSON(): ErrorDetails {
@@ -178,12 +226,15 @@ export function withoutFinalPeriod(message: string): string {
   return message.replace(/\.$/, '');
 }
 
+/** Returns the details of an error for a request that had no effect. */
+export function definiteError(code: ErrorCode, text: string | Explanation, retryable: boolean): ErrorDetails {
+  if (typeof text === 'string') return { code, message: text, definite: true, retryable };
+  return { code, message: text.message, causeText: text.causeText, definite: true, retryable };
+}
+
 /** Creates a retryable error for a request that had no effect. */
-export function retryableRefusal(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
-  return new FulcrumError(
-    { code, message, definite: true, retryable: true },
-    cause === undefined ? undefined : { cause },
-  );
+export function retryableRefusal(code: ErrorCode, text: string | Explanation, cause?: unknown): FulcrumError {
+  return new FulcrumError(definiteError(code, text, true), cause === undefined ? undefined : { cause });
 }
 
 /** Whether a node rejected the caller's credentials or permissions, which must not be reported as an outage. */
@@ -192,11 +243,8 @@ export function isAccessDenied(error: unknown): error is FulcrumError {
 }
 
 /** Creates a non-retryable error for a request that had no effect. */
-export function permanentRefusal(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
-  return new FulcrumError(
-    { code, message, definite: true, retryable: false },
-    cause === undefined ? undefined : { cause },
-  );
+export function permanentRefusal(code: ErrorCode, text: string | Explanation, cause?: unknown): FulcrumError {
+  return new FulcrumError(definiteError(code, text, false), cause === undefined ? undefined : { cause });
 }
 
 export function invalidArgument(message: string, cause?: unknown): FulcrumError {
@@ -205,6 +253,6 @@ export function invalidArgument(message: string, cause?: unknown): FulcrumError 
 
 /** Creates the error that a closed or closing store returns. */
 export function storeClosedError(): FulcrumError {
-  const message = 'The store is closed because its node is stopping. Nothing was changed. Ask another node.';
-  return permanentRefusal('UNAVAILABLE', message);
+  const cause = 'The store is closed because its node is stopping';
+  return permanentRefusal('UNAVAILABLE', explain(cause, 'Nothing was changed', 'Ask another node.'));
 }

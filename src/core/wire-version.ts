@@ -9,7 +9,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 13;
+export const WIRE_VERSION_MAX = 14;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
@@ -55,6 +55,8 @@ const FEATURE_VERSIONS = {
   heartbeatFlags: 13,
   /** A state can retain the outcomes of writes with an idempotency key. */
   retainedOutcomes: 13,
+  /** An error carries its cause and its reason beside its message. */
+  errorCauses: 14,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

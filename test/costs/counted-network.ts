@@ -97,7 +97,7 @@ export class CountedPipe implements Pipe {
 
   #flushReplies(): void {
     for (const part of splitIntoFrameBatches(this.#replies.splice(0), ({ reply }) => replyBytes(reply)))
-      this.#sendToClient(encodeReplies(part, this.deps.node.now()));
+      this.#sendToClient(encodeReplies(part, this.deps.node.now(), WIRE_VERSION_MAX));
   }
 
   #sendToClient(encoded: Buffer): void {

@@ -1,6 +1,14 @@
 /** Maps Cassandra and driver errors to SDK errors. This is the only file that interprets their codes. */
-import { extractCause } from '../../core/requests/error-cause-extraction.js';
-import { FulcrumError, messageOf, withoutFinalPeriod, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
+import {
+  definiteError,
+  explain,
+  FulcrumError,
+  messageOf,
+  withoutFinalPeriod,
+  type ErrorCode,
+  type ErrorDetails,
+} from '../../core/errors.js';
+import { mayHaveBeenApplied } from '../../core/requests/refusals.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 
 /** Error codes of the CQL native protocol. After any other code, a write's outcome is unknown. */
@@ -193,20 +201,20 @@ function tooFewReplicasMessage({ required, alive }: DriverError, { level }: Stat
 }
 
 function retryableErrorDetails(code: ErrorCode, why: string, remedy = 'retry'): ErrorDetails {
-  return { code, message: `${withoutFinalPeriod(why)}. Nothing was done; ${remedy}`, definite: true, retryable: true };
+  return definiteError(code, explain(withoutFinalPeriod(why), 'Nothing was done', remedy), true);
 }
 
-function permanentErrorDetails(code: ErrorCode, message: string): ErrorDetails {
-  return { code, message: `${withoutFinalPeriod(message)}. Nothing was done`, definite: true, retryable: false };
+function permanentErrorDetails(code: ErrorCode, why: string, remedy?: string): ErrorDetails {
+  return definiteError(code, explain(withoutFinalPeriod(why), 'Nothing was done', remedy), false);
 }
 
 function unknownOutcome(why: string): ErrorDetails {
-  const message = `${extractCause(why)}: the write may have been applied, now or later. The same operation may be sent again`;
-  return { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: true };
+  const text = mayHaveBeenApplied(withoutFinalPeriod(why), 'The same operation may be sent again');
+  return { code: 'OUTCOME_UNKNOWN', ...text, definite: false, retryable: true };
 }
 
 export function noTransactionsReply(): ErrorReply {
-  const message =
-    'the Cassandra back end has no transactions or snapshots. Nothing was done; use conditions on single keys, or a Fulcrum cluster';
-  return { kind: 'error', error: { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } };
+  const why = 'the Cassandra back end has no transactions or snapshots';
+  const remedy = 'use conditions on single keys, or a Fulcrum cluster';
+  return { kind: 'error', error: permanentErrorDetails('INVALID_ARGUMENT', why, remedy) };
 }

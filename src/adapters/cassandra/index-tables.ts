@@ -1,5 +1,5 @@
 /** The CQL statements of the key index and its directory. None of them changes a key's value. */
-import { permanentRefusal, retryableRefusal } from '../../core/errors.js';
+import { explain, permanentRefusal, retryableRefusal } from '../../core/errors.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { CqlSession, CqlLevel } from './cql.js';
 import { isReadFailure } from './failures.js';
@@ -53,7 +53,11 @@ export async function readDirectory(
   if (level === 'ONE') return readDirectory(cql, 'QUORUM', timeoutMs);
   throw retryableRefusal(
     'UNAVAILABLE',
-    'the table fulcrum_directory is empty, so the key index cannot be found. Nothing was done. Repair or restore that table',
+    explain(
+      'the table fulcrum_directory is empty, so the key index cannot be found',
+      'Nothing was done',
+      'Repair or restore that table',
+    ),
   );
 }
 

@@ -2,7 +2,7 @@
  * The client's side of the ordered key index. A key is indexed before its value is written: a scan can skip an entry
  * without a value, but would never find a value without an entry.
  */
-import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
+import { FulcrumError, invalidArgument, quoteThrown } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { ListReply, ListRequest, MutateRequest, Reply } from '../../core/requests/request.js';
@@ -83,7 +83,7 @@ export class KeyIndex {
       await this.add(request.key, level, endMs - clock.monotonicMs());
       return reply;
     } catch (error) {
-      return refusals.outcomeUnknown(`the key could not be confirmed in the key index (${messageOf(error)})`);
+      return refusals.outcomeUnknown(`the key could not be confirmed in the key index (${quoteThrown(error)})`);
     }
   }
 

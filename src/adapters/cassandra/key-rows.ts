@@ -2,7 +2,7 @@
  * Reads and writes single keys in Cassandra. Last-writer-wins writes are timestamped updates; strongly consistent
  * writes use a lightweight transaction.
  */
-import { FulcrumError, messageOf } from '../../core/errors.js';
+import { causeTextOf, FulcrumError, messageOf } from '../../core/errors.js';
 import { defaultLevel, prefersConsistency } from '../../core/policy.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { lwwState } from '../../core/register/mutation.js';
@@ -94,6 +94,6 @@ async function readMissedRow(work: RequestContext, key: string): Promise<StoredR
 /** Converts an error to a reply. Anything other than a FulcrumError is reported as an unreadable row. */
 export function failureReply(error: unknown): ErrorReply {
   return error instanceof FulcrumError
-    ? { kind: 'error', error: error.toJSON() }
+    ? { kind: 'error', error: { ...error.toJSON(), causeText: causeTextOf(error) } }
     : refusals.unreadable(messageOf(error));
 }

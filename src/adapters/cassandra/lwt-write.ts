@@ -6,9 +6,8 @@
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { CLOCK_BOUND_MS, OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
-import { FulcrumError, messageOf } from '../../core/errors.js';
+import { FulcrumError, quoteThrown } from '../../core/errors.js';
 import { requiredReplicas } from '../../core/level.js';
-import { extractCause } from '../../core/requests/error-cause-extraction.js';
 import type { Guarantee } from '../../core/receipt.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
@@ -70,7 +69,7 @@ export class LwtWrite {
       }
     } catch (error) {
       if (!this.#isOutcomeUnknown || (error instanceof FulcrumError && !error.definite)) throw error;
-      return refusals.outcomeUnknown(`Cassandra did not confirm the write (${extractCause(messageOf(error))})`);
+      return refusals.outcomeUnknown(`Cassandra did not confirm the write (${quoteThrown(error)})`);
     }
   }
 

@@ -1,5 +1,5 @@
 /** The CQL session of a maintenance command. Its statements are idempotent, so it retries them. */
-import { FulcrumError } from '../../core/errors.js';
+import { FulcrumError, quoteCause } from '../../core/errors.js';
 import type { Random } from '../../ports/random.js';
 import type { CqlSession, CqlResult, CqlLevel, Statement } from './cql.js';
 import { isReadFailure } from './failures.js';
@@ -101,7 +101,6 @@ export class MaintenanceSession {
 
 /** Replaces the advice for ordinary calls, such as a lower consistency level, with the advice for maintenance. */
 function withMaintenanceAdvice(error: FulcrumError): FulcrumError {
-  const [why] = error.message.split('. Nothing was done');
-  const message = `${why}. No key is lost. Maintenance needs every replica: run the command again when all are up, and it continues`;
+  const message = `${quoteCause(error)}. No key is lost. Maintenance needs every replica: run the command again when all are up, and it continues`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });
 }

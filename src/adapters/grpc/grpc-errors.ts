@@ -1,16 +1,21 @@
 /** Converts between Fulcrum errors and gRPC statuses. */
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import {
+  causeTextOf,
+  definiteError,
   ERROR_CODES,
+  explain,
   FulcrumError,
   messageOf,
   withoutFinalPeriod,
   type ErrorCode,
   type ErrorDetails,
+  type Explanation,
 } from '../../core/errors.js';
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { CodecError } from '../wire/codec-error.js';
+import { parseCause } from '../wire/legacy-errors.js';
 import type { GrpcStatusError } from './client-session.js';
 import { OversizedMessage } from './message-framing.js';
 import { tlsProblem } from './tls.js';
@@ -43,6 +48,8 @@ const STATUS_BYTES_MAX = 3_800;
 /** The message's minimum share of that limit. The rest has space for a key of the maximum length. */
 const MESSAGE_BYTES_MIN = 256;
 const ELLIPSIS = '...';
+/** Internal: how many UTF-16 code units at the start of a status's message are its cause. */
+const CAUSE_LENGTH_TRAILER = 'fulcrum-cause-length';
 
 /** The final status of a gRPC call. */
 export type CallStatus = Pick<StatusObject, 'code' | 'details' | 'metadata'>;
@@ -79,12 +86,25 @@ export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
 
 /** Returns the status for an error without an operation ID. */
 export function failure(error: ErrorDetails): CallStatus {
-  return statusOf({ kind: 'error', error }, '');
+  const result = statusOf({ kind: 'error', error }, '');
+  const cause = causeTextOf(error);
+  if (cause !== undefined && result.details.startsWith(cause))
+    result.metadata.set(CAUSE_LENGTH_TRAILER, String(cause.length));
+  return result;
+}
+
+/**
+ * Returns the cause in a status's message. A status has no wire version, so one without the trailer may come from an
+ * older node.
+ */
+function statusCause({ details = '', trailers }: Partial<GrpcStatusError>): string | undefined {
+  const length = Number(trailers?.[CAUSE_LENGTH_TRAILER]);
+  return length > 0 ? details.slice(0, length) : parseCause(details);
 }
 
 /** Returns the gRPC status for rejecting a call or closing a stream, marked as having changed no data. */
-export function refusal(code: ErrorCode, reason: string): CallStatus {
-  return failure({ code, message: reason, definite: true, retryable: code === 'UNAVAILABLE' || code === 'OVERLOADED' });
+export function refusal(code: ErrorCode, text: string | Explanation): CallStatus {
+  return failure(definiteError(code, text, code === 'UNAVAILABLE' || code === 'OVERLOADED'));
 }
 
 /** Decodes an error sent with {@link statusOf}. Returns undefined if the error came from gRPC rather than a node. */
@@ -93,7 +113,8 @@ export function errorFromTrailers(error: GrpcStatusError): FulcrumError | undefi
   const code = ERROR_CODES.find((one) => one === trailer('code'));
   if (code === undefined) return undefined;
   const [definite, retryable] = [trailer('definite') === 'true', trailer('retryable') === 'true'];
-  return new FulcrumError({ code, message: error.details, definite, retryable }, { cause: error });
+  const text = { message: error.details, causeText: statusCause(error) };
+  return new FulcrumError({ code, ...text, definite, retryable }, { cause: error });
 }
 
 /**
@@ -115,11 +136,19 @@ export function frameRefusal(error: unknown): CallStatus {
 /** Converts a stream failure to a FulcrumError. Pass `definite` as true if nothing was sent on the stream. */
 export function fromGrpc(error: unknown, address: string, definite: boolean): FulcrumError {
   if (error instanceof FulcrumError) return error;
-  const { code } = error as Partial<ServiceError>;
+  const closing = error as Partial<GrpcStatusError>;
+  const { code } = closing;
+  const closed = `The stream to ${address} is closed`;
+  const { message, causeText } = explain(
+    `${closed}: ${withoutFinalPeriod(describeGrpcError(error))}`,
+    definite ? 'Nothing was sent on it.' : 'Requests in flight may or may not have been applied.',
+  );
+  const stated = statusCause(closing);
   return new FulcrumError(
     {
       code: codeOf(code, error),
-      message: `The stream to ${address} is closed: ${withoutFinalPeriod(describeGrpcError(error))}. ${definite ? 'Nothing was sent on it.' : 'Requests in flight may or may not have been applied.'}`,
+      message,
+      causeText: stated === undefined ? (definite ? causeText : undefined) : `${closed}: ${stated}`,
       definite,
       retryable: code !== status.INVALID_ARGUMENT,
     },

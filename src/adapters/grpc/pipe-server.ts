@@ -2,7 +2,7 @@
  * Serves the SDK's bidirectional gRPC streams (the Kv.Pipe method): executes requests, batches replies per event loop
  * iteration and applies backpressure.
  */
-import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
+import { definiteError, explain, type ErrorDetails } from '../../core/errors.js';
 import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/requests/request.js';
 import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
@@ -164,7 +164,7 @@ class PipeSession {
   attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#largeReplyQueue : this.#smallReplyQueue) !== undefined)
       throw new CodecError('the client opened a duplicate stream on one connection');
-    const queue = new ReplyQueue(call, this.#options, () => {
+    const queue = new ReplyQueue(call, this.#options, this.#wireVersion, () => {
       if (this.#queuedRequests.length > 0 || this.#isPaused) this.#waitForTurn();
     });
     if (bulk) this.#largeReplyQueue = queue;
@@ -267,7 +267,8 @@ class PipeSession {
 
   #execute(id: number, request: Request): void {
     const problem = this.#isSdkTooOld ? SDK_TOO_OLD : requestProblem(request);
-    if (problem !== undefined) return this.#reply(id, { kind: 'error', error: invalidArgument(problem).toJSON() });
+    if (problem !== undefined)
+      return this.#reply(id, { kind: 'error', error: definiteError('INVALID_ARGUMENT', problem, false) });
     if (request.timeoutMs <= 0) return this.#reply(id, { kind: 'error', error: QUEUE_TIMEOUT_ERROR });
     const { kv } = this.#options;
     const seen = request.kind === 'get' ? kv.tryLocalRead?.(request, this.#caller) : undefined;
@@ -300,12 +301,17 @@ class PipeSession {
   }
 }
 
-const SDK_TOO_OLD =
-  'This cluster places keys by zone, which this SDK does not support. Nothing was done. Upgrade fulcrum-kv or fulcrum-client to 0.2.0 or later.';
+const SDK_TOO_OLD = explain(
+  'This cluster places keys by zone, which this SDK does not support',
+  'Nothing was done',
+  'Upgrade fulcrum-kv or fulcrum-client to 0.2.0 or later.',
+);
 
+const QUEUE_TIMEOUT_CAUSE = 'The request timed out before the node started it';
 const QUEUE_TIMEOUT_ERROR: ErrorDetails = {
   code: 'TIMEOUT',
-  message: 'The request timed out before the node started it, so nothing was done. Read replies faster, or retry.',
+  message: `${QUEUE_TIMEOUT_CAUSE}, so nothing was done. Read replies faster, or retry.`,
+  causeText: QUEUE_TIMEOUT_CAUSE,
   definite: true,
   retryable: true,
 };

@@ -9,7 +9,7 @@ import { batchEndIndex, replyBytes } from '../wire/frame-splitting.js';
 import { encodeReplies } from '../wire/pipe-frames.js';
 import type { ServerStream } from './server-stream.js';
 import type { FairScheduler } from './fair-scheduler.js';
-import type { ErrorDetails } from '../../core/errors.js';
+import { definiteError, explain, type ErrorDetails } from '../../core/errors.js';
 import { mayTakeMore } from '../../core/limits/fair-share.js';
 
 /** Dependencies shared by all reply queues of a server. */
@@ -23,14 +23,16 @@ export interface ReplyQueueDeps {
 export class ReplyQueue {
   readonly call: ServerStream;
   readonly #deps: ReplyQueueDeps;
+  readonly #wireVersion: number;
   readonly #onFlushed: () => void;
   #queuedReplies: PipeReply[] = [];
   #waitingBytes = 0;
   #isScheduled = false;
 
-  constructor(call: ServerStream, deps: ReplyQueueDeps, onFlushed: () => void) {
+  constructor(call: ServerStream, deps: ReplyQueueDeps, wireVersion: number, onFlushed: () => void) {
     this.call = call;
     this.#deps = deps;
+    this.#wireVersion = wireVersion;
     this.#onFlushed = onFlushed;
   }
 
@@ -85,7 +87,7 @@ export class ReplyQueue {
     const part =
       from === 0 && to === this.#queuedReplies.length ? this.#queuedReplies : this.#queuedReplies.slice(from, to);
     this.#adjustQueuedBytes(-(isAll ? this.#waitingBytes : part.reduce((sum, item) => sum + itemBytes(item), 0)));
-    this.call.send(encodeReplies(part, this.#deps.now()));
+    this.call.send(encodeReplies(part, this.#deps.now(), this.#wireVersion));
     return to;
   }
 
@@ -101,11 +103,15 @@ function itemBytes({ reply }: PipeReply): number {
 
 /** The error that replaces a read result if unread replies exceed the memory budget. */
 export const REPLY_DROPPED: ErrorDetails = {
-  code: 'OVERLOADED',
-  message:
-    'This client has too many unread replies, so this one was dropped. Nothing was changed. Read the pending replies, then retry.',
-  definite: true,
-  retryable: true,
+  ...definiteError(
+    'OVERLOADED',
+    explain(
+      'This client has too many unread replies, so this one was dropped',
+      'Nothing was changed',
+      'Read the pending replies, then retry.',
+    ),
+    true,
+  ),
   retryAfterMs: 100,
 };
 

@@ -4,7 +4,7 @@
  */
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
-import { messageOf } from '../../core/errors.js';
+import { explain, messageOf } from '../../core/errors.js';
 import { TRANSACTION_KEYS_MAX } from '../../core/register/transaction.js';
 import { CodecError } from '../wire/codec-error.js';
 import { refusal, type CallStatus } from './grpc-errors.js';
@@ -77,6 +77,6 @@ export function parseRequest(call: { request: unknown }): CallStatus | undefined
     call.request = (call.request as UnparsedRequest).parse();
     return undefined;
   } catch (error) {
-    return refusal('INVALID_ARGUMENT', `${messageOf(error)}. Nothing was done.`);
+    return refusal('INVALID_ARGUMENT', explain(messageOf(error), 'Nothing was done.'));
   }
 }

@@ -65,7 +65,10 @@ export function replyBytes(reply: Reply): number {
     case 'snapshot':
       return ITEM_OVERHEAD_BYTES + snapshotBytes(reply);
     case 'error':
-      return ITEM_OVERHEAD_BYTES + reply.error.message.length * BYTES_PER_CODE_UNIT_MAX;
+      return (
+        ITEM_OVERHEAD_BYTES +
+        (reply.error.message.length + (reply.error.causeText?.length ?? 0)) * BYTES_PER_CODE_UNIT_MAX
+      );
   }
 }
 

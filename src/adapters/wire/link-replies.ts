@@ -73,7 +73,7 @@ export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersio
   else if (frame.kind === 'replies')
     writeMessages(writer, peerReplyCodec, isRepeated ? frame.replies.slice(0, 1) : frame.replies);
   else if (frame.kind === 'repaired') writeMessages(writer, repairReplyCodec, frame.replies);
-  else writeReplies(writer, frame.replies);
+  else writeReplies(writer, frame.replies, wireVersion);
   return writer.finish();
 }
 

@@ -123,12 +123,12 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   return writer.finish();
 }
 
-export function encodeReplies(batch: readonly PipeReply[], clock: Micros): Buffer {
+export function encodeReplies(batch: readonly PipeReply[], clock: Micros, wireVersion = WIRE_VERSION_MIN): Buffer {
   beginFrame(BATCH);
   writer.number(clock);
   writeIds(batch);
   const replies = batch.map((item) => item.reply);
-  writeReplies(writer, replies);
+  writeReplies(writer, replies, wireVersion);
   return writer.finish();
 }
 

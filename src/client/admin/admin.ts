@@ -357,8 +357,9 @@ export class Admin {
 
 function noNodeReachable(asked: readonly NodeStatus[]): FulcrumError {
   const who = asked.map(({ id, problem }) => `${id} (${problem?.message ?? 'no answer'})`).join('; ');
-  const message = `No node of the cluster answers, and nothing was changed. ${startAdvice(asked.map(({ address }) => address))}, or check these addresses: ${who}`;
-  return retryableRefusal('UNAVAILABLE', message);
+  const causeText = 'No node of the cluster answers';
+  const message = `${causeText}, and nothing was changed. ${startAdvice(asked.map(({ address }) => address))}, or check these addresses: ${who}`;
+  return retryableRefusal('UNAVAILABLE', { message, causeText });
 }
 
 /**

@@ -1,6 +1,5 @@
 /** Requests a membership change (join, decommission, replication factor or zones) and waits for the rebalance. */
-import { extractCause } from '../../core/requests/error-cause-extraction.js';
-import { FulcrumError, type ErrorCode } from '../../core/errors.js';
+import { FulcrumError, quoteCause, quoteThrown, type ErrorCode } from '../../core/errors.js';
 import type { LayoutChange } from '../../core/members/rebalance-plan.js';
 import type { MemberReport } from '../../ports/admin.js';
 import type { Clock } from '../../ports/clock.js';
@@ -83,7 +82,7 @@ async function submitChange(cluster: MemberChangeDeps, change: LayoutChange, end
       if (!TRANSIENT_CODES.includes(error.code)) throw failure?.definite === false ? retryRefusedError(error) : error;
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
-      cluster.onWaiting?.(`Waiting for a node to accept the change: ${extractCause(error.message)}.`);
+      cluster.onWaiting?.(`Waiting for a node to accept the change: ${quoteCause(error)}.`);
     }
     await pause(cluster, asks);
   }
@@ -112,7 +111,7 @@ function changeRevertedError({ nodes, replicas }: MemberReport): FulcrumError {
 
 function retryRefusedError(refusal: FulcrumError): FulcrumError {
   const message =
-    `The membership change may have been accepted: a node did not confirm it, and the retry was refused: ${extractCause(refusal.message)}. ` +
+    `The membership change may have been accepted: a node did not confirm it, and the retry was refused: ${quoteCause(refusal)}. ` +
     'Check the result with "fulcrum members".';
   return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: refusal });
 }
@@ -123,7 +122,6 @@ function rebalanceTimeoutError(timeoutMs: number): FulcrumError {
 }
 
 function progressUnknownError(timeoutMs: number, cause: unknown): FulcrumError {
-  const reason = extractCause(cause instanceof Error ? cause.message : String(cause));
-  const message = `The change was accepted, but its progress after ${timeoutMs} ms is unknown: ${reason}. Check the nodes, then repeat the request to follow it.`;
+  const message = `The change was accepted, but its progress after ${timeoutMs} ms is unknown: ${quoteThrown(cause)}. Check the nodes, then repeat the request to follow it.`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true }, { cause });
 }

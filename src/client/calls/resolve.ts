@@ -1,7 +1,6 @@
 /** Determines the outcome of a write whose reply was lost (docs/protocol.md rules 20 and 21). */
 import { idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
-import { FulcrumError, type ErrorCode } from '../../core/errors.js';
-import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
+import { FulcrumError, quoteCause, type ErrorCode } from '../../core/errors.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
 import { OUTCOME_LOOKUP, makeOperation } from '../../core/register/operation.js';
 import { isHandle, parseHandle, type OperationIdentity } from '../../core/register/operation-id.js';
@@ -129,7 +128,7 @@ export async function resolve(key: string, writeRef: WriteRef, deps: ResolveDeps
   if (!(first instanceof FulcrumError)) {
     return { key, outcome: 'applied', version: first.version, receipt: first.receipt, reason: undefined };
   }
-  if (first.code !== 'CONDITION_FAILED') return unknownResolution(key, removeNoEffectClaim(first.message));
+  if (first.code !== 'CONDITION_FAILED') return unknownResolution(key, quoteCause(first));
   const isLww = 'operation' in writeRef && writeRef.operation.form !== 'consensus';
   if (!isLww) return { key, outcome: 'notApplied', version: undefined, receipt: first.receipt, reason: undefined };
   return resolveOnAllReplicas(key, writeRef, deps);

@@ -46,12 +46,16 @@ export function retryAfterMs({ breaker }: NodeChannel, nowMs: number): number {
   return refused.granted ? 0 : refused.retryAfterMs;
 }
 
-export function describeProblems(pipes: readonly NodeChannel[]): string {
-  return pipes.map((pipe) => `${pipe.name} (${pipe.address}): ${problemOf(pipe)}`).join('; ');
+export function describeProblems(
+  pipes: readonly NodeChannel[],
+  quote = ({ message }: Error): string => withoutFinalPeriod(message),
+): string {
+  return pipes
+    .map((pipe) => `${pipe.name} (${pipe.address}): ${pipe.problem ? quote(pipe.problem) : stateOf(pipe)}`)
+    .join('; ');
 }
 
-function problemOf(pipe: NodeChannel): string {
-  if (pipe.problem !== undefined) return withoutFinalPeriod(pipe.problem.message);
+function stateOf(pipe: NodeChannel): string {
   if (pipe.isSilent) return 'the node is not responding';
   return pipe.open ? 'the send queue for the node is full' : 'the node is not connected yet';
 }

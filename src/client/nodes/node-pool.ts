@@ -1,6 +1,6 @@
 /** The client's pool of node connections. Discovers nodes, tracks membership and policy, and routes calls. */
 import { ISOLATED_NODE_RETRY_MS } from '../../core/defaults.js';
-import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
+import { quoteThrown, type ErrorDetails, type FulcrumError } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import { Ring } from '../../core/placement/ring.js';
 import type { Policy } from '../../core/policy.js';
@@ -149,7 +149,8 @@ export class NodePool implements NodeChannelOwner {
     const broken = this.#findReplicaShortage(call, nowMs) ?? this.#blockedByBreakers(call, nowMs);
     if (broken !== undefined) return failures.circuitOpen(call, broken);
     const unready = this.#channels.filter((pipe) => (call.target === null ? !pipe.ready : pipe === call.target));
-    return failures.noNodeAvailable(call, describeProblems(unready), this.#connectionError);
+    const problems = { message: describeProblems(unready), causeText: describeProblems(unready, quoteThrown) };
+    return failures.noNodeAvailable(call, problems, this.#connectionError);
   }
 
   /** Returns whether a node may soon be available for the call. After a long outage, calls fail fast instead. */

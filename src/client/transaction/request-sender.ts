@@ -1,6 +1,5 @@
 /** Validates and sends a client's transactions (docs/sdk/transactions.md). */
-import { FulcrumError } from '../../core/errors.js';
-import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
+import { FulcrumError, quoteCause } from '../../core/errors.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import { isHandle } from '../../core/register/operation-id.js';
@@ -110,7 +109,7 @@ export class RequestSender {
       const last = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
       if (last.code === 'CONDITION_FAILED') return { outcome: 'notApplied', receipt: last.receipt, reason: undefined };
       if (last.code !== 'TOO_OLD' && last.code !== 'OUTCOME_UNKNOWN') throw last;
-      return { outcome: 'unknown', receipt: undefined, reason: removeNoEffectClaim(last.message) };
+      return { outcome: 'unknown', receipt: undefined, reason: quoteCause(last) };
     }
   }
 

@@ -4,7 +4,7 @@
  * The user replaces the client's name in the operation id. Deduplication ignores that name, and nodes of every release
  * forward it and store it in the idempotency record. **The form of the name is therefore a stored format.**
  */
-import type { ErrorDetails } from '../errors.js';
+import { definiteError, explain, type ErrorDetails } from '../errors.js';
 import { hashText } from '../util/hash.js';
 import { NODE_NAME_LENGTH_MAX, type Ballot } from '../register/ballot.js';
 import { isOutcomeLookup, type Mutation } from '../register/operation.js';
@@ -21,12 +21,11 @@ const SHORTENED_LENGTH = 32;
  */
 export const OTHER_USER_REPLY: ErrorReply = {
   kind: 'error',
-  error: {
-    code: 'OP_MISMATCH',
-    message: 'this operation id belongs to another user. Nothing was changed; use another id',
-    definite: true,
-    retryable: false,
-  },
+  error: definiteError(
+    'OP_MISMATCH',
+    explain('this operation id belongs to another user', 'Nothing was changed', 'use another id'),
+    false,
+  ),
 };
 
 export function isOtherUserError({ code, message }: Pick<ErrorDetails, 'code' | 'message'>): boolean {

@@ -2,7 +2,7 @@
  * Bounds the memory of requests that are still arriving at a server. A large request reserves its size before the
  * server reads it. A request that does not fit waits, and flow control keeps its bytes at the sender.
  */
-import type { ErrorDetails } from '../errors.js';
+import { definiteError, explain, type ErrorDetails, type Explanation } from '../errors.js';
 import { mayTakeMore } from './fair-share.js';
 
 /** The limit on reserved bytes at a memory scale of 1. Waiting uploads may buffer as much again. */
@@ -17,10 +17,18 @@ const CHECK_INTERVAL_MS = 2_000;
 const INTERVALS_MAX = 5;
 
 const BUDGET_FULL = overloaded(
-  'The server is receiving too many large requests at once, so it did not read this one. Nothing was done. Retry later, with fewer requests at a time.',
+  explain(
+    'The server is receiving too many large requests at once, so it did not read this one',
+    'Nothing was done',
+    'Retry later, with fewer requests at a time.',
+  ),
 );
 const TOO_SLOW = overloaded(
-  'This request arrived too slowly while others were waiting for its memory. Nothing was done. Retry later.',
+  explain(
+    'This request arrived too slowly while others were waiting for its memory',
+    'Nothing was done',
+    'Retry later.',
+  ),
 );
 
 /** The part of a clock that the budget uses. */
@@ -207,6 +215,6 @@ function addTo(counts: Map<string, number>, connection: string, amount: number):
   else counts.set(connection, sum);
 }
 
-function overloaded(message: string): ErrorDetails {
-  return { code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs: 1_000 };
+function overloaded(text: Explanation): ErrorDetails {
+  return { ...definiteError('OVERLOADED', text, true), retryAfterMs: 1_000 };
 }

@@ -1,8 +1,7 @@
 /** A node's error replies. Each message states the cause, the effect on the data and the remedy. */
-import { extractCause } from './error-cause-extraction.js';
 import type { Ballot, Micros } from '../register/ballot.js';
 import { CLOCK_BOUND_MS, OVERLOAD_RETRY_AFTER_MS } from '../defaults.js';
-import type { ErrorCode, ErrorDetails } from '../errors.js';
+import { definiteError, explain, quoteCause, type ErrorCode, type ErrorDetails, type Explanation } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Skew } from '../register/seen-ballots.js';
 import type { ReceiptShape } from '../receipt.js';
@@ -17,18 +16,21 @@ export interface ReplicaShortfall {
   readonly missing: readonly string[];
 }
 
+const NOTHING_DONE = 'Nothing was done';
+const NOTHING_CHANGED = 'Nothing was changed';
+
 function refuse(error: ErrorDetails, version?: Version): ErrorReply {
   return { kind: 'error', error, version };
 }
 
 /** Builds a retryable error for a request that had no effect. */
-function retryableReply(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
-  return refuse({ code, message, definite: true, retryable: true, ...more });
+function retryableReply(code: ErrorCode, text: string | Explanation, more?: Partial<ErrorDetails>): ErrorReply {
+  return refuse({ ...definiteError(code, text, true), ...more });
 }
 
 /** Builds a non-retryable error for a request that had no effect. */
-function nonRetryableReply(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
-  return refuse({ code, message, definite: true, retryable: false, ...more });
+function nonRetryableReply(code: ErrorCode, text: string | Explanation, more?: Partial<ErrorDetails>): ErrorReply {
+  return refuse({ ...definiteError(code, text, false), ...more });
 }
 
 function shortfallDetails(shortfall: ReplicaShortfall | undefined): Partial<ErrorDetails> {
@@ -45,8 +47,11 @@ export function unavailable(shortfall: ReplicaShortfall): ErrorReply {
   const { level, required, received, missing } = shortfall;
   return retryableReply(
     'UNAVAILABLE',
-    `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${formatNodeNames(missing)}. ` +
-      'Nothing was done. Retry when they are back, or ask for a lower level',
+    explain(
+      `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${formatNodeNames(missing)}`,
+      NOTHING_DONE,
+      'Retry when they are back, or ask for a lower level',
+    ),
     shortfallDetails(shortfall),
   );
 }
@@ -71,8 +76,11 @@ export function noMajority(policy: string, isDecided: boolean, shortfall: Replic
     : `under ${policy}`;
   return retryableReply(
     'UNAVAILABLE',
-    `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${formatNodeNames(missing)}. ` +
-      'Nothing was done. Try another node, retry when they are back, or read with allowStale',
+    explain(
+      `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${formatNodeNames(missing)}`,
+      NOTHING_DONE,
+      'Try another node, retry when they are back, or read with allowStale',
+    ),
     shortfallDetails(shortfall),
   );
 }
@@ -99,10 +107,16 @@ export function levelNotMet(
   );
 }
 
+/** Explains an unknown outcome. Released nodes and SDKs find the end of the cause by the words that follow it. */
+export function mayHaveBeenApplied(cause: string, remedy: string): Explanation {
+  return { message: `${cause}: the write may have been applied, now or later. ${remedy}`, causeText: cause };
+}
+
+/** `why` must include another error only through `quoteCause`. */
 export function outcomeUnknown(why: string, shortfall?: ReplicaShortfall): ErrorReply {
   return refuse({
     code: 'OUTCOME_UNKNOWN',
-    message: `${extractCause(why)}: the write may have been applied, now or later. Retry with the same operation id, or read the key`,
+    ...mayHaveBeenApplied(why, 'Retry with the same operation id, or read the key'),
     definite: false,
     retryable: true,
     ...shortfallDetails(shortfall),
@@ -112,9 +126,14 @@ export function outcomeUnknown(why: string, shortfall?: ReplicaShortfall): Error
 export function timeout(why: string, shortfall?: ReplicaShortfall): ErrorReply {
   return retryableReply(
     'TIMEOUT',
-    `${why} before the deadline. Nothing was written; retry with a longer timeout`,
+    explain(`${why} before the deadline`, 'Nothing was written', 'retry with a longer timeout'),
     shortfallDetails(shortfall),
   );
+}
+
+export function noTimeLeft(): ErrorReply {
+  const causeText = 'the request arrived with no time left';
+  return refuse({ ...timeout(`${causeText} and nothing was done`).error, causeText });
 }
 
 /**
@@ -125,9 +144,7 @@ export function unknownAfterRebalance(reply: Reply): Reply {
   const isKnown = reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH';
   return isKnown
     ? reply
-    : outcomeUnknown(
-        `the key moved to other nodes during the write, and the retry failed: ${extractCause(reply.error.message)}`,
-      );
+    : outcomeUnknown(`the key moved to other nodes during the write, and the retry failed: ${quoteCause(reply.error)}`);
 }
 
 /** Reports a write that missed its deadline: OUTCOME_UNKNOWN if a replica may have accepted it, otherwise TIMEOUT. */
@@ -144,24 +161,28 @@ export function stillLocked(mayHaveApplied: boolean): ErrorReply {
 }
 
 export function tooOld(floor: number): ErrorReply {
-  return nonRetryableReply(
-    'TOO_OLD',
-    "the operation is older than this key's deduplication window, so it was not sent. Retry it as a new operation",
-    { floor },
-  );
+  const causeText = "the operation is older than this key's deduplication window";
+  const message = `${causeText}, so it was not sent. Retry it as a new operation`;
+  return nonRetryableReply('TOO_OLD', { message, causeText }, { floor });
 }
 
 export function opMismatch(): ErrorReply {
   return nonRetryableReply(
     'OP_MISMATCH',
-    'this operation id was used with another payload or by another user, or was resolved as not applied. ' +
-      'Nothing was changed; use one id for one write',
+    explain(
+      'this operation id was used with another payload or by another user, or was resolved as not applied',
+      NOTHING_CHANGED,
+      'use one id for one write',
+    ),
   );
 }
 
-/** The wire codec recognizes the refusal by this text, so it must not change. */
-const OP_OF_OTHER_KEY =
-  'this operation id was used with another key or kind of call. Nothing was changed; use one id for one write';
+/** Below wire version 14 the refusal is recognized by this text, so it must not change. */
+const OP_OF_OTHER_KEY = explain(
+  'this operation id was used with another key or kind of call',
+  NOTHING_CHANGED,
+  'use one id for one write',
+);
 
 /** Refuses an idempotency key that the same user has tied to another key. `putMany` then derives one for its entry. */
 export function opOfOtherKey(): ErrorReply {
@@ -179,10 +200,14 @@ export interface ObservedKeyState {
 }
 
 export function conditionFailed(found: ObservedKeyState): ErrorReply {
-  const message = found.existed
-    ? "the key's version differs from the expected one. Nothing was changed; read the key again to get its current version"
-    : 'the key has no value. Nothing was changed';
-  return { ...found, kind: 'error', error: { code: 'CONDITION_FAILED', message, definite: true, retryable: false } };
+  const text = found.existed
+    ? explain(
+        "the key's version differs from the expected one",
+        NOTHING_CHANGED,
+        'read the key again to get its current version',
+      )
+    : explain('the key has no value', NOTHING_CHANGED);
+  return { ...found, kind: 'error', error: definiteError('CONDITION_FAILED', text, false) };
 }
 
 /** Describes the skew between two clocks. It names both hosts, since either clock may be the wrong one. */
@@ -194,27 +219,33 @@ export function describeClockSkew(who: string, { replica, ahead }: Skew): string
 }
 
 export function clockSkew(who: string, skew: Skew): ErrorReply {
-  return retryableReply('CLOCK_SKEW', `${describeClockSkew(who, skew)}. Nothing was done; check NTP on both hosts`);
+  return retryableReply('CLOCK_SKEW', explain(describeClockSkew(who, skew), NOTHING_DONE, 'check NTP on both hosts'));
 }
 
 export function slowClock(node: string, lag: Micros): ErrorReply {
   return retryableReply(
     'CLOCK_SKEW',
-    `the write is dated ${(lag / 1e6).toFixed(1)} s before the time that ${node} must allow for, so it could expire or be ` +
-      'overwritten too early. Nothing was done; check NTP on the nodes, and start those that are down',
+    explain(
+      `the write is dated ${(lag / 1e6).toFixed(1)} s before the time that ${node} must allow for, so it could expire or be overwritten too early`,
+      NOTHING_DONE,
+      'check NTP on the nodes, and start those that are down',
+    ),
   );
 }
 
 export function unconfirmedClock(node: string): ErrorReply {
   return retryableReply(
     'CLOCK_SKEW',
-    `${node} has not compared its clock with a majority of the nodes since it started, so it cannot date a write with ` +
-      'a TTL or an opId. Nothing was done; restore its links to the other nodes',
+    explain(
+      `${node} has not compared its clock with a majority of the nodes since it started, so it cannot date a write with a TTL or an opId`,
+      NOTHING_DONE,
+      'restore its links to the other nodes',
+    ),
   );
 }
 
 export function overloaded(what: string): ErrorReply {
-  return retryableReply('OVERLOADED', `${what}. Nothing was done; retry after a pause`, {
+  return retryableReply('OVERLOADED', explain(what, NOTHING_DONE, 'retry after a pause'), {
     retryAfterMs: OVERLOAD_RETRY_AFTER_MS,
   });
 }
@@ -226,8 +257,11 @@ export function overloaded(what: string): ErrorReply {
 export function diskFull(full: readonly string[], required: number, usable: number): ErrorReply {
   return nonRetryableReply(
     'OVERLOADED',
-    `the disk is full on ${formatNodeNames(full)}: this write needs ${required} replicas with free space, and has ${usable}. ` +
-      'Nothing was written. Reads and deletes still work; delete data, free disk space or add nodes',
+    explain(
+      `the disk is full on ${formatNodeNames(full)}: this write needs ${required} replicas with free space, and has ${usable}`,
+      'Nothing was written',
+      'Reads and deletes still work; delete data, free disk space or add nodes',
+    ),
     { required, missing: full },
   );
 }
@@ -240,8 +274,11 @@ export function throttled(ratePerSecond: number, retryAfterMs: number): ErrorRep
   const afterMs = Math.ceil(retryAfterMs);
   return retryableReply(
     'THROTTLED',
-    `this client exceeded its rate limit of ${ratePerSecond} requests a second at this node. ` +
-      `Nothing was done; send it again in ${afterMs} ms, or raise clientLimit in the cluster file`,
+    explain(
+      `this client exceeded its rate limit of ${ratePerSecond} requests a second at this node`,
+      NOTHING_DONE,
+      `send it again in ${afterMs} ms, or raise clientLimit in the cluster file`,
+    ),
     { retryAfterMs: afterMs },
   );
 }
@@ -254,7 +291,7 @@ export function aboveClientLimit(cost: number, burst: number): ErrorReply {
 }
 
 /** Released clients compare this text exactly, so it must not change. */
-export const STOPPING = 'this node is stopping. Nothing was done; ask another node';
+const STOPPING = explain('this node is stopping', NOTHING_DONE, 'ask another node');
 
 /** Refuses a request during shutdown. `received: 0` makes the client fail over immediately. */
 export function stopping(): ErrorReply {
@@ -269,12 +306,12 @@ export const STARTING_PREFIX = 'this node cannot serve requests yet: ';
  * @param missing - the unavailable peers without which the node cannot start. A client does not wait for such a node.
  */
 export function starting(why: string, missing?: readonly string[]): ErrorReply {
-  const message = `${STARTING_PREFIX}${why}. Nothing was done; ask another node`;
-  return retryableReply('UNAVAILABLE', message, { received: 0, ...(missing ? { missing } : { reason: 'starting' }) });
+  const text = explain(`${STARTING_PREFIX}${why}`, NOTHING_DONE, 'ask another node');
+  return retryableReply('UNAVAILABLE', text, { received: 0, ...(missing ? { missing } : { reason: 'starting' }) });
 }
 
 export function invalid(message: string): ErrorReply {
-  return nonRetryableReply('INVALID_ARGUMENT', `${message}. Nothing was done`);
+  return nonRetryableReply('INVALID_ARGUMENT', explain(message, NOTHING_DONE));
 }
 
 export function unreadable(why: string): ErrorReply {
@@ -292,7 +329,7 @@ export function reservedKey(): ErrorReply {
 export function membershipMismatch(): ErrorReply {
   return nonRetryableReply(
     'CONDITION_FAILED',
-    'the client and this node have different membership configurations. Nothing was read',
+    explain('the client and this node have different membership configurations', 'Nothing was read'),
   );
 }
 
@@ -300,16 +337,22 @@ export function membershipMismatch(): ErrorReply {
 export function scanIncomplete(replicas: readonly string[], shortfall: ReplicaShortfall): ErrorReply {
   return retryableReply(
     'UNAVAILABLE',
-    `keys cannot be listed at ${shortfall.level}: ${formatNodeNames(shortfall.missing)} cannot be read, and keys whose replicas ` +
-      `are ${replicas.join(', ')} could be missing. Nothing was changed; when these nodes are back, continue from the last ` +
-      'cursor or start again',
+    explain(
+      `keys cannot be listed at ${shortfall.level}: ${formatNodeNames(shortfall.missing)} cannot be read, and keys whose replicas ` +
+        `are ${replicas.join(', ')} could be missing`,
+      NOTHING_CHANGED,
+      'when these nodes are back, continue from the last cursor or start again',
+    ),
     shortfallDetails(shortfall),
   );
 }
 
-/** The wire codec recognizes the refusal by this text, so it must not change. */
-const SCAN_UNSUPPORTED =
-  'a node of the cluster runs a release that cannot serve a cluster-wide scan. Nothing was read; finish the upgrade';
+/** Below wire version 14 the refusal is recognized by this text, so it must not change. */
+const SCAN_UNSUPPORTED = explain(
+  'a node of the cluster runs a release that cannot serve a cluster-wide scan',
+  'Nothing was read',
+  'finish the upgrade',
+);
 
 /**
  * Refuses to coordinate a scan during a rolling upgrade. The SDK then merges the nodes' key lists itself. Released SDKs
@@ -319,16 +362,20 @@ export function scanUnsupported(): ErrorReply {
   return nonRetryableReply('CONDITION_FAILED', SCAN_UNSUPPORTED, { reason: 'scan-unsupported' });
 }
 
-const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, string]>> = {
-  'below-min': ['CONDITION_FAILED', 'the increment would leave the value below min. Nothing was changed'],
-  'above-max': ['CONDITION_FAILED', 'the increment would leave the value above max. Nothing was changed'],
+const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, Explanation]>> = {
+  'below-min': ['CONDITION_FAILED', explain('the increment would leave the value below min', NOTHING_CHANGED)],
+  'above-max': ['CONDITION_FAILED', explain('the increment would leave the value above max', NOTHING_CHANGED)],
   'not-integer': [
     'INVALID_ARGUMENT',
-    "the key's value is not an integer. Nothing was changed; put an integer, or delete the key",
+    explain("the key's value is not an integer", NOTHING_CHANGED, 'put an integer, or delete the key'),
   ],
   overflow: [
     'INVALID_ARGUMENT',
-    `the increment would overflow: a counter must stay within ±${Number.MAX_SAFE_INTEGER}. Nothing was changed; use update with a bigint for larger values`,
+    explain(
+      `the increment would overflow: a counter must stay within ±${Number.MAX_SAFE_INTEGER}`,
+      NOTHING_CHANGED,
+      'use update with a bigint for larger values',
+    ),
   ],
 };
 
@@ -342,15 +389,21 @@ export function counterError(failure: CounterFailure): ErrorDetails {
  */
 export function callerError({ error, counter, existed, failedItem }: ErrorReply, absentKey?: string): ErrorDetails {
   if (typeof counter === 'string')
-    return { ...counterError(counter), ...(failedItem !== undefined && { message: error.message }) };
+    return {
+      ...counterError(counter),
+      ...(failedItem !== undefined && { message: error.message, causeText: error.causeText }),
+    };
   if (absentKey === undefined || error.code !== 'CONDITION_FAILED' || existed !== true) return error;
-  const message = `the key ${JSON.stringify(absentKey)} already exists. Nothing was changed; use another key, or update this one`;
-  return { ...error, message };
+  const cause = `the key ${JSON.stringify(absentKey)} already exists`;
+  return { ...error, ...explain(cause, NOTHING_CHANGED, 'use another key, or update this one') };
 }
 
-/** The wire codec and released SDKs recognize the refusal by this text, so it must not change. */
-const INCREMENT_UNSUPPORTED =
-  'no reachable replica of this key runs a release that supports increments. Nothing was done; finish the upgrade, or use compare-and-set';
+/** Below wire version 14 the refusal is recognized by this text, so it must not change. */
+const INCREMENT_UNSUPPORTED = explain(
+  'no reachable replica of this key runs a release that supports increments',
+  NOTHING_DONE,
+  'finish the upgrade, or use compare-and-set',
+);
 
 /** Refuses an increment during a rolling upgrade. The SDK then falls back to compare-and-set. */
 export function incrementUnsupported(): ErrorReply {
@@ -360,45 +413,67 @@ export function incrementUnsupported(): ErrorReply {
 export function computedWritesUnsupported(): ErrorReply {
   return nonRetryableReply(
     'UNAVAILABLE',
-    'increment and keepExpiry in a transaction need nodes of release 0.4.0 or later, and no such replica is reachable. Nothing was done; finish the upgrade, or read the key and put it',
+    explain(
+      'increment and keepExpiry in a transaction need nodes of release 0.4.0 or later, and no such replica is reachable',
+      NOTHING_DONE,
+      'finish the upgrade, or read the key and put it',
+    ),
   );
 }
 
 export function transactionsUnsupported(): ErrorReply {
   return nonRetryableReply(
     'UNAVAILABLE',
-    'this node runs a release without transactions. Nothing was done; upgrade every node, then run "fulcrum transactions --enable"',
+    explain(
+      'this node runs a release without transactions',
+      NOTHING_DONE,
+      'upgrade every node, then run "fulcrum transactions --enable"',
+    ),
   );
 }
 
 export function transactionsDisabled(): ErrorReply {
   return nonRetryableReply(
     'UNAVAILABLE',
-    'transactions are not enabled on this cluster, because it has run an older release. Nothing was done; ' +
+    explain(
+      'transactions are not enabled on this cluster, because it has run an older release',
+      NOTHING_DONE,
       'upgrade every node, then run "fulcrum transactions --enable", which ends rollback',
+    ),
   );
 }
 
 /** `received: 0` makes the client fail over immediately. */
 export function transactionsUnconfirmed(): ErrorReply {
-  const message =
-    'no majority of the nodes confirmed that transactions are enabled. Nothing was done; retry, or ask another node';
-  return retryableReply('UNAVAILABLE', message, { received: 0 });
+  const text = explain(
+    'no majority of the nodes confirmed that transactions are enabled',
+    NOTHING_DONE,
+    'retry, or ask another node',
+  );
+  return retryableReply('UNAVAILABLE', text, { received: 0 });
 }
 
 export function notReplica(): ErrorReply {
   return retryableReply(
     'STALE_EPOCH',
-    'the request was forwarded to a node that is not a replica of the key: the nodes disagree on the membership. Nothing was done',
+    explain(
+      'the request was forwarded to a node that is not a replica of the key: the nodes disagree on the membership',
+      NOTHING_DONE,
+    ),
   );
 }
 
 /** The idempotency record could not be written, so this attempt did not run the operation. */
 export function idempotencyKeyNotRegistered(idempotencyKey: string, cause: ErrorDetails | undefined): ErrorReply {
+  const failed = `the operation id ${JSON.stringify(idempotencyKey)} could not be registered`;
+  const { message } = explain(
+    cause === undefined ? failed : `${failed} (${cause.message})`,
+    'This attempt wrote nothing',
+    'retry with the same operation id',
+  );
   return retryableReply(
     cause?.code === 'TIMEOUT' ? 'TIMEOUT' : 'UNAVAILABLE',
-    `the operation id ${JSON.stringify(idempotencyKey)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +
-      'This attempt wrote nothing; retry with the same operation id',
+    { message, causeText: cause === undefined ? failed : `${failed} (${quoteCause(cause)})` },
     { required: cause?.required, received: cause?.received, missing: cause?.missing },
   );
 }
@@ -414,12 +489,12 @@ export function alarm(): ErrorReply {
 
 /** The error for a key whose value cannot be read (docs/protocol.md rule 28). */
 export function damagedKey(): ErrorReply {
-  const message =
-    'the stored value of this key is damaged, and the replicas that can be reached have no intact copy of it. Nothing ' +
-    'was done. Retry when all replicas are up; if that fails too, see docs/operations/recovery.md';
-  return {
-    kind: 'error',
-    error: { code: 'UNAVAILABLE', message, definite: true, retryable: true },
-    version: undefined,
-  };
+  return retryableReply(
+    'UNAVAILABLE',
+    explain(
+      'the stored value of this key is damaged, and the replicas that can be reached have no intact copy of it',
+      NOTHING_DONE,
+      'Retry when all replicas are up; if that fails too, see docs/operations/recovery.md',
+    ),
+  );
 }

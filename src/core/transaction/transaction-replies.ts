@@ -1,4 +1,5 @@
 /** The replies to transactions and to their steps. */
+import { definiteError, explain, quoteCause } from '../errors.js';
 import { counterError, type ObservedKeyState } from '../requests/refusals.js';
 import { isAddition, type CounterFailure } from '../register/counter.js';
 import type { ErrorReply, MutateReply, Reply, SnapshotReply, ValueReply } from '../requests/request.js';
@@ -7,12 +8,7 @@ import type { Transaction } from '../register/transaction.js';
 /** Answers a lock that does not wait for another attempt's intent, and a tentative put whose condition failed. */
 export const BLOCKED_REPLY: ErrorReply = {
   kind: 'error',
-  error: {
-    code: 'ABORTED',
-    message: 'another transaction is using the key. Nothing was changed',
-    definite: true,
-    retryable: false,
-  },
+  error: definiteError('ABORTED', explain('another transaction is using the key', 'Nothing was changed'), false),
 };
 
 export function isBlocked(reply: Reply): boolean {
@@ -55,13 +51,14 @@ export function failedCheckReply(
     failed === undefined
       ? 'a check or an increment failed in an earlier attempt, or the transaction was resolved as not applied'
       : `a check failed: the key ${JSON.stringify(failed.key)} ${state}`;
-  const message = `${cause}. Nothing was changed`;
-  const error = { code: 'CONDITION_FAILED', message, definite: true, retryable: false } as const;
+  const error = definiteError('CONDITION_FAILED', explain(cause, 'Nothing was changed'), false);
   if (failed === undefined) return { ...found, version: undefined, existed: undefined, kind: 'error', error };
   const reply = { ...found, kind: 'error', error, failedItem: item } as const;
   if (incrementFailure === undefined || !isAddition(failed.write)) return reply;
-  const refusal = `the transaction failed at the key ${JSON.stringify(failed.key)}: ${counterError(incrementFailure).message}`;
-  return { ...reply, error: { ...error, message: refusal }, counter: incrementFailure };
+  const refusal = counterError(incrementFailure);
+  const where = `the transaction failed at the key ${JSON.stringify(failed.key)}`;
+  const text = { message: `${where}: ${refusal.message}`, causeText: `${where}: ${quoteCause(refusal)}` };
+  return { ...reply, error: { ...error, ...text }, counter: incrementFailure };
 }
 
 /** Returns the key whose check or increment failed, if the reply names one. */

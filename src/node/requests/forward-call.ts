@@ -1,5 +1,4 @@
 /** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
-import { removeNoEffectClaim } from '../../core/requests/error-cause-extraction.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
@@ -47,8 +46,7 @@ export class ForwardCall implements ReplySink, TickListener {
     if (reply.kind !== 'forwarded')
       return this.#fail(`the request was forwarded to ${from}, but the link to it was lost`);
     const isRefused = reply.reply.kind === 'error' && reply.reply.error.reason === 'stopping';
-    if (!isRefused || this.#isLastResort || this.#pending.isAnswered)
-      return this.#end(withCorrectedErrorMessage(reply.reply));
+    if (!isRefused || this.#isLastResort || this.#pending.isAnswered) return this.#end(reply.reply);
     this.#context.calls.ends(this);
     this.#context.links.refusedAsStopping(from);
     this.#routeAgain();
@@ -79,10 +77,4 @@ export class ForwardCall implements ReplySink, TickListener {
     this.#pending.answer(reply);
     this.#context.calls.ends(this);
   }
-}
-
-/** Removes the misleading "nothing was done" clause that an older release may put in an OUTCOME_UNKNOWN message. */
-function withCorrectedErrorMessage(reply: Reply): Reply {
-  if (reply.kind !== 'error' || reply.error.code !== 'OUTCOME_UNKNOWN') return reply;
-  return { ...reply, error: { ...reply.error, message: removeNoEffectClaim(reply.error.message) } };
 }

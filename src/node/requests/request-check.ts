@@ -49,7 +49,7 @@ export function refusalOf(request: GetRequest | MutateRequest, origin: Origin): 
     if (isReservedKey(request.key)) return refusals.reservedKey();
     if (isTransactionStep(request)) return refusals.invalid('only nodes may send the steps of a transaction');
   }
-  if (!(request.timeoutMs > 0)) return refusals.timeout('the request arrived with no time left and nothing was done');
+  if (!(request.timeoutMs > 0)) return refusals.noTimeLeft();
   return request.kind === 'get' || origin === 'self' ? undefined : operationProblem(request);
 }
 

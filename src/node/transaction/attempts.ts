@@ -1,4 +1,5 @@
 /** Repeats lock, validate and commit until a transaction has an outcome (docs/protocol.md rules T4, T5 and T17). */
+import { quoteCause } from '../../core/errors.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type { TransactionAttempt } from '../../core/register/intent.js';
@@ -131,9 +132,11 @@ export abstract class TransactionCallBase {
   }
 
   protected fail(failure: ErrorReply): void {
-    const { code, definite, message } = failure.error;
+    const { code, definite } = failure.error;
     if (this.mayHaveCommitted && code !== 'OP_MISMATCH')
-      this.pending.answer(definite ? refusals.outcomeUnknown(`the commit was not confirmed: ${message}`) : failure);
+      this.pending.answer(
+        definite ? refusals.outcomeUnknown(`the commit was not confirmed: ${quoteCause(failure.error)}`) : failure,
+      );
     // An unanswered lock changes no value.
     else
       this.pending.answer(

@@ -1,4 +1,5 @@
 /** What a commit needs in order to get an answer: a majority of its slot, and time (docs/protocol.md rule T17). */
+import { definiteError, explain } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { shortfallOf } from '../writes/consensus-reply.js';
@@ -32,11 +33,9 @@ export function slotRefusal(context: TransactionContext, pending: PendingRequest
   if (reachesMajority(context, pending.replicas)) return undefined;
   const { received, missing } = shortfallOf(context, pending, 0);
   const required = majority(pending.replicas.length);
-  const message =
+  const cause =
     `the transaction needs ${required} of the replicas that record its commit, and ${received} can be reached; ` +
-    `missing: ${missing.join(', ')}. Nothing was done. Try again, or wait until they are back`;
-  return {
-    kind: 'error',
-    error: { code: 'UNAVAILABLE', message, definite: true, retryable: true, required, received, missing },
-  };
+    `missing: ${missing.join(', ')}`;
+  const text = explain(cause, 'Nothing was done', 'Try again, or wait until they are back');
+  return { kind: 'error', error: { ...definiteError('UNAVAILABLE', text, true), required, received, missing } };
 }

@@ -1,11 +1,7 @@
 /** Errors for authentication, authorization and user management. */
-import type { ErrorDetails } from '../../core/errors.js';
+import { definiteError, explain, type ErrorDetails } from '../../core/errors.js';
 import { hasPermission, RIGHTS, type Grants, type Right } from '../../core/access/permissions.js';
 import { starting } from '../../core/requests/refusals.js';
-
-function definiteError(code: ErrorDetails['code'], message: string, retryable = false): ErrorDetails {
-  return { code, message, definite: true, retryable };
-}
 
 /** An unknown name and a wrong token produce the same error, so it does not reveal which users exist. */
 export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
@@ -14,7 +10,12 @@ export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
   const what = hasToken ? `${who} by the supplied token` : who;
   return definiteError(
     'UNAUTHENTICATED',
-    `${what}. Nothing was done. Use the token that \`fulcrum user add\` printed, or a certificate with the user's name.`,
+    explain(
+      what,
+      'Nothing was done',
+      "Use the token that `fulcrum user add` printed, or a certificate with the user's name.",
+    ),
+    false,
   );
 }
 
@@ -36,7 +37,11 @@ export function permissionError(
     since === undefined ? '' : ` This node cannot reach a majority, so its user list has been unconfirmed ${since}.`;
   return definiteError(
     'PERMISSION_DENIED',
-    `user ${name} has no ${right} permission on ${describePrefix(prefix)} (it has ${has || 'none'}). Nothing was done.${isOld}`,
+    explain(
+      `user ${name} has no ${right} permission on ${describePrefix(prefix)} (it has ${has || 'none'})`,
+      `Nothing was done.${isOld}`,
+    ),
+    false,
   );
 }
 
@@ -50,13 +55,13 @@ function describePrefix(prefix: string): string {
 }
 
 export function invalidUserChange(why: string): ErrorDetails {
-  return definiteError('INVALID_ARGUMENT', `${why}. Nothing was changed.`);
+  return definiteError('INVALID_ARGUMENT', explain(why, 'Nothing was changed.'), false);
 }
 
 export function userListUnavailable(): ErrorDetails {
   return definiteError(
     'UNAVAILABLE',
-    'The user list needs a majority of its replicas, which cannot be reached. Nothing was changed.',
+    explain('The user list needs a majority of its replicas, which cannot be reached', 'Nothing was changed.'),
     true,
   );
 }

@@ -11,6 +11,7 @@ import {
   encodeReplies,
   encodeRequests,
 } from '../../../src/adapters/wire/pipe-frames.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 
 export type Sender = 'client' | 'node' | 'asking node' | 'answering node';
 
@@ -26,7 +27,7 @@ export function readAndWritten(from: Sender, frame: Buffer, wireVersion: number)
       const said = decodeNodeFrame(frame);
       if (said.kind === 'echo') throw new Error('echoes are frames of clients');
       if (said.kind === 'load') return [said, encodeLoadReport(said.report, said.lastReceivedId)];
-      if (said.kind === 'replies') return [said, encodeReplies(said.replies, said.clock)];
+      if (said.kind === 'replies') return [said, encodeReplies(said.replies, said.clock, wireVersion)];
       return [said, encodeNodeHello(said.hello, wireVersion)];
     }
     case 'asking node': {
@@ -46,4 +47,11 @@ export function readAndWritten(from: Sender, frame: Buffer, wireVersion: number)
       ];
     }
   }
+}
+
+/** Returns a node's reply as the SDK decodes it from a stream of this wire version. */
+export function overWire<R extends Reply>(reply: R, wireVersion: number): R {
+  const frame = decodeNodeFrame(encodeReplies([{ id: 1, reply }], 0, wireVersion));
+  if (frame.kind !== 'replies') throw new Error('expected replies');
+  return frame.replies[0]!.reply as R;
 }

@@ -1,23 +1,32 @@
 import test from 'ava';
+import { fromGrpc } from '../../../src/adapters/grpc/grpc-errors.js';
 import * as failures from '../../../src/client/failures.js';
-import { storeClosedError, FulcrumError, type ErrorDetails } from '../../../src/core/errors.js';
+import { quoteCause, storeClosedError, FulcrumError, type ErrorDetails } from '../../../src/core/errors.js';
 import * as refusals from '../../../src/core/requests/refusals.js';
 import type { ErrorReply } from '../../../src/core/requests/request.js';
+import { overWire } from '../../adapters/wire/frame-round-trip.js';
 import { connected, fails, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const CALL = { title: 'put of "a.b: (c"', mutates: true, isSafeToRepeat: false, unresolved: 1 };
 const NO_EFFECT = /nothing|not sent|not applied/i;
+const RESET = fromGrpc(new Error('It was reset.'), 'n1:7401', true);
 const REFUSALS: readonly (readonly [cause: string, error: ErrorDetails])[] = [
   ['n2, n3', refusals.unavailable({ level: 'QUORUM', required: 2, received: 1, missing: ['n2', 'n3'] }).error],
-  ['no time left', refusals.timeout('the request arrived with no time left and nothing was done').error],
+  ['no time left', refusals.noTimeLeft().error],
   ['older than', refusals.tooOld(1).error],
   ['could not be registered', refusals.idempotencyKeyNotRegistered('id', undefined).error],
   ['before the deadline)', refusals.idempotencyKeyNotRegistered('id', refusals.deadlineMissed(false).error).error],
   ['is stopping', storeClosedError()],
   ['circuit breakers', failures.circuitOpen(CALL, { broken: ['n1'], required: 2, received: 1, retryAfterMs: 5 })],
   ['ran out of time', failures.queueTimeoutError(CALL)],
-  ['reset', failures.connectionLost(CALL, 'n1', false, new Error('It was reset. Nothing was sent on it.'))],
+  ['reset', failures.connectionLost(CALL, 'n1', false, RESET)],
+  ['no node', failures.noNodeAvailable(CALL, { message: RESET.message, causeText: quoteCause(RESET) }, RESET)],
+  ['faster than', failures.shedByClient(CALL)],
+  ['already queued', failures.queueIsFull(CALL, 5)],
+  ['is closed', failures.clientIsClosed(CALL)],
+  ['the rate limit', failures.throttledTooLong(CALL)],
+  ['burst size', failures.burstExceededError(CALL, 2, 1)],
 ];
 
 for (const [cause, error] of REFUSALS) {
@@ -32,8 +41,8 @@ for (const [cause, error] of REFUSALS) {
 test('a misleading "nothing was done" is removed from an older node’s OUTCOME_UNKNOWN message', async (t) => {
   const here = await connected();
   const effect = ': the write may have been applied, now or later. Retry with the same operation id, or read the key';
-  const message = `the key has moved, and then: ${refusals.STOPPING}${effect}`;
-  here.cluster.script = () => errorReply('OUTCOME_UNKNOWN', { message, definite: false });
+  const message = `the key has moved, and then: ${refusals.stopping().error.message}${effect}`;
+  here.cluster.script = () => overWire(errorReply('OUTCOME_UNKNOWN', { message, definite: false }), 13);
   const error = await settled(here, fails(t, here.client.put('k', 1), 'OUTCOME_UNKNOWN'));
   t.is(error.message, `the key has moved, and then: this node is stopping${effect}`);
 });
@@ -42,4 +51,24 @@ test('a key that contains the text "Nothing was done" is quoted unchanged in err
   const call = { ...CALL, title: `put of ${JSON.stringify('"Nothing was done')}` };
   const failure = failures.attemptTimeoutError(call, 'n1', 5);
   t.true(failures.finalCallError(call, failure).message.includes(failure.message));
+});
+
+for (const wireVersion of [13, 14])
+  test(`a transaction's remedy replaces that of a node of wire version ${wireVersion}`, (t) => {
+    const messageFor = (reply: ErrorReply): string =>
+      failures.finalCallError(
+        { ...CALL, resolveCall: 'resolve()' },
+        new FulcrumError(overWire(reply, wireVersion).error),
+      ).message;
+    t.is(
+      messageFor(refusals.outcomeUnknown('no majority answered')),
+      'no majority answered: the write may have been applied, now or later. Call resolve() to find out',
+    );
+    t.is(messageFor(refusals.alarm()), `${refusals.alarm().error.message}. Call resolve() to find out`);
+  });
+
+test('the cause of an error is not visible to applications', (t) => {
+  const error = new FulcrumError(refusals.stopping().error);
+  t.is(quoteCause(error), 'this node is stopping');
+  t.false('causeText' in error || 'causeText' in error.toJSON());
 });

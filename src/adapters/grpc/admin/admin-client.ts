@@ -1,6 +1,6 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
 import { status } from '@grpc/grpc-js';
-import { FulcrumError, permanentRefusal } from '../../../core/errors.js';
+import { explain, FulcrumError, permanentRefusal } from '../../../core/errors.js';
 import type { ScrubStep } from '../../../core/live/damage-stats.js';
 import type { ConfigChange } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
@@ -128,7 +128,10 @@ export class AdminClient implements AdminCalls {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE[method]!;
     return runAfterDnsLookup(this.#address, async () => {
       if (this.#connection.isClosed)
-        throw permanentRefusal('UNAVAILABLE', `The connection to ${this.#address} is closed. Nothing was sent.`);
+        throw permanentRefusal(
+          'UNAVAILABLE',
+          explain(`The connection to ${this.#address} is closed`, 'Nothing was sent.'),
+        );
       let last: T | undefined;
       try {
         const received = (message: Buffer): void => {
@@ -152,8 +155,12 @@ export class AdminClient implements AdminCalls {
   #errorOf(error: unknown, definite: boolean): FulcrumError {
     if (!(error instanceof GrpcStatusError)) return fromGrpc(error, this.#address, definite);
     if (error.code === status.UNIMPLEMENTED) {
-      const message = `The node at ${this.#address} runs an older release without this call. Nothing was done. Upgrade the node.`;
-      return permanentRefusal('UNAVAILABLE', message, error);
+      const text = explain(
+        `The node at ${this.#address} runs an older release without this call`,
+        'Nothing was done',
+        'Upgrade the node.',
+      );
+      return permanentRefusal('UNAVAILABLE', text, error);
     }
     return errorFromTrailers(error) ?? fromGrpc(error, this.#address, definite);
   }

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { experimental, Metadata, status } from '@grpc/grpc-js';
 import { hostOf, parseAddress } from '../../../core/cluster-file/address.js';
-import { messageOf, retryableRefusal } from '../../../core/errors.js';
+import { explain, messageOf, retryableRefusal } from '../../../core/errors.js';
 import { requiredLookup, resolveHost } from '../../system/host-lookup.js';
 
 const SCHEME = 'fulcrum-dns';
@@ -63,7 +63,11 @@ export function runAfterDnsLookup<T>(address: string, call: () => Promise<T>): P
   const lookup = requiredLookup(hostOf(address));
   if (lookup === undefined) return call();
   return lookup.then(call, (cause: unknown) => {
-    const message = `Cannot connect to ${address}: ${messageOf(cause)}. Nothing was sent. Check the name and the resolver.`;
-    throw retryableRefusal('UNAVAILABLE', message, cause);
+    const text = explain(
+      `Cannot connect to ${address}: ${messageOf(cause)}`,
+      'Nothing was sent',
+      'Check the name and the resolver.',
+    );
+    throw retryableRefusal('UNAVAILABLE', text, cause);
   });
 }

@@ -2,7 +2,7 @@
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { parseAddress } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
-import type { ErrorDetails } from '../../../core/errors.js';
+import { explain, type ErrorDetails } from '../../../core/errors.js';
 import type { MemberAddress, ConfigChange } from '../../../core/members/rebalance-plan.js';
 import type { AdminService, RefusedChange } from '../../../ports/admin.js';
 import { failure, refusal } from '../grpc-errors.js';
@@ -33,7 +33,7 @@ const NODE_NAME = new RegExp(NAME_PATTERN);
 export function changeMembersHandler(admin: AdminService) {
   return ({ request }: ServerUnaryCall<ChangeRequest, object>, answer: sendUnaryData<object>): void => {
     const change = parseMemberChange(request);
-    if (typeof change === 'string') return answer(refusal('INVALID_ARGUMENT', `${change}. Nothing was changed.`));
+    if (typeof change === 'string') return answer(refusal('INVALID_ARGUMENT', explain(change, 'Nothing was changed.')));
     admin.changeMembers(change, (refused) => {
       if (refused === undefined) answer(null, {});
       else answer(failure(errorOf(refused, change)));

@@ -1,11 +1,4 @@
 /** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
-import {
-  incrementUnsupported,
-  opOfOtherKey,
-  scanUnsupported,
-  STARTING_PREFIX,
-  stopping,
-} from '../../../core/requests/refusals.js';
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -13,11 +6,14 @@ import { readNodeName, readBallots, writeBallots } from './ballot-column.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
 import { BALLOT_TIME_MAX } from '../../../core/register/ballot.js';
-import { ERROR_CODES, type ErrorDetails } from '../../../core/errors.js';
+import { causeTextOf, ERROR_CODES, REFUSAL_REASONS, type ErrorDetails } from '../../../core/errors.js';
 import { UINT_MAX } from './number-column.js';
 import { FRAME_OPERATIONS_MAX, KEY_BYTES_MAX } from '../../../core/defaults.js';
 import type { ListReply } from '../../../core/requests/request.js';
 import { readTexts, writeTexts } from './variable-length-columns.js';
+import { supportsFeature } from '../../../core/wire-version.js';
+import { CodecError } from '../codec-error.js';
+import { upgradeError } from '../legacy-errors.js';
 
 const RECEIPT_FIELD_COUNT = 16;
 const REPLICAS_MAX = 255;
@@ -97,20 +93,20 @@ function readReceipt(reader: FrameReader): ReceiptShape {
   };
 }
 
-const ERROR_FIELD_COUNT = 9;
+const ERROR_FIELD_COUNT = 12;
+/** Below wire version 14, an error has no reason and no cause. */
+const LEGACY_ERROR_FIELD_COUNT = 9;
 const MESSAGE_CHARACTERS_MAX = 4_096;
 const MESSAGE_BYTES_MAX = MESSAGE_CHARACTERS_MAX * 3;
-/** The wire format has no `reason` field, so the decoder recognizes these refusals by their fixed messages. */
-const REFUSALS_WITH_REASON = [stopping(), scanUnsupported(), incrementUnsupported(), opOfOtherKey()].map(
-  ({ error }) => error,
-);
 
-export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]): void {
+export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[], wireVersion: number): void {
+  const hasCauses = supportsFeature('errorCauses', wireVersion);
   writer.array(errors.length);
   for (const error of errors) {
-    writer.array(ERROR_FIELD_COUNT);
+    const message = error.message.slice(0, MESSAGE_CHARACTERS_MAX);
+    writer.array(hasCauses ? ERROR_FIELD_COUNT : LEGACY_ERROR_FIELD_COUNT);
     writeEnum(writer, ERROR_CODES, error.code);
-    writer.text(error.message.slice(0, MESSAGE_CHARACTERS_MAX));
+    writer.text(message);
     writer.bool(error.definite);
     writer.optional(error.required);
     writer.optional(error.received);
@@ -119,7 +115,26 @@ export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]
     writer.bool(error.retryable);
     writer.optional(error.retryAfterMs === undefined ? undefined : Math.ceil(error.retryAfterMs));
     writer.optional(error.floor);
+    if (!hasCauses) continue;
+    writer.optional(error.reason && REFUSAL_REASONS.indexOf(error.reason));
+    writeCause(writer, causeTextOf(error)?.slice(0, MESSAGE_CHARACTERS_MAX), message);
   }
+}
+
+/**
+ * Writes a cause as a number of UTF-16 code units to copy from the start of the message, and the text that follows them.
+ * Most messages start with their cause.
+ */
+function writeCause(writer: FrameWriter, cause: string | undefined, message: string): void {
+  const isPrefix = cause === undefined || message.startsWith(cause);
+  writer.optional(isPrefix ? cause?.length : 0);
+  writer.text(isPrefix ? '' : cause);
+}
+
+function readCause(reader: FrameReader, message: string): string | undefined {
+  const shared = reader.optionalUint(message.length);
+  const rest = reader.text(MESSAGE_BYTES_MAX);
+  return shared === undefined ? undefined : message.slice(0, shared) + rest;
 }
 
 export function readErrors(reader: FrameReader, count: number): ErrorDetails[] {
@@ -130,7 +145,9 @@ export function readErrors(reader: FrameReader, count: number): ErrorDetails[] {
 }
 
 function readError(reader: FrameReader): ErrorDetails {
-  reader.tuple(ERROR_FIELD_COUNT);
+  const fieldCount = reader.array(ERROR_FIELD_COUNT);
+  if (fieldCount !== ERROR_FIELD_COUNT && fieldCount !== LEGACY_ERROR_FIELD_COUNT)
+    throw new CodecError(`the frame contains an error of ${fieldCount} fields`);
   const error = {
     code: readEnum(reader, ERROR_CODES),
     message: reader.text(MESSAGE_BYTES_MAX),
@@ -142,9 +159,9 @@ function readError(reader: FrameReader): ErrorDetails {
     retryAfterMs: reader.optionalUint(UINT_MAX),
     floor: reader.optionalUint(BALLOT_TIME_MAX),
   };
-  for (const { message, reason } of REFUSALS_WITH_REASON) if (error.message === message) return { ...error, reason };
-  const isStarting = error.message.startsWith(STARTING_PREFIX) && error.missing === undefined;
-  return isStarting ? { ...error, reason: 'starting' } : error;
+  if (fieldCount === LEGACY_ERROR_FIELD_COUNT) return upgradeError(error);
+  const reason = reader.nil() ? undefined : readEnum(reader, REFUSAL_REASONS);
+  return { ...error, reason, causeText: readCause(reader, error.message) };
 }
 
 /**
