@@ -10,6 +10,10 @@ export interface Progress {
 
 const SILENT: Progress = { update: () => undefined, stop: () => undefined };
 
+/** Without progress the estimate is the text INF or NULL, which the library's formatter would cut to two letters. */
+const formatTime: cliProgress.TimeFormatter = (seconds, options, roundTo) =>
+  Number.isFinite(seconds) ? cliProgress.Format.TimeFormat(seconds, options, roundTo) : '?';
+
 /** Starts a progress bar, or a counter if `total` is unknown. Amounts are divided by `scale` and shown in `unit`. */
 export function startProgress(title: string, total: number | undefined, unit: string, scale = 1): Progress {
   if (!process.stderr.isTTY) return SILENT;
@@ -19,7 +23,14 @@ export function startProgress(title: string, total: number | undefined, unit: st
       ? `${title}  {shown} ${unit}`
       : `${title} {bar} {percentage}%  {shown} of {shownTotal} ${unit}  {eta_formatted} left`;
   const bar = new cliProgress.SingleBar(
-    { format: printable(format), stream: process.stderr, hideCursor: true, clearOnComplete: true, etaBuffer: 50 },
+    {
+      format: printable(format),
+      stream: process.stderr,
+      hideCursor: true,
+      clearOnComplete: true,
+      etaBuffer: 50,
+      formatTime,
+    },
     cliProgress.Presets.shades_classic,
   );
   const shown = (amount: number): string => (scale === 1 ? String(amount) : (amount / scale).toFixed(1));

@@ -6,7 +6,7 @@ import type { Output } from './output.js';
 export function receiptLine(receipt: Receipt): string {
   const { level, guarantee, acks, replicas, missing, serverMs } = receipt;
   const who = replicas.length === 0 ? '' : ` (${replicas.join(', ')})`;
-  const parts = [`${level}, ${guarantee}`, `${acks} acks${who}`];
+  const parts = [`${level}, ${guarantee}`, `${acks} ${acks === 1 ? 'ack' : 'acks'}${who}`];
   if (receipt.local !== undefined) parts.push(`${receipt.local.guarantee} within ${receipt.local.datacenter}`);
   if (missing.length > 0) parts.push(`without ${missing.join(', ')}`);
   if (receipt.degraded) parts.push('degraded');
