@@ -66,6 +66,11 @@ const CACHE_BYTES = 2 ** 22;
 
 const silentLog = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
+type PutRequest = Partial<MutateRequest> & PutOptions;
+
+/** Refuses unknown fields in a variable too. TypeScript alone refuses them only in an object literal. */
+type Exact<Given, Known> = Partial<Known> & Record<Exclude<keyof Given, keyof Known>, never>;
+
 /** Placeholder addresses, because the fake network routes by node ID. */
 export function addressesOf(nodes: readonly string[]): NodeOptions['cluster']['addresses'] {
   return Object.fromEntries(nodes.map((node) => [node, { address: node, clients: node, http: node }]));
@@ -138,23 +143,25 @@ export class TestCluster {
     });
   }
 
-  put(id: string, key: string, value: string, request: Partial<MutateRequest> & PutOptions = {}): Answer {
+  put<R extends Exact<R, PutRequest>>(id: string, key: string, value: string, given?: R): Answer {
+    const request: PutRequest = given ?? {};
     const { form = this.#formOf(id, request), expect, ttlMs, ...rest } = request;
     const options = { form, ...(expect && { expect }), ...(ttlMs && { ttlMs }) };
     return this.mutate(id, key, putOperation(this.opTime(), value, options), rest);
   }
 
-  delete(id: string, key: string, request: Partial<MutateRequest> = {}): Answer {
+  delete<R extends Exact<R, MutateRequest>>(id: string, key: string, given?: R): Answer {
+    const request: Partial<MutateRequest> = given ?? {};
     return this.mutate(id, key, deleteOperation(this.opTime(), { form: this.#formOf(id, request) }), request);
   }
 
   /** Creates an operation as a client would for the node's policy. */
-  #formOf(id: string, { level, expect }: Partial<MutateRequest> & PutOptions): ReplicationForm {
+  #formOf(id: string, { level, expect }: PutRequest): ReplicationForm {
     const { policy } = this.of(id).node.policyState;
     return expect == null ? replicationFormOf(policy, level ?? defaultLevel(policy)) : 'consensus';
   }
 
-  get(id: string, key: string, request: Partial<GetRequest> = {}): Answer {
+  get<R extends Exact<R, GetRequest>>(id: string, key: string, request?: R): Answer {
     return this.ask(id, { kind: 'get', key, level: null, allowStale: false, timeoutMs: 5_000, ...request });
   }
 

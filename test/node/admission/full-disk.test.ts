@@ -25,7 +25,7 @@ for (const policy of ['PC/EC', 'PA/EL'] as const) {
     const cluster = clusterWith('full', ['n2', 'n3'], { policy });
     cluster.network.log.length = 0;
     for (const id of ['n1', 'n2'])
-      for (const request of [{ level: 'ONE' }, { name: 'once' }, { expect: 'absent' }] as const) {
+      for (const request of [{ level: 'ONE' }, { idempotencyKey: 'once' }, { expect: 'absent' }] as const) {
         const error = cluster.error(cluster.put(id, 'new', 'value', request));
         t.true(isDiskFullError(error) && error.definite, error.message);
         t.deepEqual(error.missing?.toSorted(), ['n2', 'n3']);
