@@ -2,6 +2,7 @@ import test from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { LocalCluster } from '../../../cluster/index.js';
 import type { Client, Policy } from '../../../src/index.js';
+import { until } from '../../until.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { connectToEachNode, untilAnswered } from './client-helpers.js';
 
@@ -30,6 +31,23 @@ async function keysLeft(client: Client): Promise<string[]> {
   const keys: string[] = [];
   for await (const page of client.listKeys()) keys.push(...page);
   return keys;
+}
+
+async function restartAll(cluster: LocalCluster): Promise<void> {
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
+}
+
+/** Writes a value, kills all nodes while it is live, and waits until it expires. A slow machine needs a longer TTL. */
+async function expireWhileDown(cluster: LocalCluster, client: Client, key: string): Promise<void> {
+  for (let ttlMs = 2_000; ; ttlMs *= 2) {
+    const startedMs = Date.now();
+    await client.put(key, 1, { ttlMs, level: 'ALL' });
+    await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
+    const killedMs = Date.now();
+    // The margin covers the error of the client's estimate of the cluster's clock.
+    if (killedMs - startedMs < ttlMs / 2) return until(() => Date.now() > killedMs + ttlMs);
+    await restartAll(cluster);
+  }
 }
 
 for (const policy of ['PA/EL', 'PC/EC'] as const) {
@@ -67,13 +85,9 @@ test.serial('an expired value is absent on every node, and its key can be create
 test.serial('a value that expires while all nodes are down is swept after they restart', async (t) => {
   const { cluster, client } = await start(t);
   const lasting = await keysLeft(client);
-  const startedMs = performance.now();
-  await client.put('short', 1, { ttlMs: 1_000, level: 'ALL' });
-  await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
-  // On a slow machine, the nodes may have swept the value before they were killed.
-  const wasLive = performance.now() - startedMs < 900;
-  await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
-  if (wasLive) t.true(await waitUntil(async () => (await swept(cluster)) === 1, WAIT_MS));
+  await expireWhileDown(cluster, client, 'short');
+  await restartAll(cluster);
+  t.true(await waitUntil(async () => (await swept(cluster)) === 1, WAIT_MS));
   // An expired value counts as removed once a majority has deleted it, so the third node may still list the key.
   t.true(await waitUntil(async () => !(await untilAnswered(() => keysLeft(client))).includes('short'), WAIT_MS));
   t.deepEqual(await untilAnswered(() => keysLeft(client)), lasting);
