@@ -49,10 +49,11 @@ await writeCompletion();
  * @param {(source: string) => string} [rewrite] applied to each of the project's modules
  */
 async function bundle(entry, name, options, rewrite = (source) => source) {
+  const outfile = join(folder, `${name}.cjs`);
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: [`src/bin/${entry}.ts`],
-    outfile: join(folder, `${name}.cjs`),
+    outfile,
     bundle: true,
     alias: BUNDLE_ALIASES,
     platform: 'node',
@@ -70,8 +71,18 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
     plugins: [{ name: 'own modules', setup: (plugin) => loadOwn(plugin, rewrite) }],
     metafile: true,
   });
+  writeFileSync(outfile, asAscii(readFileSync(outfile, 'utf8')));
   writeLicenses(metafile, join(folder, `${name}.licenses.txt`));
   return Object.keys(metafile.inputs);
+}
+
+/**
+ * Escapes the characters that esbuild leaves in comments and regular expressions. With even one of them, Node decodes
+ * the bundle slowly at every start, and keeps two bytes for each of its characters.
+ * @param {string} code
+ */
+function asAscii(code) {
+  return code.replaceAll(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /**
