@@ -10,12 +10,14 @@ const isSlow = (file) => /[\\/]test[\\/](chaos|console|costs|docs|integration|sc
  * which only compute, run beside cluster tests, which mostly wait.
  * @param {string} file
  */
-const sortKey = (file) =>
-  isSlow(file)
-    ? `0${createHash('sha1')
-        .update(relative(import.meta.dirname, file))
-        .digest('hex')}`
-    : `1${file}`;
+function sortKey(file) {
+  // By far the longest file, and one that needs little CPU time.
+  if (file.endsWith('start-errors.test.js')) return '0';
+  if (!isSlow(file)) return `2${file}`;
+  return `1${createHash('sha1')
+    .update(relative(import.meta.dirname, file))
+    .digest('hex')}`;
+}
 
 export default {
   // dist-* folders are additional local builds. `npm test` uses only dist.
