@@ -5,6 +5,7 @@ import type { HistoryEvent } from '../../chaos/history.js';
 import type { MutateRequest, Reply } from '../../src/core/requests/request.js';
 import { makeOperation, type Expectation } from '../../src/core/register/operation.js';
 import { HEARTBEAT_MS, HINT_SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../src/core/defaults.js';
+import type { Layout } from '../../src/core/members/rebalance-plan.js';
 import { Ring } from '../../src/core/placement/ring.js';
 import { formatVersion, parseVersion } from '../../src/core/register/version.js';
 import { prefersConsistency, type Policy } from '../../src/core/policy.js';
@@ -23,7 +24,6 @@ import { conflictsOn } from './checkers/lineage.js';
 import type { RangeCounts } from './checkers/range-checker.js';
 import { Recorder } from './checkers/recorder.js';
 import { settlePolicy } from './checkers/settle-policy.js';
-import { delayOptimization } from './cluster/jit-tuning.js';
 import { SimClient } from './cluster/sim-client.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { valuesOn } from './cluster/sim-disk.js';
@@ -43,6 +43,8 @@ export interface RunResult {
   readonly ranges: RangeCounts;
   /** The number of membership epochs committed while clients were running. */
   readonly memberSteps: number;
+  /** The membership at the end of the run. */
+  readonly layout: Layout;
   /** The number of records that were damaged. */
   readonly damaged: number;
   readonly transcript: readonly string[];
@@ -65,7 +67,6 @@ const HINTED_HANDOFF_MS = 3 * TOTAL_TIMEOUT_MS + HINT_SWEEP_PERIOD_MS;
 const FINAL_TIMEOUT_MS = 1_500;
 
 export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}): RunResult {
-  delayOptimization();
   const run = new PlanRun(plan, options.trace === true);
   let violation: Violation | undefined;
   try {
@@ -73,8 +74,8 @@ export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}):
   } catch (error) {
     violation = error instanceof Violation ? error : new Violation('no exceptions', describeError(error));
   }
-  const { operations, steps, scans, ranges, memberSteps, damaged, transcript, history } = run;
-  return { violation, operations, steps, scans, ranges, memberSteps, damaged, transcript, history };
+  const { operations, steps, scans, ranges, memberSteps, layout, damaged, transcript, history } = run;
+  return { violation, operations, steps, scans, ranges, memberSteps, layout, damaged, transcript, history };
 }
 
 class PlanRun {
@@ -139,6 +140,10 @@ class PlanRun {
 
   get ranges(): RangeCounts {
     return this.#watch.ranges.counts;
+  }
+
+  get layout(): Layout {
+    return this.#cluster.layout;
   }
 
   get damaged(): number {

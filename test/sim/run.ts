@@ -25,6 +25,8 @@ Options:
   --transactions    run transactions and snapshots; can be combined with --members or --zones
   --damage          damage stored records; can be combined with every other option
   --full-disks      fill disks; can be combined with every other option
+  --competing       turn write forwarding off in every run, so that coordinators compete;
+                    can be combined with every other option
   --replay          run one seed and print its transcript, shrinking the run first if it fails
   --whole           with --replay, do not shrink the run
 
@@ -50,6 +52,7 @@ const { values } = parseArgs({
     transactions: { type: 'boolean', default: false },
     damage: { type: 'boolean', default: false },
     'full-disks': { type: 'boolean', default: false },
+    competing: { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -65,8 +68,12 @@ const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan 
 const drawFaults: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
 const drawWork: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
 const drawData: typeof drawPlan = values.damage ? (...args) => withDamage(drawWork(...args)) : drawWork;
-const draw: typeof drawPlan = values['full-disks'] ? (...args) => withFullDisks(drawData(...args)) : drawData;
+const drawDisks: typeof drawPlan = values['full-disks'] ? (...args) => withFullDisks(drawData(...args)) : drawData;
+const draw: typeof drawPlan = values.competing
+  ? (...args) => ({ ...drawDisks(...args), forwardsWrites: false })
+  : drawDisks;
 const flags = [
+  ...(values.competing ? ['--competing'] : []),
   ...(values['full-disks'] ? ['--full-disks'] : []),
   ...(values.damage ? ['--damage'] : []),
   ...(values.transactions ? ['--transactions'] : []),

@@ -1,25 +1,26 @@
-/** Regression tests: seeds that exposed bugs. */
+/** Regression tests: seeds that exposed bugs, each with the node settings under which it did. */
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
+import { withPinnedSettings, type NodeSettings } from './plan/node-settings.js';
 import type { Plan } from './plan/plan.js';
 import { runPlan, type RunResult } from './run-plan.js';
 import { withTransactions } from './transactions/draw-transaction-plan.js';
 
-/** Runs a seed whose bug needs the schedule that it has without scanning clients and forwarded writes. */
-function runWithoutScans(plan: Plan): RunResult {
-  return runPlan({ ...plan, scan: undefined, forwardsWrites: false, firstWrites: false });
+/** Runs a seed whose bug needs the schedule that it has without scanning clients. */
+function runWithoutScans(plan: Plan, settings?: Partial<NodeSettings>): RunResult {
+  return runPlan({ ...withPinnedSettings(plan, settings), scan: undefined });
 }
 
 test('a page that spans a policy change has no receipt from the earlier policy', (t) => {
-  t.is(runPlan(drawPlan(2_092)).violation, undefined);
+  t.is(runPlan(withPinnedSettings(drawPlan(2_092), { firstWrites: true })).violation, undefined);
 });
 
 test('a replica that stored a write during a partition is not also counted as a hinted-handoff copy', (t) => {
-  t.is(runWithoutScans(drawPlan(700_589)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(700_589), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('restoring a disk copy taken from a learner does not make the node a voter', (t) => {
-  t.is(runWithoutScans(drawPlan(700_797)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(700_797), { trustsOwnClock: true }).violation, undefined);
 });
 
 test("a node restored from a learner's disk copy writes nothing before checking its WAL position", (t) => {
@@ -31,7 +32,7 @@ test('a recovering node, whose policy may be stale, does not change the policy',
 });
 
 test('becoming a voter does not overwrite a newer membership configuration that is being persisted', (t) => {
-  t.is(runWithoutScans(drawPlan(811_000_447)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(811_000_447), { trustsOwnClock: true }).violation, undefined);
 });
 
 test("a dead process's delayed request to catch up does not block other recovering nodes", (t) => {
@@ -67,11 +68,11 @@ test('the receipt of a superseded LWW write does not count replicas that rejecte
 });
 
 test('a non-voter does not purge tombstones, even on request', (t) => {
-  t.is(runWithoutScans(drawPlan(661_002_365)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(661_002_365), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('a node that loses its disk while queued to join catches up once and blocks no other node', (t) => {
-  t.is(runWithoutScans(drawPlan(691_004_012)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(691_004_012), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('a node that exited on removal and is immediately added again restarts and joins', (t) => {
@@ -83,7 +84,7 @@ test('the receipt checker counts a hint that was stored and later lost with its 
 });
 
 test('a write that a replica accepted before a rebalance is not reported as failed', (t) => {
-  t.is(runWithoutScans(drawPlan(711_004_413)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(711_004_413), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('the checker exempts a write at ONE whose only copy is lost while the reply is forwarded', (t) => {
@@ -91,11 +92,11 @@ test('the checker exempts a write at ONE whose only copy is lost while the reply
 });
 
 test('a node removed while paused resumes and answers its pending membership request', (t) => {
-  t.is(runWithoutScans(drawPlan(1_011_000_287)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(1_011_000_287), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('a node that is added again during its decommission remains a member', (t) => {
-  t.is(runWithoutScans(drawMemberPlan(1_041_008_046)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_041_008_046), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('a delayed reply at ALL may list a replica that has since handed over the key', (t) => {
@@ -103,7 +104,7 @@ test('a delayed reply at ALL may list a replica that has since handed over the k
 });
 
 test('removing a learner does not block other learners', (t) => {
-  t.is(runWithoutScans(drawMemberPlan(1_071_006_008)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_071_006_008), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('a learner queued to join detects when the other nodes become voters again', (t) => {
@@ -115,7 +116,7 @@ test('a node that becomes unreachable while its removal is being committed does 
 });
 
 test('the checker sees that a last-writer-wins write builds on a fast-path write, even if they are sent out of order', (t) => {
-  t.is(runWithoutScans(drawPlan(551_000_271)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(551_000_271), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('membership reads are consistent under low-latency policies, so no node adopts an uncommitted change', (t) => {
@@ -123,11 +124,11 @@ test('membership reads are consistent under low-latency policies, so no node ado
 });
 
 test('nodes discover a committed membership change whose coordinator crashed before announcing it', (t) => {
-  t.is(runWithoutScans(drawMemberPlan(1_411_001_618)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_411_001_618), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('a leaving node may acknowledge a write whose record it deletes in the same disk commit', (t) => {
-  t.is(runWithoutScans(drawMemberPlan(1_431_000_345)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_431_000_345), { trustsOwnClock: true }).violation, undefined);
 });
 
 test('the checker exempts a write at ONE whose only copy is on a node removed while unreachable', (t) => {
@@ -135,9 +136,10 @@ test('the checker exempts a write at ONE whose only copy is on a node removed wh
 });
 
 test('a node that is removed and added again includes its old membership record in its Merkle tree', (t) => {
-  t.is(runPlan(drawMemberPlan(83_300_277)).violation, undefined);
+  const plan = withPinnedSettings(drawMemberPlan(83_300_277), { forwardsWrites: true, trustsOwnClock: true });
+  t.is(runPlan(plan).violation, undefined);
 });
 
 test('a commit that only checks keys does not fail definitely while its decision may be in flight', (t) => {
-  t.is(runPlan(withTransactions(drawPlan(6_620_005))).violation, undefined);
+  t.is(runPlan(withPinnedSettings(withTransactions(drawPlan(6_620_005)))).violation, undefined);
 });

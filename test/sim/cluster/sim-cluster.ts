@@ -4,6 +4,7 @@ import type { Membership } from '../../../src/core/placement/ring.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import type { Observer } from '../checkers/observer.js';
 import type { Plan } from '../plan/plan.js';
+import { delayOptimization } from './jit-tuning.js';
 import { MicroStepScheduler } from './micro-step-scheduler.js';
 import { Prng } from '../plan/prng.js';
 import type { Scheduler } from './scheduler.js';
@@ -39,6 +40,7 @@ export class SimCluster {
   readonly #first: Layout;
 
   constructor(plan: Plan, observer: Observer) {
+    delayOptimization();
     const { seed, zoning } = plan;
     this.zones = zoning?.zones;
     const scheduler =
@@ -62,11 +64,8 @@ export class SimCluster {
           cluster,
           zones: zoning?.isInitial === true ? zoning.zones : undefined,
           cacheBytesMax: plan.cacheBytesMax,
-          forwardsWrites: plan.forwardsWrites ?? plan.seed % 3 === 0,
-          firstWrites: plan.firstWrites ?? plan.seed % 2 === 0,
-          trustsOwnClock: plan.trustsOwnClock,
+          settings: plan,
           createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
-          counterfactualShare: plan.counterfactualShare,
           graceMs: plan.graceMs,
           scheduler,
           network,

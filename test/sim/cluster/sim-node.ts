@@ -22,6 +22,7 @@ import type { Observer } from '../checkers/observer.js';
 import { checkSavedSummary } from '../checkers/saved-summary.js';
 import { Violation } from '../checkers/violation.js';
 import { addressesOf } from '../../node/test-cluster.js';
+import type { NodeSettings } from '../plan/node-settings.js';
 import { Prng } from '../plan/prng.js';
 import type { Host, Scheduler, SimEvent } from './scheduler.js';
 import { clockOf, type MachineClock } from './sim-clock.js';
@@ -42,10 +43,7 @@ export interface SimNodeOptions {
   readonly zones?: Zones | undefined;
   readonly cacheBytesMax: number;
   readonly createdKeysMax: number | undefined;
-  readonly forwardsWrites: boolean;
-  readonly firstWrites: boolean;
-  readonly trustsOwnClock?: boolean | undefined;
-  readonly counterfactualShare?: number | undefined;
+  readonly settings: NodeSettings;
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly scheduler: Scheduler;
@@ -138,7 +136,7 @@ export class SimNode {
   }
 
   #run(process: Process, store: LoggedStore, memory: PersistentMetadata): void {
-    const { name, seed, cluster, zones, cacheBytesMax, graceMs, network, observer } = this.#options;
+    const { name, seed, cluster, zones, cacheBytesMax, graceMs, settings, network, observer } = this.#options;
     const random = new Prng(seed, `node/${name}/${this.#startCount}`);
     const self = { node: name, incarnation: random.hex64() };
     const members = Object.keys(memory.membershipConfig.layout?.addresses ?? addressesOf(cluster.nodes));
@@ -173,10 +171,11 @@ export class SimNode {
       log: SILENT,
       cacheBytesMax,
       createdKeysMax: this.#options.createdKeysMax,
-      firstWriteLoadMin: this.#options.firstWrites ? 0 : undefined,
-      forwardsWrites: this.#options.forwardsWrites,
-      trustsOwnClock: this.#options.trustsOwnClock,
-      counterfactualShare: this.#options.counterfactualShare,
+      firstWriteLoadMin: settings.firstWrites ? 0 : undefined,
+      forwardsWrites: settings.forwardsWrites,
+      trustsOwnClock: settings.trustsOwnClock,
+      counterfactualShare: settings.counterfactualShare,
+      scrubPeriodMs: settings.scrubPeriodMs,
       tombstoneGraceMs: graceMs,
       metadataCodec,
       ownerWriteCodec: replicationCodec,
@@ -184,9 +183,7 @@ export class SimNode {
       memory: { ...memory, membershipConfig },
       isWalIntact: this.disk.isOriginal,
       onVote: () => this.#voted(process),
-      onPolicyState: (policyState) => {
-        observer.policyStateChanged(name, policyState);
-      },
+      onPolicyState: (policyState) => observer.policyStateChanged(name, policyState),
       onFatal: (error) => {
         throw (this.fatal = error);
       },

@@ -24,18 +24,7 @@ class Cluster extends SimCluster {
   constructor(seed: number, olderNodes: readonly string[] = []) {
     const plan = planOfScenario('PC/EC', MEMBERS, 3);
     const network = { ...plan.network, olderNodes };
-    super(
-      {
-        ...plan,
-        seed,
-        network,
-        nodes: [...MEMBERS, 'n4'],
-        initialMembers: MEMBERS,
-        codecs: true,
-        forwardsWrites: true,
-      },
-      NULL_OBSERVER,
-    );
+    super({ ...plan, seed, network, nodes: [...MEMBERS, 'n4'], initialMembers: MEMBERS, codecs: true }, NULL_OBSERVER);
     this.restart(MEMBERS);
   }
 

@@ -1,10 +1,8 @@
-/**
- * Runs scenarios and seeds to detect a planted bug. This module is loaded with patched imports (see
- * planted-imports.ts).
- */
+/** Runs scenarios and seeds to detect a planted bug. */
 import { checkBackupReads } from '../backup/backup-read-run.js';
 import { describeError } from '../checkers/violation.js';
 import { drawPlan } from '../plan/draw-plan.js';
+import { withPinnedSettings, type NodeSettings } from '../plan/node-settings.js';
 import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from '../cluster/ballot-uniqueness.js';
 import { runPlan } from '../run-plan.js';
 import { expectedOf, runScenario } from '../scenarios/scenario.js';
@@ -31,9 +29,12 @@ export interface SearchLimits {
   readonly scenario?: string | null;
   /** Default: 1. */
   readonly firstSeed?: number;
+  /** Pins the node settings. Default: each seed draws them. */
+  readonly pinned?: Partial<NodeSettings> | undefined;
 }
 
-export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, firstSeed = 1 }: SearchLimits): Caught {
+export function look(limits: SearchLimits): Caught {
+  const { seeds: seedsMax, seconds: secondsMax, scenario: only, firstSeed = 1, pinned } = limits;
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
   const failures = new Map<string, string | undefined>();
   for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
@@ -51,7 +52,8 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only, fir
   for (; seeds < seedsMax && seconds() < secondsMax;) {
     const seed = firstSeed + seeds;
     seeds += 1;
-    const { violation } = runPlan(drawPlan(seed));
+    const plan = drawPlan(seed);
+    const { violation } = runPlan(pinned === undefined ? plan : withPinnedSettings(plan, pinned));
     if (violation !== undefined) {
       checkPatchRuns(violation.message);
       const assertions = assertionsIn([...failures.values(), violation.message]);

@@ -1,4 +1,5 @@
 /** The scenario or seed that detects each planted bug. */
+import type { NodeSettings } from '../plan/node-settings.js';
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
@@ -139,4 +140,18 @@ export const BY_SEED: { readonly [mutant: string]: number } = {
   'tombstones purged without asking all replicas': 2,
   'frames of another epoch are answered': 3,
   'an epoch announced before it is durable': 4,
+};
+
+/** How the node settings under which each of those seeds catches its bugs differ from `PINNED_SETTINGS`. */
+export const SETTINGS_OF_SEED: { readonly [seed: number]: Partial<NodeSettings> } = {
+  1: {},
+  2: { firstWrites: true },
+  3: { forwardsWrites: true },
+  4: { firstWrites: true },
+  6: { forwardsWrites: true, firstWrites: true, trustsOwnClock: true },
+  9: { forwardsWrites: true },
+  10: { firstWrites: true },
+  12: { forwardsWrites: true, firstWrites: true },
+  81: { forwardsWrites: true },
+  154: { firstWrites: true, trustsOwnClock: true },
 };

@@ -1,7 +1,7 @@
 /** `npm run sim:mutants`: checks that the simulation detects every planted bug. */
 import { parseArgs } from 'node:util';
 import type { Caught, SearchLimits } from './detect-mutant.js';
-import { BY_DIRECTED_SCENARIO, BY_SEED } from './detectors.js';
+import { BY_DIRECTED_SCENARIO, BY_SEED, SETTINGS_OF_SEED } from './detectors.js';
 import type { Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 import { runMutant } from './run-mutant.js';
@@ -78,7 +78,7 @@ function recordedDetectorOf({ name }: Mutant): SearchLimits | undefined {
 }
 
 function onlySeed(seed: number): SearchLimits {
-  return { scenario: null, firstSeed: seed, seeds: 1, seconds: Infinity };
+  return { scenario: null, firstSeed: seed, seeds: 1, seconds: Infinity, pinned: SETTINGS_OF_SEED[seed] };
 }
 
 function isCaught({ directed, seed }: Caught): boolean {

@@ -2,6 +2,7 @@
 import { POLICIES, type Policy } from '../../../src/core/policy.js';
 import { drawFaults, drawLostDisks, drawMembers, drawPossibleMembers, drawMaintenance } from './draw-faults.js';
 import { drawScans } from './draw-scans.js';
+import { PRODUCTION_SETTINGS, type NodeSettings } from './node-settings.js';
 import type { Plan, Workload } from './plan.js';
 import { Prng } from './prng.js';
 import { withFastClocks } from './fast-clocks.js';
@@ -34,8 +35,9 @@ function withScans(plan: Plan): Plan {
 
 function withTimeSource(plan: Plan): Plan {
   const random = new Prng(plan.seed, 'time source');
+  // Fast clocks leave the most future ballots on nodes that trust their own clock, as older releases do.
   if (random.chance(0.2)) return { ...withFastClocks(plan, random), trustsOwnClock: random.chance(0.5) };
-  return random.chance(0.2) ? withWrongClocks(plan, random) : { ...plan, trustsOwnClock: random.chance(0.25) };
+  return random.chance(0.2) ? withWrongClocks(plan, random) : plan;
 }
 
 /** Adds membership changes to a plan. Removes policy changes, because rebalancing blocks them. */
@@ -67,6 +69,7 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
   const keys = isCrowded ? ['x', 'y', 'z'] : usualKeys;
   const clients = Array.from({ length: 2 + random.below(4) }, (_, index) => ({ name: `c${index + 1}`, operations }));
   return {
+    ...drawSettings(seed),
     seed,
     nodes,
     replicas: 3,
@@ -102,6 +105,20 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
       ...drawLostDisks(nodes, operations * clients.length, new Prng(seed, 'disks')),
       ...drawMaintenance(nodes, keys, operations * clients.length, new Prng(seed, 'upkeep')),
     ],
+  };
+}
+
+/** Departs from a real node's settings only to reach states that a short run with few clients would miss. */
+function drawSettings(seed: number): NodeSettings {
+  const random = new Prng(seed, 'settings');
+  return {
+    ...PRODUCTION_SETTINGS,
+    // Real coordinators compete too, but only while they disagree on which replicas are usable.
+    forwardsWrites: random.chance(0.9),
+    // Half of the runs stand for busy nodes.
+    firstWrites: seed % 2 === 0,
+    // The share that `npm start` samples.
+    ...(random.chance(0.1) && { counterfactualShare: 0.2 }),
   };
 }
 

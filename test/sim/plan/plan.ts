@@ -2,6 +2,7 @@
 import type { Level } from '../../../src/core/level.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Zones } from '../../../src/core/placement/zones.js';
+import type { NodeSettings } from './node-settings.js';
 
 export type ClientKind = 'get' | 'put' | 'cas' | 'create' | 'delete';
 
@@ -98,7 +99,7 @@ export interface ScanPlan {
   readonly createdKeysMax: number;
 }
 
-export interface Plan {
+export interface Plan extends NodeSettings {
   readonly seed: number;
   /** All machines, including any that join later. */
   readonly nodes: readonly string[];
@@ -141,16 +142,8 @@ export interface Plan {
   /** Mean disk latencies and the size of a write-ahead log segment. */
   readonly disk: { readonly writeMs: number; readonly readMs: number; readonly segmentBytes: number };
   readonly cacheBytesMax: number;
-  /** Whether replicas forward writes (rule 25) instead of competing. Default: true for one seed in three. */
-  readonly forwardsWrites?: boolean;
-  /** Whether idle nodes use one-round first writes too. Default: for even seeds. */
-  readonly firstWrites?: boolean;
   /** Overrides `scan.createdKeysMax`, for runs without scanning clients. */
   readonly createdKeysMax?: number;
-  /** The fraction of requests that nodes sample for their statistics. Default: 0. */
-  readonly counterfactualShare?: number;
-  /** Whether the nodes ignore each other's clocks, which leaves future ballots as older releases do. Default: false. */
-  readonly trustsOwnClock?: boolean;
   /** Set if most clocks are correct throughout, no client deletes, and every put has this TTL. No value may expire. */
   readonly lastingTtlMs?: number | undefined;
   /** The initial offset of each node's clock from true time. */

@@ -7,6 +7,7 @@ import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import { NULL_OBSERVER } from '../checkers/observer.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
+import { withPinnedSettings } from '../plan/node-settings.js';
 import { planOfScenario } from '../scenarios/scenario-plan.js';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -44,7 +45,7 @@ export class InterruptedWrites {
   /** Stores 5 in every key. `mutationOf` receives that value's version. */
   constructor(mutationOf: (version: Version) => Mutation, options: Options = {}) {
     const { count = WRITES, policy = 'PC/EC', graceMs = 3_600_000 } = options;
-    const plan = planOfScenario(policy, NODES, 3);
+    const plan = withPinnedSettings(planOfScenario(policy, NODES, 3));
     const network = { ...plan.network, distanceMs: () => STEP_MS };
     const disk = { ...plan.disk, segmentBytes: 1 << 20 };
     this.cluster = new SimCluster({ ...plan, network, disk, codecs: true, graceMs }, NULL_OBSERVER);

@@ -3,6 +3,7 @@ import { isLevel, type Level } from '../../../src/core/level.js';
 import type { MemberChange } from '../../../src/core/members/rebalance-plan.js';
 import { isPolicy, POLICY_DEFAULT, type Policy } from '../../../src/core/policy.js';
 import { addressesOf } from '../../node/test-cluster.js';
+import { PINNED_SETTINGS, type NodeSettings } from '../plan/node-settings.js';
 import type { Plan } from '../plan/plan.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import type { Expectation, Mutation } from '../../../src/core/register/operation.js';
@@ -22,12 +23,12 @@ export function replicasOf(lines: readonly string[]): number {
   return Number(settingOf('replicas', lines) ?? 3);
 }
 
-export type Features = Pick<Plan, 'forwardsWrites' | 'firstWrites' | 'trustsOwnClock' | 'disk'> &
-  Partial<Pick<Plan, 'graceMs'>>;
+export type Features = NodeSettings & Pick<Plan, 'disk'> & Partial<Pick<Plan, 'graceMs'>>;
 
 export function featuresOf(lines: readonly string[]): Features {
   const grace = settingOf('grace', lines);
   return {
+    ...PINNED_SETTINGS,
     ...(grace !== undefined && { graceMs: milliseconds(grace) }),
     forwardsWrites: settingOf('forwarding', lines) === 'on',
     disk: settingOf('segments', lines) === 'large' ? { ...SCENARIO_DISK, segmentBytes: 1e6 } : SCENARIO_DISK,

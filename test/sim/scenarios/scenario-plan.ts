@@ -1,6 +1,7 @@
 /** The cluster settings for scenarios: fast disks, a reliable network and a short tombstone grace period. */
 import type { Policy } from '../../../src/core/policy.js';
 import { Ring } from '../../../src/core/placement/ring.js';
+import { PRODUCTION_SETTINGS } from '../plan/node-settings.js';
 import type { Plan } from '../plan/plan.js';
 
 const GRACE_MS = 100;
@@ -21,6 +22,7 @@ export function keyOfScenario(nodes: readonly string[], replicas: number): strin
 
 export function planOfScenario(policy: Policy, nodes: readonly string[], replicas: number): Plan {
   return {
+    ...PRODUCTION_SETTINGS,
     seed: 1,
     nodes,
     replicas,
@@ -46,8 +48,6 @@ export function planOfScenario(policy: Policy, nodes: readonly string[], replica
     disk: SCENARIO_DISK,
     cacheBytesMax: 1 << 20,
     createdKeysMax: 4,
-    forwardsWrites: false,
-    firstWrites: false,
     clockOffsetMs: {},
     faults: [],
   };

@@ -56,7 +56,6 @@ import type { Reply, Request } from '../../../src/core/requests/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
 import { SCENARIO_SCAN, ScenarioKeys, writeOtherKeys, writeTombstones } from './scenario-keys.js';
 import { keyOfScenario, planOfScenario } from './scenario-plan.js';
-import { delayOptimization } from '../cluster/jit-tuning.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
@@ -100,7 +99,6 @@ export function runScenario(text: string): string {
 }
 
 function runScript(text: string): string {
-  delayOptimization();
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines), featuresOf(lines));
   const happened: string[] = [];

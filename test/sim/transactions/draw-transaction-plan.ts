@@ -23,7 +23,8 @@ export function withTransactions(plan: Plan): Plan {
     policy: random.chance(0.5) ? 'PC/EC' : plan.policy,
     scan: undefined,
     network: { delayMs, drop, duplicate, lostWithLink, ordered, byKey, olderNodes, olderWireVersion: 12 },
-    forwardsWrites: random.chance(0.7),
+    // Competing coordinators also race to lock and release keys, so they get twice their usual share of the runs.
+    forwardsWrites: random.chance(0.8),
     clockOffsetMs: isInSync ? {} : plan.clockOffsetMs,
     workload: {
       ...plan.workload,

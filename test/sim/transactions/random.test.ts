@@ -1,5 +1,6 @@
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from '../plan/draw-plan.js';
+import { withPinnedSettings } from '../plan/node-settings.js';
 import type { Plan } from '../plan/plan.js';
 import { runPlan } from '../run-plan.js';
 import { withTransactions } from './draw-transaction-plan.js';
@@ -36,11 +37,13 @@ test('refusals are strictly serializable when five clients contend for a counter
     clockOffsetMs: {},
     faults: [],
   };
-  for (let seed = 1; seed <= 8; seed += 1) t.is(runPlan({ ...contended, seed }).violation, undefined, `seed ${seed}`);
+  for (let seed = 1; seed <= 8; seed += 1)
+    t.is(runPlan({ ...contended, seed, firstWrites: seed % 2 === 0 }).violation, undefined, `seed ${seed}`);
 });
 
 test('a lock whose check fails leaves the owner path when that path has no majority', (t) => {
-  const plan = withTransactions(drawPlan(913_300_116));
+  const settings = { forwardsWrites: true, firstWrites: true, trustsOwnClock: true };
+  const plan = withPinnedSettings(withTransactions(drawPlan(913_300_116)), settings);
   t.is(runPlan({ ...plan, transactions: { ...plan.transactions!, counters: undefined } }).violation, undefined);
 });
 

@@ -67,7 +67,7 @@ export class SdkSimulation {
   ) {
     const plan = planOfScenario(policy, ['n1', 'n2', 'n3'], 3);
     this.cluster = new SimCluster(
-      { ...plan, seed, forwardsWrites: true, disk: { ...plan.disk, segmentBytes: 1 << 20 }, ...overrides },
+      { ...plan, seed, disk: { ...plan.disk, segmentBytes: 1 << 20 }, ...overrides },
       observer,
     );
     this.random = new Prng(seed, 'updates');

@@ -114,7 +114,7 @@ function duringUpgrade(nodes: string[], olderNodes: string[]): { simulation: Sdk
       misdirected.push(`${frame.kind} to ${to}`);
   };
   const plan = planOfScenario('PC/EC', nodes, 3);
-  const overrides = { ...plan, forwardsWrites: true, network: { ...plan.network, olderNodes, olderWireVersion: 12 } };
+  const overrides = { ...plan, network: { ...plan.network, olderNodes, olderWireVersion: 12 } };
   return { simulation: new SdkSimulation(1, 'PC/EC', overrides, { ...NULL_OBSERVER, requested }), misdirected };
 }
 

@@ -163,7 +163,7 @@ for (const size of [5, 9])
   for (const outage of ['stopped', 'crashed without notice'])
     test.serial(`with two of ${size} nodes ${outage}, new transactions keep every key with a majority usable`, (t) => {
       const nodes = upTo(size).map((n) => `n${n}`);
-      const plan = { ...planOfScenario('PC/EC', nodes, 3), forwardsWrites: true };
+      const plan = planOfScenario('PC/EC', nodes, 3);
       return new SdkSimulation(1, 'PC/EC', plan).run(async (simulation) => {
         const [down, ring] = [['n1', 'n2'], new Ring({ nodes, replicas: 3 })];
         const db = await (outage === 'stopped' ? simulation.connect() : simulation.connectThrough('n3'));

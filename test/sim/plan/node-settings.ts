@@ -1,0 +1,42 @@
+/** The node options that a simulation can vary, apart from sizes. */
+import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../../src/core/defaults.js';
+import type { Plan } from './plan.js';
+
+export interface NodeSettings {
+  /** Whether replicas forward writes (rule 25). Otherwise each coordinates what it receives, and they compete. */
+  readonly forwardsWrites: boolean;
+  /** Whether an idle node uses one-round first writes. A real node needs more load than a random run has. */
+  readonly firstWrites: boolean;
+  /** Whether the nodes ignore each other's clocks, which leaves future ballots as older releases do. */
+  readonly trustsOwnClock: boolean;
+  /** The fraction of requests that nodes sample for their statistics. */
+  readonly counterfactualShare: number;
+  /** The time between background scrubs, or undefined for none. */
+  readonly scrubPeriodMs: number | undefined;
+}
+
+/** What src/bin/node-process gives a real node. */
+export const PRODUCTION_SETTINGS: NodeSettings = {
+  forwardsWrites: true,
+  firstWrites: false,
+  trustsOwnClock: false,
+  counterfactualShare: COUNTERFACTUAL_SHARE,
+  scrubPeriodMs: SCRUB_PERIOD_MS,
+};
+
+/**
+ * The base for scripts and pinned seeds, which need an exact order of events. The node that receives a write
+ * coordinates it, and neither sampling nor scrubbing draws random numbers or adds work.
+ */
+export const PINNED_SETTINGS: NodeSettings = {
+  forwardsWrites: false,
+  firstWrites: false,
+  trustsOwnClock: false,
+  counterfactualShare: 0,
+  scrubPeriodMs: undefined,
+};
+
+/** Replaces every setting that the plan's seed has drawn, so that new odds cannot change the run. */
+export function withPinnedSettings(plan: Plan, settings: Partial<NodeSettings> = {}): Plan {
+  return { ...plan, ...PINNED_SETTINGS, ...settings };
+}
