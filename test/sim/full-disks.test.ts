@@ -14,13 +14,11 @@ const KINDS = {
 for (const [flag, draw] of Object.entries(KINDS))
   test(`no invariant is broken in ${SEEDS} runs with ${flag}--full-disks`, (t) => {
     t.timeout(600_000);
+    let refusals = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { violation } = runPlan(withFullDisks(draw(seed)));
+      const { violation, history } = runPlan(withFullDisks(draw(seed)));
       t.is(violation, undefined, `npm run sim -- ${flag}--full-disks --seed ${seed} --replay`);
+      refusals += history.filter(({ code }) => code === 'OVERLOADED').length;
     }
+    if (draw === drawPlan) t.true(refusals > 0, 'the full disks make nodes refuse writes');
   });
-
-test('the simulated full disks make nodes refuse writes', (t) => {
-  const histories = [1, 2, 3].map((seed) => JSON.stringify(runPlan(withFullDisks(drawPlan(seed))).history));
-  t.true(histories.some((history) => history.includes('OVERLOADED')));
-});

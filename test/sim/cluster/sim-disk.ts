@@ -40,16 +40,18 @@ import type { Host, Scheduler } from './scheduler.js';
 import { SimRecords, type DiskSpeed } from './sim-records.js';
 
 /** Derives record changes from the replication messages that the write-ahead log stores verbatim. */
-const FRAMES = createFrameReplay({
-  ...replicationCodec,
-  unpack(bytes) {
-    const frame = replicationCodec.unpack(bytes);
-    for (const { key, operation } of frame.messages)
-      if (operation.mutation.kind === 'increment' || hasComputedWrite(operation.mutation))
-        throw new Violation('an older release can replay the WAL', `a write of ${key} is logged as an operation`);
-    return frame;
-  },
-});
+function createCheckedReplay(): ReturnType<typeof createFrameReplay> {
+  return createFrameReplay({
+    ...replicationCodec,
+    unpack(bytes) {
+      const frame = replicationCodec.unpack(bytes);
+      for (const { key, operation } of frame.messages)
+        if (operation.mutation.kind === 'increment' || hasComputedWrite(operation.mutation))
+          throw new Violation('an older release can replay the WAL', `a write of ${key} is logged as an operation`);
+      return frame;
+    },
+  });
+}
 
 const FLOOR_NAME = floorEntry(NO_BALLOT).name;
 
@@ -76,6 +78,7 @@ export interface DiskCopy {
 export class SimDisk {
   #files: File[] = [];
   readonly #records: SimRecords;
+  readonly #frames = createCheckedReplay();
   #writing: Write | undefined;
   #synced = new Map<string, ReplicaRecord>();
   #metadata = new InMemoryMetadata();
@@ -166,7 +169,15 @@ export class SimDisk {
     done: (store: LoggedStore, memory: PersistentMetadata) => void,
   ): void {
     const { random } = this;
-    const options = { clock, log, took, random, codec: recordCodec, segmentBytes: this.segmentBytes, frames: FRAMES };
+    const options = {
+      clock,
+      log,
+      took,
+      random,
+      codec: recordCodec,
+      segmentBytes: this.segmentBytes,
+      frames: this.#frames,
+    };
     openWalStore({ ...options, store: this.#records.storeFor(host), disk: this.#logFor(host) }, (store) => {
       if (store instanceof Error) throw new Violation('an intact disk opens without errors', store.message);
       const keys = [...this.#keys];
@@ -230,7 +241,7 @@ export class SimDisk {
     const before = this.#floor;
     for (const frame of frames)
       this.#keep(
-        FRAMES.replay(frame, (key) => this.#synced.get(key)),
+        this.#frames.replay(frame, (key) => this.#synced.get(key)),
         before,
       );
     this.#metadata.change(metadata);

@@ -1,11 +1,11 @@
-import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { BY_DIRECTED_SCENARIO, BY_SEED } from './detectors.js';
+import { BY_DIRECTED_SCENARIO, BY_SEED, SETTINGS_OF_SEED } from './detectors.js';
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MUTANTS } from './mutants.js';
-import { patchesOf, plant } from './mutant.js';
+import { plant, withoutAssertions } from './mutant.js';
 import { PLANTED_BUGS, RARE_BUGS } from './planted-bugs.js';
-import { runMutant } from './run-mutant.js';
+import { redefinitionsOf } from './redefinitions.js';
+import { runPlanted } from './run-mutant.js';
 import { SCAN_MUTANTS } from './scan-mutants.js';
 
 test('every bug that the simulation must detect has a code patch that plants it', (t) => {
@@ -18,12 +18,7 @@ test('every bug that the simulation must detect has a code patch that plants it'
 });
 
 test('every mutant patch matches the compiled code', (t) => {
-  for (const mutant of MUTANTS) {
-    for (const patch of patchesOf(mutant)) {
-      const code = readFileSync(new URL(`../../../src/${patch.file}.js`, import.meta.url), 'utf8');
-      t.notThrows(() => plant(patch, code), mutant.name);
-    }
-  }
+  for (const mutant of MUTANTS) t.not(redefinitionsOf(mutant).length, 0, mutant.name);
 });
 
 test('every planted bug that random runs rarely expose has a scripted scenario', (t) => {
@@ -44,10 +39,24 @@ test('every planted bug has either a recorded scenario or a recorded seed', (t) 
   );
 });
 
+test('every recorded seed has recorded node settings', (t) => {
+  t.deepEqual(
+    Object.values(BY_SEED).filter((seed) => SETTINGS_OF_SEED[seed] === undefined),
+    [],
+  );
+});
+
+test('a planted bug is removed after its run', async (t) => {
+  const effort = { seeds: 0, seconds: 0, scenario: 'adopt' };
+  const mutant = MUTANTS.find(({ name }) => name === 'adopting by version');
+  t.like(await runPlanted(mutant, effort), { directed: ['adopt'] });
+  t.deepEqual((await runPlanted(undefined, effort)).directed, []);
+});
+
 // Other test files run every scenario without a bug, so one detector of each kind is enough here.
 for (const scenario of ['adopt', 'D10', 'enabling']) {
   test(`scenario "${scenario}" catches nothing without a planted bug`, async (t) => {
-    const { directed } = await runMutant(undefined, { seeds: 0, seconds: 0, scenario });
+    const { directed } = await runPlanted(undefined, { seeds: 0, seconds: 0, scenario });
     t.deepEqual(directed, []);
   });
 }
@@ -71,7 +80,7 @@ for (const [name, scenario] of CAUGHT) {
   test(`scenario "${scenario}" catches the planted bug "${name}"`, async (t) => {
     const mutant = MUTANTS.find((candidate) => candidate.name === name);
     t.truthy(mutant);
-    const { directed } = await runMutant(mutant, { seeds: 0, seconds: 0, scenario });
+    const { directed } = await runPlanted(withoutAssertions(mutant!), { seeds: 0, seconds: 0, scenario });
     t.deepEqual(directed, [scenario]);
   });
 }

@@ -1,10 +1,13 @@
-/** Plants one bug in an in-memory copy of the compiled code and runs the simulation against it. */
+/** Plants one bug in the loaded code and runs the simulation against it. */
 import { register } from 'node:module';
 import type * as Catch from './detect-mutant.js';
 import { withoutAssertions, type Mutant } from './mutant.js';
-import { plantedUrl } from './planted-imports.js';
+import type { RedefinableModule } from './redefinable-modules.js';
+import { redefinitionsOf } from './redefinitions.js';
 
-register('./planted-imports.js', import.meta.url);
+register('./redefinable-modules.js', import.meta.url);
+// A static import would load the sources before the hook is registered.
+const { look } = await import('./detect-mutant.js');
 
 /**
  * Returns the scenarios and the seed in which the simulation's own checks caught the mutant. If a node's assertion
@@ -16,9 +19,21 @@ export async function runMutant(mutant: Mutant | undefined, effort: Catch.Search
   return { ...(await runPlanted(withoutAssertions(mutant), effort)), assertions: caught.assertions };
 }
 
-/** Runs the search once, with exactly the mutant's patches. */
+/**
+ * Runs the search once, with exactly the mutant's patches. A module-level constant keeps what it took from the original
+ * code, so a bug that acts only through such a constant is not caught.
+ */
 export async function runPlanted(mutant: Mutant | undefined, effort: Catch.SearchLimits): Promise<Catch.Caught> {
-  const planted = plantedUrl(new URL('./detect-mutant.js', import.meta.url), mutant?.name);
-  const { look } = (await import(planted)) as typeof Catch;
-  return look(effort);
+  const redefinitions = mutant === undefined ? [] : redefinitionsOf(mutant);
+  const modules = await Promise.all(
+    redefinitions.map(({ moduleUrl }) => import(moduleUrl) as Promise<RedefinableModule>),
+  );
+  // Nothing below may await, or a concurrent test would run with this bug.
+  const undoSteps: (() => void)[] = [];
+  try {
+    for (const [at, { name, source }] of redefinitions.entries()) undoSteps.push(modules[at]!.$redefine(name, source));
+    return look(effort);
+  } finally {
+    for (const undo of undoSteps.reverse()) undo();
+  }
 }
