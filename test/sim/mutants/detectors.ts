@@ -1,5 +1,5 @@
 /** The scenario or seed that detects each planted bug. */
-import type { NodeSettings } from '../plan/node-settings.js';
+import { PRODUCTION_SETTINGS, type NodeSettings } from '../plan/node-settings.js';
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
@@ -124,8 +124,8 @@ export const BY_SEED: { readonly [mutant: string]: number } = {
   'repair that ignores promises': 1,
   'repair ordered by version': 1,
   'minority counted as majority': 10,
-  'a rejected write of a batch counted as applied': 3,
-  'an owner write applied to the wrong parent state': 6,
+  'a rejected write of a batch counted as applied': 19,
+  'an owner write applied to the wrong parent state': 44,
   'a batch acknowledged before it is durable': 1,
   'a batch of quorum reads served by one replica': 1,
   'identity round skipped when replies disagree': 9,
@@ -133,10 +133,10 @@ export const BY_SEED: { readonly [mutant: string]: number } = {
   'a failed compare-and-set that does not commit': 2,
   'a replay that does not commit': 9,
   'owner path sent before the local install': 1,
-  'LWW write retried with a new ballot': 4,
-  'a stale reply to a session not flagged': 154,
+  'LWW write retried with a new ballot': 19,
+  'a stale reply to a session not flagged': 733,
   'retry as a new operation': 12,
-  'failed compare-and-set not recorded': 9,
+  'failed compare-and-set not recorded': 43,
   'tombstones purged without asking all replicas': 2,
   'frames of another epoch are answered': 3,
   'an epoch announced before it is durable': 4,
@@ -148,10 +148,12 @@ export const SETTINGS_OF_SEED: { readonly [seed: number]: Partial<NodeSettings> 
   2: { firstWrites: true },
   3: { forwardsWrites: true },
   4: { firstWrites: true },
-  6: { forwardsWrites: true, firstWrites: true, trustsOwnClock: true },
   9: { forwardsWrites: true },
   10: { firstWrites: true },
   12: { forwardsWrites: true, firstWrites: true },
+  19: PRODUCTION_SETTINGS,
+  43: PRODUCTION_SETTINGS,
+  44: { ...PRODUCTION_SETTINGS, firstWrites: true },
   81: { forwardsWrites: true },
-  154: { firstWrites: true, trustsOwnClock: true },
+  733: { ...PRODUCTION_SETTINGS, trustsOwnClock: true },
 };
