@@ -1,6 +1,5 @@
 /** The node options that a simulation can vary, apart from sizes. */
 import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../../src/core/defaults.js';
-import type { Plan } from './plan.js';
 
 export interface NodeSettings {
   /** Whether replicas forward writes (rule 25). Otherwise each coordinates what it receives, and they compete. */
@@ -37,6 +36,6 @@ export const PINNED_SETTINGS: NodeSettings = {
 };
 
 /** Replaces every setting that the plan's seed has drawn, so that new odds cannot change the run. */
-export function withPinnedSettings(plan: Plan, settings: Partial<NodeSettings> = {}): Plan {
+export function withPinnedSettings<P extends NodeSettings>(plan: P, settings: Partial<NodeSettings> = {}): P {
   return { ...plan, ...PINNED_SETTINGS, ...settings };
 }
