@@ -242,5 +242,7 @@ function faultTable(faults: readonly PlacedToxic[], output: Output): string {
     `${fault.from} > ${fault.to}`,
     toxicText(fault),
   ]);
+  // Toxiproxy and the embedded proxy list their links in different orders.
+  rows.sort((a, b) => a.join(' ').localeCompare(b.join(' '), 'en'));
   return textTable(['fault', 'data from > to', 'effect'], rows, output.style);
 }
