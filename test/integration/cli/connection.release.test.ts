@@ -71,7 +71,7 @@ test.serial('status reports the same through a connection string as through the 
       pid: null,
       repair: repair?.hints,
       scrub: { ...scrub, ageMs: typeof scrub?.ageMs },
-      disk: { ...disk, freeBytes: typeof disk?.freeBytes },
+      disk: { ...disk, freeBytes: typeof disk?.freeBytes, reserveBytes: typeof disk?.reserveBytes },
     });
     return { ...rest, file: null, nodes: nodes.map(steady) };
   };

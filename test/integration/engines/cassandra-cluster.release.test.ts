@@ -50,7 +50,7 @@ withCassandra('Cassandra: each level stays available only while enough servers a
   const cluster = await starting!;
   await db.put('alone', 1, { level: 'ALL' });
   await cluster.kill('n3');
-  await untilAnswered(() => db.update<number>('alone', (n = 0) => n + 1));
+  await untilAnswered(() => db.update<number>('alone', (n = 0) => n + 1, { opId: 'one down' }));
   t.is((await untilAnswered(() => db.get('alone'))).value, 2);
   await untilRefused(() => db.put('at all', 3, { level: 'ALL' }), { required: 3, received: 2 });
 
@@ -63,7 +63,7 @@ withCassandra('Cassandra: each level stays available only while enough servers a
 
   await cluster.kill('n1');
   await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.start(id)));
-  await untilAnswered(() => db.update<number>('alone', (n = 0) => n + 1));
+  await untilAnswered(() => db.update<number>('alone', (n = 0) => n + 1, { opId: 'restarted' }));
   t.is((await untilAnswered(() => db.get('alone', { level: 'ALL' }))).value, 3);
 });
 
