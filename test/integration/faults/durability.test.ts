@@ -5,10 +5,11 @@ import test from 'ava';
 import { type LocalCluster } from '../../../cluster/index.js';
 import { entriesIn, ENTRY_HEAD_BYTES, type LogEntry } from '../../../src/core/log/entry.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
+import type { Entry, GetResult } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { Writer } from './writer.js';
 import { restoreStore, saveStore } from './store-copy.js';
-import { untilAnswered } from '../calls/client-helpers.js';
+import { connectToEachNode, untilAnswered } from '../calls/client-helpers.js';
 
 /** Enough concurrency to fill batches. An unbatched write costs about ten times as much. */
 const CALLERS = 256;
@@ -52,11 +53,25 @@ test.serial('writes acknowledged at ONE survive killing all nodes simultaneously
   await writer.run(500, CALLERS);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
   await restartAll(cluster);
-  const reader = await clientOf(t, cluster);
   const keys = [...writer.acknowledged.keys()];
-  const all = await reader.getMany(keys, { level: 'ALL', timeoutMs: 30_000 });
+  const isWritten = ({ key, result }: Entry<GetResult>): boolean => result?.value === writer.acknowledged.get(key);
+  // Read each node's own copy. Such reads need no peer, so a node that suspects a slow peer still answers them.
+  const found = new Set<string>();
+  for (const reader of await connectToEachNode(t, cluster)) {
+    const missing = keys.filter((key) => !found.has(key));
+    for (const entry of await reader.getMany(missing, { level: 'ONE', allowStale: true, timeoutMs: 30_000 })) {
+      if (!entry.ok) throw entry.error;
+      if (isWritten(entry)) found.add(entry.key);
+    }
+  }
   t.deepEqual(
-    all.filter((entry) => !entry.ok || entry.result.value !== writer.acknowledged.get(entry.key)).map(({ key }) => key),
+    keys.filter((key) => !found.has(key)),
+    [],
+  );
+  // A read at ALL returns the write, even if only one node has it. It is refused while a node suspects a peer.
+  const all = await (await clientOf(t, cluster)).getMany(keys, { level: 'ALL', timeoutMs: 30_000 });
+  t.deepEqual(
+    all.filter((entry) => !isWritten(entry) && entry.error?.code !== 'UNAVAILABLE'),
     [],
   );
 });
