@@ -23,7 +23,7 @@ import {
 } from './engines.js';
 import { measure, type RunMetrics } from './run-metrics.js';
 import { awaitConvergence, recordFinalReads, repair, type ConvergenceResult } from './replica-convergence.js';
-import { StepPlayer, type Span } from './step-player.js';
+import { StepPlayer, type Pacer, type Span } from './step-player.js';
 import { ACCOUNTS, checkTotals } from '../bank/accounts.js';
 import { checkLocks } from '../bank/locks.js';
 import type { Verdict } from '../checkers/verdict.js';
@@ -52,7 +52,8 @@ export interface RunWatcher {
   span(span: Span, what: 'begins' | 'confirmed' | 'ends'): void;
   /**
    * Awaited before a step begins, a fault is healed or the run ends. The wait postpones the rest of the scenario, so a
-   * test can let a slow machine confirm its faults and complete some calls.
+   * test can let a slow machine confirm its faults and complete some calls. If it is set, the scenario also waits for
+   * faults that are being healed.
    */
   beforeAdvance?(spans: readonly Span[], history: readonly HistoryEvent[]): Promise<void>;
 }
@@ -119,6 +120,11 @@ export async function connectPinnedClients(cluster: SystemUnderTest): Promise<Ma
   return clients;
 }
 
+function pacerOf(watcher: RunWatcher | undefined, history: readonly HistoryEvent[]): Pacer | undefined {
+  const beforeAdvance = watcher?.beforeAdvance?.bind(watcher);
+  return beforeAdvance && ((spans) => beforeAdvance(spans, history));
+}
+
 async function runOnCluster(
   cluster: SystemUnderTest,
   pinned: ReadonlyMap<string, Client>,
@@ -129,12 +135,7 @@ async function runOnCluster(
   const history: HistoryEvent[] = [];
   const workloads = scenario.workloads.map((name) => WORKLOADS[name]({ levels: LEVELS, timeoutMs: CALL_TIMEOUT_MS }));
   const keys = workloads.flatMap((workload) => workload.keys);
-  const player: StepPlayer = new StepPlayer(
-    cluster,
-    (span, what) => watcher?.span(span, what),
-    async () => watcher?.beforeAdvance?.(player.spans, history),
-    seed,
-  );
+  const player = new StepPlayer(cluster, (span, what) => watcher?.span(span, what), pacerOf(watcher, history), seed);
   const any = await cluster.connect({ name: 'any' });
   const clients = new Map([...pinned, ['any', any]]);
   for (const client of scenario.clients ?? []) clients.set(client.name, await cluster.connect(client));

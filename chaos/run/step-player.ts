@@ -30,6 +30,9 @@ export interface Span {
   effect?: string | undefined;
 }
 
+/** Resolves when the scenario may advance. */
+export type Pacer = (spans: readonly Span[]) => Promise<void>;
+
 type OnSpan = (span: Span, what: 'begins' | 'confirmed' | 'ends') => void;
 
 /** Faults that last at least this long must be confirmed. Shorter ones may end before the probe finishes. */
@@ -53,18 +56,20 @@ interface ActiveFault {
 export class StepPlayer {
   readonly spans: Span[] = [];
   #activeFaults: ActiveFault[] = [];
+  readonly #heals: Promise<void>[] = [];
 
   constructor(
     private readonly cluster: SystemUnderTest,
     private readonly onSpan?: OnSpan,
-    private readonly beforeAdvance?: () => Promise<void>,
+    private readonly beforeAdvance?: Pacer,
     private readonly seed = 1,
   ) {}
 
   /** Resolves when the time is up and every step has been performed. Open faults last until `onTimeUp` resolves. */
   async play(steps: readonly Step[], lengthMs: number, onTimeUp?: () => Promise<void>): Promise<void> {
     const endOf = ({ atMs, forMs }: Step): number => (forMs === undefined ? lengthMs : atMs + forMs);
-    const schedule = new Schedule([...steps.flatMap((step) => [step.atMs, endOf(step)]), lengthMs], this.beforeAdvance);
+    const timesMs = [...steps.flatMap((step) => [step.atMs, endOf(step)]), lengthMs];
+    const schedule = new Schedule(timesMs, () => this.#pace());
     const under: Promise<void>[] = [];
     for (const step of steps) {
       await schedule.reach(step.atMs);
@@ -74,6 +79,13 @@ export class StepPlayer {
     await Promise.all(under);
     await onTimeUp?.();
     await this.#healAll();
+  }
+
+  /** A paced scenario also waits for healing, so that its next fault does not meet a node that is still starting. */
+  async #pace(): Promise<void> {
+    if (this.beforeAdvance === undefined) return;
+    await Promise.all(this.#heals);
+    await this.beforeAdvance(this.spans);
   }
 
   async #perform({ action, atMs, forMs }: Step, endMs: number, schedule: Schedule): Promise<void> {
@@ -154,6 +166,12 @@ export class StepPlayer {
   async #heal(active: ActiveFault): Promise<void> {
     if (!this.#activeFaults.includes(active)) return;
     this.#activeFaults = this.#activeFaults.filter((one) => one !== active);
+    const healed = this.#undo(active);
+    this.#heals.push(healed);
+    await healed;
+  }
+
+  async #undo(active: ActiveFault): Promise<void> {
     try {
       await Promise.allSettled([active.injected]);
       await active.fault.heal();
