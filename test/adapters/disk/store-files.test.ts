@@ -31,7 +31,10 @@ async function filled(t: ExecutionContext) {
   await write(first, RECORDS);
   await first.close();
   const store = await open(folder);
+  // The store's timers do not keep a process alive. In a node, the servers do.
+  const keepAlive = setInterval(() => undefined, 1_000);
   t.teardown(async () => {
+    clearInterval(keepAlive);
     await store.close();
     rmSync(folder, { recursive: true, force: true });
   });
