@@ -13,7 +13,10 @@ const isSlow = (file) => /[\\/]test[\\/](chaos|console|costs|docs|integration|sc
 function sortKey(file) {
   // By far the longest file, and one that needs little CPU time.
   if (file.endsWith('start-errors.test.js')) return '0';
-  if (!isSlow(file)) return `2${file}`;
+  // Batches are long, so they start among the first half of the slow files, or right after the slow files.
+  const batch = /batch-(\w+)\.test\.js$/.exec(file)?.[1];
+  if (batch !== undefined && isSlow(file)) return `1${Number.parseInt(batch, 16) % 8}${batch}`;
+  if (!isSlow(file)) return batch === undefined ? `3${file}` : `2${file}`;
   return `1${createHash('sha1')
     .update(relative(import.meta.dirname, file))
     .digest('hex')}`;

@@ -38,6 +38,9 @@ export function suiteOf(file) {
   return named ?? FOLDER_SUITES.get(file.split('/')[1] ?? '') ?? 'quick';
 }
 
+/** @param {string} file relative to the repository root */
+export const compiledPathOf = (file) => `dist/${file.replace(/\.ts$/, '.js')}`;
+
 /** Whether `file` is `path` or is inside it.
  * @param {string} path
  * @param {string} file

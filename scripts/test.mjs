@@ -5,7 +5,8 @@ import { slowestFiles, withFileTimes } from './file-times.mjs';
 import { compiles, isFormatted, lints } from './gates.mjs';
 import { prepareDependencies } from './prepare.mjs';
 import { root } from './root.mjs';
-import { covers, suiteOf, SUITES, testFiles } from './test-suites.mjs';
+import { withBatches } from './test-batches.mjs';
+import { compiledPathOf, covers, suiteOf, SUITES, testFiles } from './test-suites.mjs';
 
 const AVA_OPTION_WITH_VALUE = /^(-[mcT]|--(match|concurrency|timeout|node-arguments))$/;
 
@@ -58,8 +59,10 @@ async function runTests() {
   const selected = selectFiles();
   // Extra CA certificates triple the startup time of every Node process, and quick tests connect only to loopback.
   if (selected.every((file) => suiteOf(file) === 'quick')) delete process.env.NODE_EXTRA_CA_CERTS;
-  const compiled = selected.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
-  const tests = await withFileTimes((env) => runAva([...compiled, ...avaOptions], env));
+  /** @param {string[]} compiled */
+  const run = (compiled) => withFileTimes((env) => runAva([...compiled, ...avaOptions], env));
+  // A batch changes the titles, which `--match` compares.
+  const tests = await (matchesTitles ? run(selected.map(compiledPathOf)) : withBatches(selected, run));
   console.log(`\n${slowestFiles(tests.times)}\n`);
   results.passed += tests.passed;
   results.skipped += tests.skipped;

@@ -6,19 +6,17 @@ import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
+import { delayOptimization } from '../dist/test/sim/cluster/jit-tuning.js';
 
-/** A location in a stack trace. The URL of a module with a planted bug has a query. */
-const LOCATION = /(file:\/\/[^\s?]+\.js)(?:\?\S*?)?:(\d+):(\d+)/g;
-/** The bytecode that a function executes between V8's checks for optimizing it. Node 20's default is 67,584. */
-const INTERRUPT_BUDGET_BYTES = 1_000_000;
+/** A location in a stack trace. The URL of a batched file has a suffix, and that of a planted bug has a query. */
+const LOCATION = /(file:\/\/[^\s?]+\.js)(?:\.batched\.mjs|\?\S*?)?:(\d+):(\d+)/g;
 
 /** @type {Map<string, ReturnType<typeof readSourceMap>>} */
 const sourceMaps = new Map();
 
 loadSourceMapsOnDemand();
-// Most test processes end before optimizing pays off. Later versions of V8 have different flags.
-if (process.versions.node.startsWith('20.')) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET_BYTES}`);
+// Most test processes end before optimizing pays off.
+delayOptimization();
 
 /** Replaces the source map support that AVA turns on, which parses the map of every module while loading it. */
 function loadSourceMapsOnDemand() {
