@@ -1,6 +1,6 @@
 /** Tests the console's guided tour in Chromium against a real cluster. */
 import test from 'ava';
-import type { Browser } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
 import { MINUTES_5, openPage, reload, shoot, withBrowser, type OpenPage } from './open-page.js';
@@ -20,12 +20,20 @@ test.after.always(async () => {
   if (hasBrowser) await Promise.allSettled([browser.close(), running.stop()]);
 });
 
+/** Runs the step on the screen. Throws the problem that the page shows if the step fails. */
+async function runStep(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Run step' }).click();
+  const problem = page.locator('.tour .facts p.weak');
+  await page.locator('.tour .facts li').or(problem).first().waitFor();
+  const [text] = await problem.allTextContents();
+  if (text !== undefined) throw new Error(`${await page.locator('.tour h2').textContent()}: ${text}`);
+}
+
 withBrowser('closing the browser during the tour restores the cluster', async (t) => {
   const { page, close } = await openPage(browser, running.url);
   await page.locator('#tour-open').click();
   await page.getByRole('button', { name: '4. The same cut under PA' }).click();
-  await page.getByRole('button', { name: 'Run step' }).click();
-  await page.locator('.tour .facts li').first().waitFor();
+  await runStep(page);
   t.is((await running.cluster.toxics()).length, 4);
   await shared.page.locator('#health', { hasText: 'Partition' }).waitFor();
   await close();
@@ -40,8 +48,7 @@ withBrowser('the guided tour runs all six steps on a real cluster', async (t) =>
   const { page, problems } = shared;
   await page.locator('#tour-open').click();
   for (let step = 1; step <= 6; step += 1) {
-    await page.getByRole('button', { name: 'Run step' }).click();
-    await page.locator('.tour .facts li').first().waitFor();
+    await runStep(page);
     await page.locator('.tour .button.strong', { hasText: step < 6 ? 'Next' : 'Done' }).waitFor();
     await shoot(page, `tour-${step}`);
     if (step < 6) await page.locator('.tour .button.strong').click();
