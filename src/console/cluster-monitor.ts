@@ -65,7 +65,7 @@ export class ClusterMonitor {
     const { operator } = this.cluster;
     const before = this.#lastKnownPolicy;
     await Promise.all([
-      this.#policy.ask(() => operator.policy().catch(() => undefined)),
+      this.#policy.ask(() => operator.pollPolicy().catch(() => undefined)),
       this.#usage.ask(() => operator.usage().catch(() => new Map())),
       this.#ledger.ask(() => operator.conflicts(CONFLICTS_SHOWN).catch(() => undefined)),
       this.#nodeFaults.ask(() => this.#pollNodeFaults()),

@@ -110,7 +110,10 @@ export interface PolicyStatus extends PolicyAgreement {
 
 /** Administrative calls. Each rejects if no node is reachable. */
 export interface Operator {
+  /** Waits for slow nodes. For callers that act on the result. */
   policy(): Promise<PolicyStatus>;
+  /** Gives up after a short timeout. For callers that repeat the request. */
+  pollPolicy(): Promise<PolicyStatus>;
   /** Returns the release and resource use of the nodes that respond. */
   usage(): Promise<ReadonlyMap<string, NodeUsage>>;
   /** Changes the cluster's consistency policy. Resolves with the nodes that the change did not reach. */

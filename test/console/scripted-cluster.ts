@@ -119,6 +119,7 @@ export class ScriptedCluster implements ConsoleCluster {
       isSettled: true,
       ...policyAgreement(NODES.map((id) => [id, this.stalePolicies.get(id) ?? this.policyNow])),
     }),
+    pollPolicy: () => this.operator.policy(),
     changePolicy: async (policy: Policy) => {
       this.policyNow = policy;
       return [...this.stalePolicies.keys()];

@@ -4,15 +4,15 @@ import { systemClock } from '../../adapters/system/system-clock.js';
 import { ServerValueCodec } from '../../adapters/wire/server-value-codec.js';
 import { Admin } from '../../client/admin/admin.js';
 import type { ConflictView } from '../../console/api.js';
-import type { ConsoleNode, Operator } from '../../console/ports.js';
+import type { ConsoleNode, Operator, PolicyStatus } from '../../console/ports.js';
 import { retryableRefusal } from '../../core/errors.js';
 import { toJson } from '../../core/values/json-value.js';
 import { policyAgreement } from '../../core/live/policy-agreement.js';
 import type { Credentials } from '../../ports/tls.js';
-import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
+import type { NodeReport, ReportedConflict, ReportedSide } from '../../ports/admin.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
 
-const REQUEST_TIMEOUT_MS = 1_000;
+const POLL_TIMEOUT_MS = 1_000;
 /**
  * Timeout of a policy change. It is long because a stronger policy must first reconcile every key whose replicas
  * differ.
@@ -30,14 +30,12 @@ export function createAdminOperations(
   const open = (address: string): AdminClient => new AdminClient(address, codec, credentials);
   const clients = nodes.map(({ address }) => open(address));
   const admin = new Admin(nodes, open, systemClock);
+  const poll = (): Promise<NodeReport[]> => collectSuccesses(clients.map((client) => client.status(POLL_TIMEOUT_MS)));
   return {
-    policy: async () => {
-      const reports = await collectSuccesses(clients.map((client) => client.status(REQUEST_TIMEOUT_MS)));
-      const { policy, settled: isSettled } = latestPolicyStatus(reports.map(policyStatusFromReport))!;
-      return { policy, isSettled, ...policyAgreement(reports.map((report) => [report.node, report.policy])) };
-    },
+    policy: async () => policyStatusOf((await admin.status()).flatMap(({ report }) => report ?? [])),
+    pollPolicy: async () => policyStatusOf(await poll()),
     usage: async () => {
-      const reports = await collectSuccesses(clients.map((client) => client.status(REQUEST_TIMEOUT_MS)));
+      const reports = await poll();
       return new Map(
         reports.map(({ node, release, keys, diskBytes, memoryBytes }) => [
           node,
@@ -53,6 +51,12 @@ export function createAdminOperations(
     },
     close: async () => [admin, ...clients].forEach((client) => client.close()),
   };
+}
+
+/** Requires at least one report. */
+function policyStatusOf(reports: readonly NodeReport[]): PolicyStatus {
+  const { policy, settled: isSettled } = latestPolicyStatus(reports.map(policyStatusFromReport))!;
+  return { policy, isSettled, ...policyAgreement(reports.map((report) => [report.node, report.policy])) };
 }
 
 /** Returns the successful responses. Rejects with the first error if every request failed. */

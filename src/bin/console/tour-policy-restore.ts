@@ -23,7 +23,7 @@ export function createSavedPolicyStore(cluster: ClusterFile): SavedPolicy {
 }
 
 /** Restores the saved policy, if any. The nodes must be ready. A failure is printed and retried at the next start. */
-export async function restorePolicyAfterTour(cluster: ClusterFile, output: Output): Promise<void> {
+export async function restorePolicyAfterTour(cluster: ClusterFile, output: Pick<Output, 'note'>): Promise<void> {
   const before = readSavedPolicy(cluster);
   if (before === undefined) return;
   const operator = createAdminOperations(cluster.topology.nodes, await clientCredentials(cluster));

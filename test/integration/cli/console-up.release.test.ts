@@ -1,9 +1,10 @@
+import { join } from 'node:path';
 import test from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { ConsoleView } from '../../../src/console/api.js';
 import { consoleClient } from '../../console/console-client.js';
-import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
+import { cliIn, hasRunningNodes, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 60_000;
 
@@ -18,7 +19,7 @@ async function up(t: { teardown: (run: () => Promise<void>) => void }, ...args: 
     await cli.finished;
   });
   await cli.waitForOutput(/\n$/);
-  return { cli, fulcrum: cliIn(folder), ...(JSON.parse(cli.out) as { readonly console?: string }) };
+  return { cli, folder, fulcrum: cliIn(folder), ...(JSON.parse(cli.out) as { readonly console?: string }) };
 }
 
 let shared: Awaited<ReturnType<typeof up>>;
@@ -79,7 +80,7 @@ test.serial('the console shows an added node, can cut its links, and drops a rem
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test.serial(`the next start restores the policy after ${signal} interrupts a tour`, async (t) => {
-    const { cli, console: address, fulcrum } = await up(t, '--chaos', '--policy', 'PA/EL');
+    const { cli, folder, console: address, fulcrum } = await up(t, '--chaos', '--policy', 'PA/EL');
     const { control } = consoleClient(address!);
     // On a busy machine a tour step may time out and roll back, so retry it.
     const isCut = async (): Promise<boolean> => {
@@ -90,11 +91,13 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     t.true(await waitUntil(isCut, 2 * WAIT_MS));
     cli.child.kill(signal);
     await cli.finished;
+    // After SIGKILL, the nodes stop by themselves.
+    t.true(await waitUntil(() => !hasRunningNodes(join(folder, '.fulcrum')), WAIT_MS));
     const again = await fulcrum('up', '--detach');
     t.is(again.code, 0, again.err);
     t.is(/guided tour/.test(again.err), signal === 'SIGKILL', again.err);
     const { policy } = JSON.parse((await fulcrum('status', '--json')).out) as { readonly policy: string };
-    t.is(policy, 'PA/EL');
+    t.is(policy, 'PA/EL', again.err);
   });
 }
 

@@ -82,7 +82,7 @@ export async function workFolder(t: { teardown: (run: () => Promise<void>) => vo
   return folder;
 }
 
-function hasRunningNodes(data: string): boolean {
+export function hasRunningNodes(data: string): boolean {
   try {
     return readdirSync(data).some((name) => runningNode(join(data, name)) !== undefined);
   } catch {
