@@ -78,7 +78,8 @@ export function errnoOf(error: unknown): Errno | undefined {
   const root: NodeJS.ErrnoException | undefined = causeChain(error).at(-1);
   if (root === undefined) return undefined;
   const { errno, code, message } = root;
-  if (errno !== undefined) return NAMES.find((name) => NUMBERS[name] === Math.abs(errno));
+  // On Windows, libuv has its own numbers, which match none of NUMBERS.
+  if (errno !== undefined) return NAMES.find((name) => name === code || NUMBERS[name] === Math.abs(errno));
   const text = message.replace(/^.*: /s, '').toLowerCase();
   return NAMES.find((name) => name === code || ERRNOS[name].slice(1).some((one) => one.toLowerCase() === text));
 }

@@ -88,9 +88,9 @@ export async function writeFileAtomic(
   }
 }
 
-/** Syncs a folder so that file creations and renames in it are durable. */
-export function syncFolder(folder: string): Promise<void> {
-  return syncFile(folder);
+/** Syncs a folder so that file creations and renames in it are durable. Windows refuses that with EPERM. */
+export async function syncFolder(folder: string): Promise<void> {
+  if (process.platform !== 'win32') await syncFile(folder);
 }
 
 export async function syncFile(path: string): Promise<void> {

@@ -78,6 +78,14 @@ for (const [kind, names] of Object.entries(KINDS))
     }
   });
 
+test("an error has the same kind on Windows, where libuv's numbers are not those of `os.constants`", (t) => {
+  for (const name of Object.values(KINDS).join(' ').split(' ')) {
+    const error = systemError(name, 'open');
+    if (error.code === 'UNKNOWN') continue;
+    t.deepEqual(kindsOf(Object.assign(systemError(name, 'open'), { errno: -4058 })), kindsOf(error), name);
+  }
+});
+
 test("LevelDB's text maps to the same errno with every C library", (t) => {
   for (const [name, texts] of Object.entries(TEXTS))
     for (const text of texts) t.is(errnoOf(levelError(text)), name as ReturnType<typeof errnoOf>);
