@@ -139,6 +139,7 @@ const RELEASE_COMMITS: Readonly<Record<string, string>> = {
   '0.2.0': 'c7384bfd',
   '0.3.0': '815b046d',
   '0.4.0': 'ed35415b',
+  '0.5.0': '85eda73a',
 };
 
 const { from, operations, json } = new Command('npm run test:upgrade --')

@@ -59,7 +59,8 @@ export class TypeSurface {
       const references: Record<string, Shape> = {};
       const unlisted = (type: ts.Type): readonly ts.Type[] => {
         const identity = identityOf(type);
-        if (identity === undefined || !expanded.has(identity)) {
+        // A type parameter is listed at every use, because its default may include null.
+        if (identity === undefined || !expanded.has(identity) || type.flags & ts.TypeFlags.TypeParameter) {
           expanded.add(identity);
           return type.isUnion() ? type.types.flatMap(unlisted) : [type];
         }

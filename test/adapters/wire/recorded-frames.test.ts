@@ -11,8 +11,8 @@ interface Recorded {
   readonly says: object;
 }
 
-/** Recordings from version 12 on also have the `create` frame. */
-const kindsIn = (version: number): number => (version < 12 ? 22 : 23);
+/** Recordings from version 12 on also have the `create` frame, and from version 14 on the load report. */
+const kindsIn = (version: number): number => 22 + Number(version >= 12) + Number(version >= 14);
 
 /** Field and kind names in the recordings, with their names in the source. Frames encode both by position. */
 const CURRENT_NAMES = new Map([

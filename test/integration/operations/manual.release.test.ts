@@ -62,12 +62,11 @@ stage('npm installs the packed release', async (t) => {
 });
 
 stage('a cluster of the previous release is deployed', async (t) => {
-  // The current release is installed first, because packages before 0.5.0 lack the systemd unit.
+  // The manual installs the current release, which the previous one then replaces.
   await site.install('10.0.0.1', '10.0.0.2', '10.0.0.3');
   const previous = `/mnt/files/${tarballs.previous}`;
   await site.onMembers((machine) => machine.run(`sudo npm install --prefix /opt/fulcrum ${previous}`));
-  // Commands before 0.5.0 do not look for ./cluster.json.
-  await site.administrator.run(`npm install ${previous}; export FULCRUM_CLUSTER=cluster.json
+  await site.administrator.run(`npm install ${previous}
     ${site.script('deployment.md: Three machines', "the administrator's machine")}
     npm install ./${tarballs.current}`);
   await startApplication(site);
