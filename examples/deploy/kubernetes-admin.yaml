@@ -10,7 +10,7 @@ spec:
   securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
   containers:
     - name: admin
-      image: fulcrum:0.5.0
+      image: fulcrum:0.6.0
       workingDir: /data
       command: [sh, -c, 'ln -s /files certs && cp /files/cluster.json . && exec sleep infinity']
       env:

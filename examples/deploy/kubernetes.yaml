@@ -54,7 +54,7 @@ spec:
                 matchLabels: { app: fulcrum }
       containers:
         - name: node
-          image: fulcrum:0.5.0
+          image: fulcrum:0.6.0
           workingDir: /data
           command: [sh, -c]
           # Link the files instead of copying them, so that the node sees renewed certificates.
