@@ -1,6 +1,7 @@
 /** Stores a backup in a folder. A later backup to the same folder is incremental: it writes only new part files. */
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { retryableRefusal } from '../../core/errors.js';
 import { PRIVATE_FOLDER, readIfExists, syncFolder, writeFileAtomic } from '../disk/private-files.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from './manifest.js';
 import { isPartName, isIntact, type BackupFile } from './part-files.js';
@@ -14,20 +15,18 @@ interface WrittenPartTotals {
 
 /**
  * Saves a backup to a folder. The previous backup there stays valid until the manifest is replaced; part files that the
- * new manifest does not list are then deleted. Damaged part files are rewritten.
+ * new manifest does not list are then deleted. Damaged part files are rewritten. The caller holds the folder's lock
+ * (folder-lock.ts).
  */
 export async function saveBackup(folder: string, files: AsyncIterable<BackupFile>): Promise<WrittenPartTotals> {
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
-  const kept = new Set<string>([MANIFEST_FILE]);
+  const kept = new Set<string>();
   const written = { parts: 0, bytes: 0 };
   const save = async (file: BackupFile): Promise<void> => {
-    const isLast = file.name === MANIFEST_FILE;
+    if (file.name === MANIFEST_FILE) return commit(folder, file, kept);
     kept.add(file.name);
-    // The part files must be durable before the manifest that lists them.
-    if (isLast) await syncFolder(folder);
-    else if (await hasIntactFile(folder, file.name)) return;
+    if (await hasIntactFile(folder, file.name)) return;
     await writeFileAtomic(join(folder, file.name), file.bytes);
-    if (isLast) return;
     written.parts += 1;
     written.bytes += file.bytes.length;
   };
@@ -42,12 +41,26 @@ export async function saveBackup(folder: string, files: AsyncIterable<BackupFile
   } finally {
     await saving;
   }
-  await syncFolder(folder);
-  for (const name of await readdir(folder)) {
-    const isOurs = isPartName(name.replace(/\.\d+\.tmp$/, ''));
-    if (isOurs && !kept.has(name)) await rm(join(folder, name), { force: true });
-  }
   return written;
+}
+
+/** Replaces the manifest, and deletes the files of earlier and killed backups. */
+async function commit(folder: string, manifest: BackupFile, parts: ReadonlySet<string>): Promise<void> {
+  // The part files must be durable before the manifest that lists them.
+  await syncFolder(folder);
+  const names = await readdir(folder);
+  // The lock does not exclude releases before 0.6.0, and some file systems do not enforce it.
+  if (names.filter((name) => parts.has(name)).length < parts.size) {
+    const cause = `Another process, probably a second backup, deleted files of this backup from ${folder}`;
+    throw retryableRefusal('UNAVAILABLE', `${cause}. This backup was not completed. Run it again.`);
+  }
+  await writeFileAtomic(join(folder, MANIFEST_FILE), manifest.bytes);
+  await syncFolder(folder);
+  for (const name of names) {
+    if (name === MANIFEST_FILE || parts.has(name)) continue;
+    const finalName = name.replace(/\.\d+\.tmp$/, '');
+    if (isPartName(finalName) || finalName === MANIFEST_FILE) await rm(join(folder, name), { force: true });
+  }
 }
 
 /**
@@ -59,6 +72,8 @@ export async function* readBackupFiles(folder: string): AsyncGenerator<BackupFil
   for (const { file } of unpackManifest(manifest.bytes).parts) {
     const part = await readBackupFile(folder, file);
     if (part !== undefined) yield part;
+    else if ((await readIfExists(join(folder, MANIFEST_FILE)))?.equals(manifest.bytes) === false)
+      throw retryableRefusal('UNAVAILABLE', `The backup in ${folder} was replaced while it was read. Try again.`);
   }
   yield manifest;
 }

@@ -2,6 +2,7 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { runningNode } from '../../../cluster/processes/run-file.js';
+import { LOCK_FILE } from '../../adapters/backup/folder-lock.js';
 import { DAMAGED_FOLDER_PREFIX, ownerOf } from '../../adapters/disk/data-folder.js';
 import { isDiskError, isUnreadable } from '../../adapters/disk/disk-errors.js';
 import { invalidArgument, messageOf, permanentRefusal, type FulcrumError } from '../../core/errors.js';
@@ -56,16 +57,20 @@ async function namesInSource(folder: string): Promise<string[]> {
 }
 
 async function checkTarget(to: string, sources: readonly string[]): Promise<void> {
-  const names = await readdir(to).catch((cause: unknown) => {
-    if (isDiskError(cause, 'missing')) return [];
-    throw invalidArgument(`${to} cannot hold the backup: ${messageOf(cause)}. Nothing was changed.`, cause);
-  });
   const real = (await realPathOf(resolve(to))) + sep;
   if (sources.some((source) => real.startsWith(source + sep)))
     throw invalidArgument(
       `${to} is inside a folder to salvage. Nothing was changed. Choose a folder on a working disk.`,
     );
-  if (names.some((name) => name !== 'lost+found'))
+  await requireEmptyTarget(to);
+}
+
+export async function requireEmptyTarget(to: string): Promise<void> {
+  const names = await readdir(to).catch((cause: unknown) => {
+    if (isDiskError(cause, 'missing')) return [];
+    throw invalidArgument(`${to} cannot hold the backup: ${messageOf(cause)}. Nothing was changed.`, cause);
+  });
+  if (names.some((name) => name !== 'lost+found' && !name.startsWith(LOCK_FILE)))
     throw invalidArgument(`${to} is not empty. Nothing was changed. Choose a new folder for --to.`);
 }
 

@@ -8,6 +8,7 @@ import { MANIFEST_FILE } from '../../../src/adapters/backup/manifest.js';
 import type { BackupEntry, BackupFile } from '../../../src/adapters/backup/part-files.js';
 import { fromTar, toTar } from '../../../src/adapters/backup/tar.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
+import { fc } from '../../property-testing.js';
 
 /** A small part size, so that each backup part file holds about ten records. */
 const PART_BYTES = 300;
@@ -135,6 +136,47 @@ test('a repeated backup writes only new or damaged part files and deletes unrefe
   t.is((await saveBackup(folder, backup())).parts, 1);
   t.deepEqual((await read(readBackupFiles(folder))).problems, []);
   t.is((await readdir(folder)).length, first.parts + 1, 'parts that no manifest names are gone');
+});
+
+test('without the lock, a backup that another one overtakes either fails or is complete', async (t) => {
+  const version = fc
+    .uniqueArray(fc.nat(29), { maxLength: 4 })
+    .map((changed) => ENTRIES.slice(0, 30).map((one, index) => (changed.includes(index) ? entry(index, 'new') : one)));
+  const outcomes = new Set<boolean>();
+  const overtaken = fc.asyncProperty(version, version, version, fc.nat(), async (old, slow, fast, position) => {
+    const folder = await folderOf(t);
+    await saveBackup(folder, backup(old));
+    const files = await allOf(backup(slow));
+    async function* interrupted(): AsyncGenerator<BackupFile> {
+      for (const [index, file] of files.entries()) {
+        if (index === position % files.length) await saveBackup(folder, backup(fast));
+        yield file;
+      }
+    }
+    const isSaved = await saveBackup(folder, interrupted()).then(Boolean, () => false);
+    outcomes.add(isSaved);
+    t.like(await read(readBackupFiles(folder)), { problems: [] });
+    t.deepEqual((await read(readBackupFiles(folder))).entries, isSaved ? slow : fast);
+  });
+  await fc.assert(overtaken, { numRuns: 20 });
+  t.is(outcomes.size, 2);
+});
+
+test('a backup that is replaced while it is read is not reported as damaged', async (t) => {
+  const folder = await folderOf(t);
+  await saveBackup(folder, backup());
+  const reading = readBackupFiles(folder);
+  await reading.next();
+  await saveBackup(folder, backup([entry(0, 'later')]));
+  await t.throwsAsync(read(reading), { code: 'UNAVAILABLE', message: /replaced while it was read/ });
+});
+
+test('a backup deletes the temporary files of a killed one, and no file of the user', async (t) => {
+  const folder = await folderOf(t);
+  for (const name of [`${MANIFEST_FILE}.17.tmp`, `${'0'.repeat(64)}.part.5.tmp`, 'notes.5.tmp'])
+    await writeFile(join(folder, name), '');
+  await saveBackup(folder, backup([]));
+  t.deepEqual((await readdir(folder)).sort(), [MANIFEST_FILE, 'notes.5.tmp']);
 });
 
 test('overriding parts win in any file order, are verified, and alone raise the format', async (t) => {

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
@@ -20,6 +19,7 @@ import { USERS_KEY } from '../../../src/core/access/permissions.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
 import { putAll, untilAnswered } from '../calls/client-helpers.js';
 import { until } from '../../until.js';
+import { PAUSE_WHEN_COPYING, resume, whenPaused } from './paused-backup.js';
 import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from './run-cli.js';
 import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
 
@@ -219,24 +219,24 @@ test('a backup starts again if transactions are enabled, and a second one waits 
   await using cluster = await startCluster({ nodes: 1 });
   await using client = await cluster.connect({ timeoutMs: 30_000 });
   await client.put('a', 'x'.repeat(2_000));
-  const start = (...args: string[]): RunningCli => {
-    const cli = new RunningCli(folder, ['backup', ...args, '--cluster', cluster.file, '--json']);
+  const start = (args: readonly string[], env = {}): RunningCli => {
+    const cli = new RunningCli(folder, ['backup', ...args, '--cluster', cluster.file, '--json'], undefined, env);
     t.teardown(() => void cli.child.kill('SIGKILL'));
     return cli;
   };
-  const first = start('first', '--rate', '1000');
-  await until(() => existsSync(join(folder, 'first')));
-  first.child.kill('SIGSTOP');
+  const first = start(['first'], PAUSE_WHEN_COPYING);
+  await whenPaused(first);
   await client.atomic().put('a', 1).put('b', 1).commit();
-  first.child.kill('SIGCONT');
+  resume(first);
   t.like(await saidBy(t, first.finished), { keys: 2, overrides: undefined });
   t.regex(first.err, /enabled during the backup. Starting again/);
 
-  const slow = start('slow', '--rate', '1');
-  await until(() => existsSync(join(folder, 'slow')));
-  const waiting = start('waiting');
+  const slow = start(['slow', '--rate', '1'], PAUSE_WHEN_COPYING);
+  await whenPaused(slow);
+  resume(slow);
+  const waiting = start(['waiting']);
   await waiting.waitForOutput(/Waiting for another backup/);
-  t.like(await saidBy(t, start('plain', '--no-atomic').finished), { keys: 2 });
+  t.like(await saidBy(t, start(['plain', '--no-atomic']).finished), { keys: 2 });
   slow.child.kill('SIGINT');
   await slow.finished;
   t.is(slow.child.signalCode, 'SIGINT');

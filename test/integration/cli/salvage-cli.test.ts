@@ -35,7 +35,7 @@ test('salvage refuses a store that is open in a process without a pid file', asy
   const store = await openedNodeStore(join(root, 'n1'));
   const { code, err } = await cliIn(root)('salvage', 'n1', '--to', 'out');
   await store.close();
-  t.deepEqual([code, readdirSync(join(root, 'out'))], [3, []]);
+  t.deepEqual([code, readdirSync(join(root, 'out'))], [3, ['.lock']]);
   t.regex(err, /n1 is in use/);
 });
 

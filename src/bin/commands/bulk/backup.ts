@@ -20,7 +20,8 @@ const HELP_DETAILS = `
 A backup contains the users and every write acknowledged before it started. If a
 node is unreachable, the command warns you, and only writes acknowledged by a
 majority are guaranteed. Backing up to the same folder again writes only the
-changed parts. Requires the admin permission on all keys.
+changed parts, and waits for any backup that still writes to that folder.
+Requires the admin permission on all keys.
 Each transaction is included wholly or not at all. For that, commits may pause
 briefly at the end, and a second backup waits for the first.
 Use "fulcrum restore" to create a cluster from a backup.`;

@@ -10,10 +10,16 @@ import { addJsonOption } from '../../arguments.js';
 import { example, commandAction } from '../../program.js';
 import { salvageFolders, type SalvageResult } from '../../salvage/salvage-folders.js';
 import { LOSS_REPORT_FILE, toReportedRange, LossReport, type ReportedKeyRange } from '../../salvage/loss-report.js';
-import { checkSources, folderInUseError, type CheckedSources } from '../../salvage/source-folders.js';
+import {
+  checkSources,
+  folderInUseError,
+  requireEmptyTarget,
+  type CheckedSources,
+} from '../../salvage/source-folders.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
+import { withFolderLock } from './with-folder-lock.js';
 
 const HELP_DETAILS = `
 Reads every readable record of stopped nodes, and writes the newest of each key
@@ -48,7 +54,11 @@ async function salvage(folders: string[], { to }: { readonly to: string }, outpu
   for (const aside of checked.unnamed)
     output.warning(`${aside} is not included. Name it too, unless its node has recovered since.`);
   const list = new LossReport(join(to, LOSS_REPORT_FILE));
-  const report = await writeBackup(checked, to, list).catch((error: unknown) => removeOutput(to, error));
+  const report = await withFolderLock(to, output, async () => {
+    // Another command may have written a backup since the check.
+    await requireEmptyTarget(to);
+    return writeBackup(checked, to, list).catch((error: unknown) => removeOutput(to, error));
+  });
   const { keys, ranges, unreadable, membership, areUsersInDoubt } = report;
   const missing = membership?.nodes.filter((node) => !checked.sources.some((one) => one.node === node)) ?? [];
   const rate = rateOf(keys, since);
@@ -96,7 +106,7 @@ async function writeBackup({ sources, cluster }: CheckedSources, to: string, lis
   }
 }
 
-/** Leaves the target empty, as it was, so that the command can be repeated. */
+/** Leaves only the lock file in the target, so that the command can be repeated. */
 async function removeOutput(to: string, error: unknown): Promise<never> {
   for (const name of await readdir(to).catch(() => []))
     if (isPartName(name) || name === MANIFEST_FILE || name === LOSS_REPORT_FILE)

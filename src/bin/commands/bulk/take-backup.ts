@@ -1,5 +1,5 @@
 /** Copies a running cluster to a backup folder or to standard output. */
-import { pipeline } from 'node:stream/promises';
+import { createWriteStream, fstatSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateBackupFiles } from '../../../adapters/backup/backup-files.js';
 import { readFolderManifest, saveBackup } from '../../../adapters/backup/backup-folder.js';
@@ -17,7 +17,7 @@ import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
 import { systemClock } from '../../../adapters/system/system-clock.js';
 import { CodecError } from '../../../adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
-import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, messageOf, permanentRefusal } from '../../../core/errors.js';
 import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
 import type { Client } from '../../../index.js';
 import { BALLOTS_GRACE_MS } from '../../../ports/admin.js';
@@ -26,6 +26,7 @@ import { locateNodes } from '../../cluster/locate-cluster.js';
 import { STOP_SIGNALS } from '../../stop-signals.js';
 import type { Output } from '../../terminal/output.js';
 import { startProgress, type Progress } from '../../terminal/progress.js';
+import { withFolderLock } from './with-folder-lock.js';
 
 export interface TakeBackupOptions extends NodesOptions {
   /** Read rate limit in bytes per second. */
@@ -61,18 +62,37 @@ async function previousBackupIn(folder: string): Promise<Manifest | undefined> {
   }
 }
 
+/** Throws INVALID_ARGUMENT unless a backup of the client's cluster may replace the one in the folder. */
+async function requireReplaceable(client: Client, folder: string): Promise<void> {
+  const cluster = client.cluster.name;
+  const before = await previousBackupIn(folder);
+  if (before !== undefined && before.cluster !== cluster) {
+    const message = `${folder} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
+    throw invalidArgument(message);
+  }
+}
+
 export async function takeBackup(
   client: Client,
   to: string,
   options: TakeBackupOptions,
   output: Output,
 ): Promise<SavedBackup> {
-  const cluster = client.cluster.name;
-  const before = to === '-' ? undefined : await previousBackupIn(to);
-  if (before !== undefined && before.cluster !== cluster) {
-    const message = `${to} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
-    throw invalidArgument(message);
-  }
+  if (to === '-') return saveWithRestarts(client, to, options, output);
+  // The first check spares a refused backup the wait. Only the one under the lock is final.
+  await requireReplaceable(client, to);
+  return withFolderLock(to, output, async () => {
+    await requireReplaceable(client, to);
+    return saveWithRestarts(client, to, options, output);
+  });
+}
+
+async function saveWithRestarts(
+  client: Client,
+  to: string,
+  options: TakeBackupOptions,
+  output: Output,
+): Promise<SavedBackup> {
   const { nodes: given, ...credentials } = await locateNodes(options);
   const addresses = client.cluster.nodes.map(({ address }) => address);
   const nodes = new ReadyNodes(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), credentials), given);
@@ -124,13 +144,27 @@ async function save(
     const capture = new ManifestCapture(
       generateBackupFiles({ cluster, entries, overrides, clock: () => reader.clock, missing }),
     );
-    if (to === '-') await pipeline(toTar(capture.files()), process.stdout, { end: false });
+    if (to === '-') await writeToStandardOutput(toTar(capture.files()));
     const written = to === '-' ? undefined : await saveBackup(to, capture.files());
     const manifest = capture.manifest!;
     return { manifest, written: written ?? { parts: manifest.parts.length, bytes: manifest.bytes } };
   } finally {
     await tracker.end();
     stopListening();
+  }
+}
+
+/** Throws unless every byte was written. */
+async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  // `process.stdout` ignores a short write to a file, as on a disk that is almost full.
+  const stream = fstatSync(1).isFile() ? createWriteStream('', { fd: 1, autoClose: false }) : process.stdout;
+  // The program's own listener exits with 0 if the reader closes the pipe.
+  stream.removeAllListeners('error').on('error', () => undefined);
+  for await (const chunk of chunks) {
+    const error = await new Promise<Error | null | undefined>((resolve) => stream.write(chunk, resolve));
+    if (!error) continue;
+    const message = `Standard output cannot be written: ${error.message}. The backup is incomplete.`;
+    throw permanentRefusal('UNAVAILABLE', message, error);
   }
 }
 
