@@ -384,7 +384,7 @@ export class Client {
    * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
    * const failed = entries.filter(({ ok }) => !ok);
    */
-  async putMany<Known extends string = ''>(
+  async putMany<Known = ''>(
     entries: readonly PutRow<unknown, NullInCalls<Known>>[],
     options: PutManyOptions = NO_OPTIONS,
   ): Promise<Entry<MutateResult>[]> {

@@ -40,8 +40,8 @@ for (const [kind, list] of Object.entries(surfaces)) {
 
 /** Changes that cannot be undone without breaking the programs of another release. */
 const ACCEPTED_TYPE_CHANGES = [
-  // Calls accept null, as in 0.4.0, but `Parameters` shows the entries of 0.3.0. See released-rows.txt.
-  /^0\.4\.0: \. type Client\.putMany\(0\)<0>\.\w+=null$/,
+  // `Parameters` shows an entry's options as `any`, which fits the programs of every release. See released-rows.txt.
+  /^0\.[345]\.0: \. type (Client|Collection)\.putMany\(0\)<0>\.(ttlMs|opId|expect|keepExpiry)(\+=unknown|=null)$/,
   // `Parameters` shows the null cursor of 0.3.0.
   /^(fd80d53|0\.2\.0): \. type (Client|Collection)\.page\(0\)\.cursor\+=null$/,
   // Programs get these objects from the chaos package, and later releases read the new members.

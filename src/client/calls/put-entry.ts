@@ -12,8 +12,8 @@ export interface PutEntry<Value = unknown> {
   readonly key: string;
   readonly value: Value;
   /**
-   * The value's time to live in milliseconds, or `Infinity` for no expiry. A fraction is rounded up, and a negative
-   * time deletes the key. Default, also for 0: the batch's `ttlMs`.
+   * The value's time to live in milliseconds, or `Infinity` or -1 for no expiry. A fraction is rounded up, and any
+   * other negative time deletes the key. Default, also for 0: the batch's `ttlMs`.
    */
   readonly ttlMs?: number | undefined;
   /** The idempotency key of this entry's write, as in `put`. Entries may share one: each key is written once. */
@@ -32,10 +32,12 @@ export interface PutRow<Value = unknown, Unset = null | undefined>
   extends Pick<PutEntry<Value>, 'key' | 'value'>, Nullable<EntryOptions, Unset> {}
 
 /**
- * Includes null only if the method's type parameter `Known` has its default, '', as in a call. `Parameters` and mocks
- * use the constraint of `Known`, so they see entries that are assignable to {@link PutEntry}.
+ * The unset value of an entry's options. A call uses the default of the method's type parameter, '', and accepts null.
+ * `Parameters`, `call` and mocks use its constraint. Some of them pass null and others read a {@link PutEntry}, which
+ * only `any` allows. The parameter is unconstrained, so that a union with an application's `putMany<T>` stays callable.
  */
-export type NullInCalls<Known extends string> = ({ readonly '': null | undefined } & Record<string, undefined>)[Known];
+// oxlint-disable-next-line typescript/no-explicit-any
+export type NullInCalls<Known> = ({ readonly '': null | undefined } & Record<string, any>)[Known & string];
 
 export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutEntry> = {
   key: true,
@@ -143,14 +145,16 @@ export class PutEntries {
  */
 function parseEntryTtl(given: unknown): number | 'expired' | undefined {
   const ttlMs = ['number', 'string', 'bigint'].includes(typeof given) ? Number(given) : NaN;
+  // Redis and many tables use -1 for no expiry.
+  if (ttlMs === Infinity || ttlMs === -1) return Infinity;
   if (ttlMs < 0) return 'expired';
-  if (ttlMs === Infinity) return ttlMs;
   return ttlMs > 0 ? Math.min(Math.ceil(ttlMs), TTL_MS_MAX) : undefined;
 }
 
 const TTL_ADVICE =
   "it is 0 or not a number. The batch's ttlMs applies, if there is one. Omit ttlMs, or set Infinity for no expiry";
-const EXPIRED_ADVICE = 'its ttlMs is negative, so it has expired and the key is deleted. Set Infinity for no expiry';
+const EXPIRED_ADVICE =
+  'its ttlMs is negative, so it has expired and the key is deleted. Set Infinity or -1 for no expiry';
 const KEEP_EXPIRY_ADVICE = 'the expiry is replaced. To keep it, set expect and omit ttlMs';
 
 function warnOfUnknownFields({ warn }: Dispatch, entry: PutRow): void {

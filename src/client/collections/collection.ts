@@ -192,7 +192,7 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.putMany`. An invalid value fails only its own entry, and the others are written. */
-  async putMany<Known extends string = ''>(
+  async putMany<Known = ''>(
     entries: readonly PutRow<Input, NullInCalls<Known>>[],
     options?: PutManyOptions,
   ): Promise<Entry<MutateResult>[]> {

@@ -35,7 +35,7 @@ for (const [given, ttlMs] of [
   });
 }
 
-for (const ttlMs of [-5_000, -0.5, -Infinity, '-1']) {
+for (const ttlMs of [-5_000, -2, -1.5, -0.5, -Infinity, '-3']) {
   test(`an entry with the ttlMs ${ttlMs} leaves its key without a value`, simulated, async (t, db, _, warnings) => {
     for (const target of [db, db.collection('c/')]) {
       await target.put('a', 'live');
@@ -47,10 +47,34 @@ for (const ttlMs of [-5_000, -0.5, -Infinity, '-1']) {
   });
 }
 
+for (const given of [-1, '-1', -1n]) {
+  test(`the ${typeof given} -1 as an entry's ttlMs means no expiry`, simulated, async (t, db, _, warnings) => {
+    const asynchronous = {
+      '~standard': { version: 1, vendor: 'test', validate: async (value: unknown) => ({ value }) },
+    } as const;
+    const targets = [db, db.collection('plain/'), db.collection('checked/', asynchronous)];
+    for (const [index, target] of targets.entries())
+      for (const options of [{}, { ttlMs: 60_000 }]) {
+        const opId = `${index}/${options.ttlMs}`;
+        const { version } = await target.put('conditional', 'old', { ttlMs: 60_000 });
+        await target.put('expiring', 'old', { ttlMs: 60_000 });
+        const rows = [
+          { key: 'expiring' },
+          { key: 'conditional', expect: version },
+          { key: 'once', opId },
+          { key: 'shared', opId },
+        ].map((row) => ({ ...row, value: opId, ttlMs: given as number }));
+        await target.putMany(rows, options);
+        for (const { key } of rows) t.like(await target.get(key), { value: opId, expiresAtMs: undefined }, key);
+      }
+    t.deepEqual(warnings, []);
+  });
+}
+
 test('an expired entry obeys its condition and its opId', simulated, async (t, db) => {
   const { version } = await db.put('a', 0);
   await db.put('b', 0);
-  const expired = (key: string, expect: string): PutEntry => ({ key, value: 1, ttlMs: -1, expect, opId: key });
+  const expired = (key: string, expect: string): PutEntry => ({ key, value: 1, ttlMs: -2, expect, opId: key });
   const rows = [expired('a', version), expired('b', 'absent'), expired('c', 'absent')];
   t.deepEqual(await outcomes(db, rows), ['stored', 'CONDITION_FAILED', 'stored']);
   t.false((await db.get('a')).found);
