@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, fstatSync } from 'node:fs';
 import type { Command } from 'commander';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -53,7 +53,7 @@ export function setup(command: Command): void {
 }
 
 async function put(key: string, text: string | undefined, options: PutOptions, output: Output): Promise<void> {
-  const value = await readInputValue(text, options);
+  const value = await readInputValue(text, options, output);
   const { level, ttl: ttlMs, opId, expect } = options;
   const stored = await withClient(options, (client) =>
     expect === undefined
@@ -64,17 +64,25 @@ async function put(key: string, text: string | undefined, options: PutOptions, o
 }
 
 /** Returns the value to store: the argument as text, or a file or stdin as bytes. `jsonValue` parses it as JSON. */
-async function readInputValue(text: string | undefined, { file, jsonValue }: PutOptions): Promise<unknown> {
+async function readInputValue(
+  text: string | undefined,
+  { file, jsonValue }: PutOptions,
+  output: Output,
+): Promise<unknown> {
   if (text !== undefined && file !== undefined)
     throw invalidArgument('Give a value or --file, not both. Nothing was stored.');
   if (text !== undefined && text !== '-') return jsonValue === true ? parseJsonValue(text) : text;
   const bytes = await readInputBytes(file ?? text);
-  return jsonValue === true ? parseJsonValue(decodeUtf8(bytes)) : bytes;
+  if (jsonValue === true) return parseJsonValue(decodeUtf8(bytes));
+  if (bytes.length === 0 && (file ?? '-') === '-')
+    output.warning('Standard input was empty, so the value is empty. If you intend that, pass "" as the value.');
+  return bytes;
 }
 
 async function readInputBytes(file: string | undefined): Promise<Buffer> {
   if (file !== undefined && file !== '-') return readAll(createReadStream(file), file);
-  if (process.stdin.isTTY && file === undefined) {
+  // A terminal or /dev/null means that the value was left out, for example by an unset variable.
+  if (file === undefined && (process.stdin.isTTY || fstatSync(0).isCharacterDevice())) {
     throw invalidArgument('There is no value to store. Give it after the key, with --file, or on standard input.');
   }
   return readAll(process.stdin, 'standard input');

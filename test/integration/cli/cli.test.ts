@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,7 +7,7 @@ import type { LocalCluster } from '../../../cluster/index.js';
 import { sharedCluster } from '../shared-cluster.js';
 import { COMMANDS } from '../../../src/bin/commands.js';
 import { buildFullProgram } from '../../../src/bin/program.js';
-import { RunningCli, workFolder, type Finished } from './run-cli.js';
+import { CLI, RunningCli, workFolder, type Finished } from './run-cli.js';
 
 let cluster: LocalCluster;
 test.before(async () => {
@@ -74,6 +75,24 @@ test.serial('text is printed unchanged, and standard input is stored byte for by
   t.is((await run('get', 'text')).out, 'no newline');
   await pipe(new Uint8Array([0, 255, 10, 128]), 'put', 'bytes', '-');
   t.deepEqual(shown(await run('get', 'bytes', '--json')).value, { $bytes: 'AP8KgA==' });
+});
+
+test.serial('put without a value refuses /dev/null as its input, and warns about an empty pipe', async (t) => {
+  const put = (...args: string[]) =>
+    spawnSync(process.execPath, [CLI, 'put', 'url', ...args, '--cluster', cluster.file], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      encoding: 'utf8',
+    });
+  t.is(put('kept').status, 0);
+  const refused = put();
+  t.deepEqual([refused.status, (await run('get', 'url')).out], [2, 'kept']);
+  t.regex(refused.stderr, /There is no value to store/);
+  t.is(put('-').status, 0);
+  t.like(put('--file', '/dev/null'), { status: 0, stderr: '' });
+  t.like(await pipe('full', 'put', 'url'), { code: 0, err: '' });
+  const emptied = await pipe('', 'put', 'url');
+  t.deepEqual([emptied.code, (await run('get', 'url')).out], [0, '']);
+  t.regex(emptied.err, /warning Standard input was empty/);
 });
 
 test.serial('a value may be JSON, on the command line or in a file, and a file is stored byte for byte', async (t) => {
