@@ -2,6 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import {
   cpSync,
+  existsSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -60,9 +61,9 @@ async function adminFolder(t: ExecutionContext): Promise<AdminFolder> {
   return new AdminFolder(folder);
 }
 
-test('a repeated create keeps every key, also one that is only on its node or has no certificate', async (t) => {
+test('a repeated create keeps every key, also one that has no certificate', async (t) => {
   const admin = await adminFolder(t);
-  for (const file of ['n2.key', 'n3.pem', 'root.pem', 'ada.pem']) rmSync(admin.path(file));
+  for (const file of ['n3.pem', 'root.pem', 'ada.pem']) rmSync(admin.path(file));
   const keys = admin.files('.key');
   const { out } = await admin.certs('create --for a,b,c');
   await admin.certs('client ada');
@@ -70,6 +71,52 @@ test('a repeated create keeps every key, also one that is only on its node or ha
   for (const name of ['n1', 'n2', 'n3', 'root', 'ada']) t.true(admin.isValid(name), name);
   t.is(admin.cert('n2').checkHost('b'), 'b');
   t.regex(out, /kept the CA.*\nwrote certs\/n1.pem for a, db1 and kept its key/);
+});
+
+test('create replaces a missing node key and says so, but node and renew keep a key that is elsewhere', async (t) => {
+  const admin = await adminFolder(t);
+  for (const file of ['n2.key', 'root.key']) rmSync(admin.path(file));
+  const keys = admin.files('.key');
+  for (const line of ['node n2 --for db2,other', 'renew']) t.is((await admin.certs(line)).code, 0);
+  t.true(admin.isValid('n2'));
+  const { code, err } = await admin.certs('create');
+  t.is(code, 0);
+  t.deepEqual(admin.files('.key'), { ...keys, 'n2.key': readFileSync(admin.path('n2.key'), 'utf8') });
+  t.true(admin.isValid('n2', admin));
+  t.is(admin.cert('n2').checkHost('other'), 'other');
+  t.regex(err, /n2.key was missing.*Copy both/);
+  t.regex(err, /root.key is missing.*certs client root --new-key/);
+});
+
+for (const [whose, hasWarning] of [
+  ["another program's", false],
+  ["a cluster's", true],
+] as const) {
+  test(`create --for, and the commands after it, leave ${whose} cluster.json alone`, async (t) => {
+    const { folder } = await adminFolder(t);
+    const file = join(folder, 'cluster.json');
+    if (hasWarning) rmSync(join(folder, 'certs'), { recursive: true });
+    else {
+      rmSync(join(folder, 'cluster.secret'));
+      writeFileSync(file, '{"workers":4}');
+    }
+    const before = readFileSync(file, 'utf8');
+    const { code, err } = await cliIn(folder)('certs', 'create', '--for', 'a');
+    t.deepEqual([code, err.includes('add --cluster cluster.json')], [0, hasWarning], err);
+    t.is((await cliIn(folder)('certs', 'client', 'bob')).code, 0);
+    for (const key of ['n1.key', 'bob.key']) t.true(existsSync(join(folder, '.fulcrum/certs', key)), key);
+    t.is(readFileSync(file, 'utf8'), before);
+  });
+}
+
+test('without --cluster, no command creates a second CA beside that of cluster.json', async (t) => {
+  const admin = await adminFolder(t);
+  const certs = (line: string): Promise<Finished> => cliIn(admin.folder)('certs', ...line.split(' '));
+  for (const line of ['create --for a,b,c', 'renew']) t.like(await certs(line), { code: 0, err: '' });
+  t.is(admin.cert('n2').checkHost('b'), 'b');
+  writeFileSync(join(admin.folder, 'cluster.json'), '{');
+  t.is((await certs('create --for a,b,c')).code, 2);
+  t.false(existsSync(join(admin.folder, '.fulcrum')));
 });
 
 test("certs node sets a moved node's hosts, and a stale cluster file does not remove them", async (t) => {

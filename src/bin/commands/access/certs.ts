@@ -1,4 +1,5 @@
 /** `fulcrum certs`: creates and renews a cluster's CA, node and client certificates. */
+import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { relative } from 'node:path';
 import type { Command } from 'commander';
@@ -8,14 +9,16 @@ import {
   certifiedHosts,
   type IssuedCertificate,
 } from '../../../adapters/cluster-file/certificate-folder.js';
-import { readClusterFile, writeClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
+import { CLUSTER_FILE, readClusterFile, writeClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
+import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
+import { SECRET_FILE } from '../../../adapters/cluster-file/cluster-secret.js';
 import { hostOf } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
 import type { Topology } from '../../../core/cluster-file/topology.js';
 import { ROOT } from '../../../core/access/permissions.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { addClusterOptions, integerParser, type ClusterOptions } from '../../arguments.js';
-import { clusterFilePath } from '../../cluster/locate-cluster.js';
+import { clusterFilePath, FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
 import { example, commandAction } from '../../program.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
@@ -33,10 +36,11 @@ const HELP_DETAILS = `
 Certificates are written to certs/ next to the cluster file, which is updated to
 use them. Each machine needs ca.pem and the certificates and keys of its own
 node and clients. Never copy ca.key to a node. Nodes reload renewed certificates
-automatically. Only --new-key replaces a private key.`;
+automatically. Only --new-key replaces a private key file.`;
 const CREATE_DETAILS = `
 Keeps an existing CA, all existing keys and the hosts that a node's certificate
-already has. To remove a host, use "certs node --for".`;
+already has. A node whose key is not in certs/ gets a new one. To remove a host,
+or to certify a key that is only on its node, use "certs node".`;
 const NEW_KEY_HELP = 'replace the private key; the old certificate stays valid until it expires';
 
 export function setup(command: Command): void {
@@ -85,20 +89,39 @@ function subcommand(command: Command, line: string, about: string): Command {
   );
 }
 
-async function createCertificates(options: CertsOptions, output: Output): Promise<void> {
+/**
+ * Returns the cluster file beside which the certificates lie. Unless it is named, ./cluster.json counts only if it is
+ * Fulcrum's and already has a CA.
+ */
+async function fileWithCertificates(options: CertsOptions, output: Output): Promise<string> {
   const file = clusterFilePath(options);
+  if (options.cluster !== undefined || file !== CLUSTER_FILE) return file;
+  const isFulcrums = existsSync(SECRET_FILE) || (await readClusterFile(file).then(Boolean, () => false));
+  const folder = new CertificateFolder(file);
+  if (isFulcrums && (folder.has('ca') || folder.has('ca', 'key'))) return file;
+  if (isFulcrums)
+    output.warning(`This command uses ${FOLDER_DEFAULT}. For the cluster in ${file}, add --cluster ${file}.`);
+  return clusterPath(FOLDER_DEFAULT);
+}
+
+async function createCertificates(options: CertsOptions, output: Output): Promise<void> {
+  // Without --for, only a cluster file can supply the hosts.
+  const file = options.for === undefined ? clusterFilePath(options) : await fileWithCertificates(options, output);
   const topology = (await readClusterFile(file))?.topology;
   const nodes = hostsOf(topology, options.for);
   const folder = new CertificateFolder(file);
+  const keyOf = (name: string): { newKey: boolean } => ({ newKey: !folder.has(name, 'key') });
+  const missingKeys = [...nodes.keys()].filter((id) => folder.has(id) && !folder.has(id, 'key'));
   // Check all files before writing any. The cluster file may predate a node's move, so no host is dropped.
-  for (const [id, hosts] of nodes) nodes.set(id, [...new Set([...hosts, ...(await folder.inspect(id, 'node')).hosts])]);
+  for (const [id, hosts] of nodes)
+    nodes.set(id, [...new Set([...hosts, ...(await folder.inspect(id, 'node', keyOf(id))).hosts])]);
   const isNewAuthority = !folder.has('ca');
   const needsRoot = !nodes.has(ROOT) && (isNewAuthority || !folder.has(ROOT));
   if (needsRoot) await folder.inspect(ROOT, 'client');
 
   await folder.authority(`${topology?.name ?? 'fulcrum'} authority`);
   const issued: IssuedCertificate[] = [];
-  for (const [id, hosts] of nodes) issued.push(await folder.addNode(id, hosts, options.days));
+  for (const [id, hosts] of nodes) issued.push(await folder.addNode(id, hosts, options.days, keyOf(id)));
   if (needsRoot) issued.push(await folder.addClient(ROOT, options.days));
   const usage = await enableTls(file, topology);
   const shown = relative('', folder.path);
@@ -113,10 +136,22 @@ async function createCertificates(options: CertsOptions, output: Output): Promis
     `Keep ca.key and ${ROOT}.key off the nodes' machines: ca.key issues certificates, and ${ROOT}.key gives full access.`,
   );
   for (const one of issued) warnOfKey(one, output);
+  warnOfMissingKeys(folder, missingKeys, output);
   if (nodes.has(ROOT)) output.warning(`Node ${ROOT} shares its certificate and key with the user ${ROOT}.`);
   const others = (await folder.names()).filter((name) => !issued.some((one) => one.name === name));
   if (isNewAuthority && others.length > 0)
     output.warning(`The new CA has not signed ${others.join(', ')}. To sign them, run: npx fulcrum certs renew`);
+}
+
+function warnOfMissingKeys(folder: CertificateFolder, nodes: readonly string[], output: Output): void {
+  const shown = relative('', folder.path);
+  for (const id of nodes)
+    output.warning(
+      `${shown}/${id}.key was missing, so ${id} has a new key. Copy both ${id}.pem and ${id}.key to its machine, ` +
+        'because the new certificate does not work with the old key.',
+    );
+  if (!folder.has(ROOT, 'key'))
+    output.warning(`${shown}/${ROOT}.key is missing. If it is lost, run: npx fulcrum certs client ${ROOT} --new-key`);
 }
 
 /** Adds the `tls` section to a cluster file that has none. Returns the user's next step. */
@@ -129,7 +164,7 @@ async function enableTls(file: string, topology: Topology | undefined): Promise<
 }
 
 async function createNodeCert(id: string, options: CertsOptions, output: Output): Promise<void> {
-  const file = clusterFilePath(options);
+  const file = await fileWithCertificates(options, output);
   const topology = (await readClusterFile(file))?.topology;
   const listed = hostsInClusterFile(topology, id);
   if (listed.length === 0) checkNewNodeId(id);
@@ -157,7 +192,7 @@ function checkNewNodeId(id: string): void {
 }
 
 async function createClientCert(name: string, options: CertsOptions, output: Output): Promise<void> {
-  const file = clusterFilePath(options);
+  const file = await fileWithCertificates(options, output);
   const folder = new CertificateFolder(file);
   const refusal = (problem: string, remedy: string): Error =>
     invalidArgument(`${JSON.stringify(name)} ${problem}. Nothing was changed. ${remedy}`);
@@ -172,7 +207,8 @@ async function createClientCert(name: string, options: CertsOptions, output: Out
 }
 
 async function renew(options: CertsOptions, output: Output): Promise<ExitCode> {
-  const { renewed, failed } = await new CertificateFolder(clusterFilePath(options)).renew(options.days);
+  const folder = new CertificateFolder(await fileWithCertificates(options, output));
+  const { renewed, failed } = await folder.renew(options.days);
   output.result(
     { renewed, failed },
     renewed.length === 0
