@@ -1,6 +1,7 @@
 /** Writes a run's history.ndjson, verdicts.json, report.html and, if there is one, counterexample.html. */
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeUserFile } from '../../src/adapters/disk/user-files.js';
 import { serializeHistory } from '../history.js';
 import type { RunResult } from '../run/run-scenario.js';
 import { timelineHtml } from './timeline.js';
@@ -12,12 +13,12 @@ export async function writeReport(folder: string, run: RunResult): Promise<Repor
   const found = run.result.verdicts.flatMap(({ violations }) => violations).find((one) => one.counterexample);
   await mkdir(folder, { recursive: true });
   await Promise.all([
-    writeFile(join(folder, 'history.ndjson'), serializeHistory(run.history)),
-    writeFile(join(folder, 'verdicts.json'), `${JSON.stringify(report, null, 2)}\n`),
-    writeFile(join(folder, 'report.html'), reportPage(report)),
+    writeUserFile(join(folder, 'history.ndjson'), serializeHistory(run.history)),
+    writeUserFile(join(folder, 'verdicts.json'), `${JSON.stringify(report, null, 2)}\n`),
+    writeUserFile(join(folder, 'report.html'), reportPage(report)),
     ...(found?.counterexample === undefined
       ? []
-      : [writeFile(join(folder, 'counterexample.html'), timelineHtml(found.counterexample))]),
+      : [writeUserFile(join(folder, 'counterexample.html'), timelineHtml(found.counterexample))]),
   ]);
   return report;
 }

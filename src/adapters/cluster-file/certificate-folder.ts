@@ -8,8 +8,9 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { isIPv6, SocketAddress } from 'node:net';
 import { dirname, join } from 'node:path';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { PRIVATE_FOLDER, writeFileAtomic } from '../disk/private-files.js';
+import { PRIVATE_FILE, PRIVATE_FOLDER } from '../disk/private-files.js';
 import { readText } from '../disk/text-files.js';
+import { writeUserFile } from '../disk/user-files.js';
 import {
   newAuthority,
   newCertificate,
@@ -196,8 +197,8 @@ export class CertificateFolder {
 
   /** Writes the key, if any, then the certificate. A reader in between detects the mismatch and ignores the pair. */
   async #write(name: string, cert: string, key?: string): Promise<void> {
-    if (key !== undefined) await writeFileAtomic(this.#filePath(name, 'key'), key);
-    await writeFileAtomic(this.#filePath(name, 'pem'), cert);
+    if (key !== undefined) await writeUserFile(this.#filePath(name, 'key'), key, PRIVATE_FILE);
+    await writeUserFile(this.#filePath(name, 'pem'), cert, PRIVATE_FILE);
   }
 
   #filePath(name: string, extension: Extension): string {

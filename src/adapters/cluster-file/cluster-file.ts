@@ -1,13 +1,14 @@
 /** Reads and writes the cluster file, which describes the topology in JSON. */
 import { readFileSync } from 'node:fs';
-import { mkdir, realpath } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { NodeTopology, Topology } from '../../core/cluster-file/topology.js';
 import { formatTopology, parseClusterFile } from './cluster-json.js';
 import { escapeControls } from '../../core/util/control-characters.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { writeFileAtomic } from '../disk/private-files.js';
+import { PRIVATE_FILE } from '../disk/private-files.js';
 import { decodeText, readText } from '../disk/text-files.js';
+import { writeUserFile } from '../disk/user-files.js';
 import { clusterSecret } from './cluster-secret.js';
 
 export const CLUSTER_FILE = 'cluster.json';
@@ -55,8 +56,7 @@ export async function writeClusterFile(path: string, topology: Topology): Promis
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   const previous = await readTextIfExists(file);
-  // If the file is a symbolic link, replace its target.
-  await writeFileAtomic(previous === undefined ? file : await realpath(file), formatTopology(topology, previous));
+  await writeUserFile(file, formatTopology(topology, previous), PRIVATE_FILE);
   await clusterSecret(file);
   return { file, topology };
 }

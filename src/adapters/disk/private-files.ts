@@ -63,7 +63,7 @@ export function exists(path: string): boolean {
 
 /**
  * Writes a private file atomically by syncing a temporary file and renaming it. `content` may be a function of the new
- * file's stats.
+ * file's stats. It replaces whatever is at the path, so a file that users manage needs user-files.ts instead.
  */
 export async function writeFileAtomic(
   file: string,

@@ -1,7 +1,7 @@
-import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { check, renderVerdicts, type CheckResult, type Outcome } from '../../../chaos/check.js';
 import { timelineHtml, timelineText } from '../../../chaos/report/timeline.js';
+import { writeUserFile } from '../../adapters/disk/user-files.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import { addJsonOption, integerParser } from '../arguments.js';
 import { readHistoryFile } from '../history-file.js';
@@ -79,7 +79,7 @@ async function checkAndReport(file: string, options: CheckOptions, output: Outpu
   );
   if (html !== undefined) {
     if (counterexample === undefined) output.note(`There is no counterexample to draw, so ${html} was not written.`);
-    else await writeFile(html, timelineHtml(counterexample));
+    else await writeUserFile(html, timelineHtml(counterexample));
   }
   return EXIT_CODE_BY_VERDICT[result.verdict];
 }

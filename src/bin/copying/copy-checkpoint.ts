@@ -1,7 +1,9 @@
 /** The checkpoint file that lets `fulcrum copy` resume after an interruption or a crash. */
 import { createHash } from 'node:crypto';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { PRIVATE_FILE } from '../../adapters/disk/private-files.js';
+import { writeUserFile } from '../../adapters/disk/user-files.js';
 
 export class CopyCheckpoint {
   readonly file: string;
@@ -25,8 +27,7 @@ export class CopyCheckpoint {
   }
 
   async write(cursor: string): Promise<void> {
-    await writeFile(`${this.file}.part`, cursor, { mode: 0o600 });
-    await rename(`${this.file}.part`, this.file);
+    await writeUserFile(this.file, cursor, PRIVATE_FILE);
   }
 
   /** Deletes the checkpoint after a completed copy. */

@@ -77,5 +77,5 @@ test.serial('a backup to standard output fails if its reader goes away', async (
   cli.child.stdout!.destroy();
   const { code, err } = await cli.finished;
   t.is(code, 3);
-  t.regex(err, /Standard output cannot be written: .*EPIPE.*The backup is incomplete/);
+  t.regex(err, /Standard output cannot be written: .*EPIPE.*The output is incomplete/);
 });

@@ -1,6 +1,5 @@
-import { open, rename, rm } from 'node:fs/promises';
-import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
+import { writeUserFile } from '../../../adapters/disk/user-files.js';
 import { invalidArgument } from '../../../core/errors.js';
 import type { Client } from '../../../index.js';
 import { addClientOptions, type ClientFlags } from '../../arguments.js';
@@ -10,11 +9,14 @@ import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { printable } from '../../terminal/printable.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
+import { writeToStandardOutput } from '../../terminal/standard-output.js';
 
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_LENGTH = 64 * 1024;
 /** File extensions that suggest another format, or compression. */
 const NON_NDJSON_EXTENSION = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|sqlite3?|db|rdb|parquet|gz|tgz|tar|zip|zst|xz|bz2)$/i;
+/** The summary must not be mixed into the data, whichever name standard output is given. */
+const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1'];
 
 export function setup(command: Command): void {
   addClientOptions(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
@@ -40,25 +42,19 @@ async function exportFile(file: string, options: ClientFlags, output: Output): P
   }
   const rate = rateOf(exported, since);
   const summary = `exported ${describeRate(exported, rate)}`;
-  if (file === '-') output.note(summary);
+  if (STANDARD_OUTPUT.includes(file)) output.note(summary);
   else output.result({ file, exported, ...rate }, summary);
 }
 
-/** Writes the file atomically. Throws INVALID_ARGUMENT if it cannot be created. */
+/** Throws INVALID_ARGUMENT if the file cannot be opened. */
 async function write(file: string, lines: AsyncIterable<string>): Promise<void> {
-  if (file === '-')
-    return pipeline(process.stdout.isTTY ? escapeForTerminal(lines) : lines, process.stdout, { end: false });
-  const beside = `${file}.${process.pid}.part`;
-  const handle = await open(beside, 'w').catch((error: unknown) => {
-    throw invalidArgument(`${file} cannot be written: ${(error as Error).message}`, error);
+  if (STANDARD_OUTPUT.includes(file))
+    return writeToStandardOutput(process.stdout.isTTY ? escapeForTerminal(lines) : lines);
+  await writeUserFile(file, lines).catch((error: unknown) => {
+    const { syscall, message } = error as NodeJS.ErrnoException;
+    if (syscall !== 'open' && syscall !== 'stat') throw error;
+    throw invalidArgument(`${file} cannot be written: ${message}`, error);
   });
-  try {
-    await pipeline(lines, handle.createWriteStream({ flush: true }));
-    await rename(beside, file);
-  } catch (error) {
-    await rm(beside, { force: true });
-    throw error;
-  }
 }
 
 async function* escapeForTerminal(chunks: AsyncIterable<string>): AsyncGenerator<string> {

@@ -1,5 +1,4 @@
 /** Copies a running cluster to a backup folder or to standard output. */
-import { createWriteStream, fstatSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateBackupFiles } from '../../../adapters/backup/backup-files.js';
 import { readFolderManifest, saveBackup } from '../../../adapters/backup/backup-folder.js';
@@ -17,7 +16,7 @@ import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
 import { systemClock } from '../../../adapters/system/system-clock.js';
 import { CodecError } from '../../../adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
-import { FulcrumError, invalidArgument, messageOf, permanentRefusal } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
 import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
 import type { Client } from '../../../index.js';
 import { BALLOTS_GRACE_MS } from '../../../ports/admin.js';
@@ -26,6 +25,7 @@ import { locateNodes } from '../../cluster/locate-cluster.js';
 import { STOP_SIGNALS } from '../../stop-signals.js';
 import type { Output } from '../../terminal/output.js';
 import { startProgress, type Progress } from '../../terminal/progress.js';
+import { writeToStandardOutput } from '../../terminal/standard-output.js';
 import { withFolderLock } from './with-folder-lock.js';
 
 export interface TakeBackupOptions extends NodesOptions {
@@ -78,7 +78,11 @@ export async function takeBackup(
   options: TakeBackupOptions,
   output: Output,
 ): Promise<SavedBackup> {
-  if (to === '-') return saveWithRestarts(client, to, options, output);
+  if (to === '-') {
+    // The program's own listener exits with 0 if the reader closes the pipe, but part of a backup is of no use.
+    process.stdout.removeAllListeners('error');
+    return saveWithRestarts(client, to, options, output);
+  }
   // The first check spares a refused backup the wait. Only the one under the lock is final.
   await requireReplaceable(client, to);
   return withFolderLock(to, output, async () => {
@@ -151,20 +155,6 @@ async function save(
   } finally {
     await tracker.end();
     stopListening();
-  }
-}
-
-/** Throws unless every byte was written. */
-async function writeToStandardOutput(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  // `process.stdout` ignores a short write to a file, as on a disk that is almost full.
-  const stream = fstatSync(1).isFile() ? createWriteStream('', { fd: 1, autoClose: false }) : process.stdout;
-  // The program's own listener exits with 0 if the reader closes the pipe.
-  stream.removeAllListeners('error').on('error', () => undefined);
-  for await (const chunk of chunks) {
-    const error = await new Promise<Error | null | undefined>((resolve) => stream.write(chunk, resolve));
-    if (!error) continue;
-    const message = `Standard output cannot be written: ${error.message}. The backup is incomplete.`;
-    throw permanentRefusal('UNAVAILABLE', message, error);
   }
 }
 
