@@ -29,6 +29,7 @@ interface MembershipWiringDeps extends Omit<
 
 export interface MembershipComponents {
   readonly members: MemberLifecycle;
+  readonly register: MembershipRegister;
   readonly rebalancer: Rebalancer;
   readonly changes: MemberChanges;
   readonly gate: TransactionGate;
@@ -74,6 +75,7 @@ export function wireMembership(deps: MembershipWiringDeps): MembershipComponents
   });
   return {
     members,
+    register,
     rebalancer,
     changes: new MemberChanges({ ...deps, members, register }),
     gate: new TransactionGate({ context, members, register }),

@@ -14,13 +14,14 @@ import type { ChooseSlot } from '../core/transaction/slot-choice.js';
 import type { UserListVersion } from '../ports/access.js';
 import type { AdminService } from '../ports/admin.js';
 import type { Caller, Kv } from '../ports/kv.js';
-import type { Epochs } from '../ports/peers.js';
+import type { Epochs, NonMember } from '../ports/peers.js';
 import { refusedChange } from './policy/policy-change.js';
 import { checkRedundancy, type RedundancyCheck } from './repair/redundancy-check.js';
 import type { Scrubber } from './repair/scrubber.js';
 import { inspectLocalCopy, listLocalConflicts } from './reads/local-listing.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { readBackupRecords } from './backup/backup-reads.js';
+import { checkForEarlierCluster } from './members/second-cluster.js';
 import type { NodeOptions } from './node-options.js';
 import { BackupMarkCall } from './transaction/backup-mark-call.js';
 import { nodeState, nodeStats } from './collect-stats.js';
@@ -82,6 +83,11 @@ export class Node implements Kv {
   /** Requests a membership change. The callback receives the rejection, or undefined once the change is committed. */
   changeMembers(...args: Parameters<AdminService['changeMembers']>): void {
     this.#components.membership.changes.ask(...args);
+  }
+
+  /** Calls `onFound` if the refused caller proves that this node has founded a second cluster, and must stop. */
+  checkNonMember(caller: NonMember, onFound: () => void): void {
+    checkForEarlierCluster(this.#components.membership, caller, onFound);
   }
 
   /** The cluster's nodes, and any rebalance in progress. */

@@ -168,6 +168,14 @@ export interface LinkEnd {
   readonly log: WalPosition;
 }
 
+/** An authenticated node that calls this one by its cluster name and node id, but is not one of its peers. */
+export interface NonMember {
+  readonly node: string;
+  /** The caller's membership epoch, and the members in that epoch. */
+  readonly epoch: number;
+  readonly members: readonly string[];
+}
+
 export interface LinkReceiver {
   /** The WAL id and position that this node reports in handshakes. */
   readonly log: WalPosition;

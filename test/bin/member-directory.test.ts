@@ -1,30 +1,37 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { CERTIFICATE_FILES } from '../../src/adapters/cluster-file/certificate-files.js';
 import { CertificateFolder } from '../../src/adapters/cluster-file/certificate-folder.js';
 import { loadNodeTls } from '../../src/adapters/cluster-file/tls-files.js';
-import { MemberDirectory } from '../../src/bin/node-process/member-directory.js';
+import { layoutFromFile } from '../../src/bin/node-process/initial-membership.js';
+import { MemberDirectory, membersCopyOf } from '../../src/bin/node-process/member-directory.js';
 import { parseTopology, type Topology } from '../../src/core/cluster-file/topology.js';
-import { LinkNode } from '../adapters/grpc/link-node.js';
-import { workFolder } from '../integration/cli/run-cli.js';
+import { LinkNode, SECRET } from '../adapters/grpc/link-node.js';
+import { cliIn, workFolder } from '../integration/cli/run-cli.js';
 import { addressesAt } from '../integration/members/separate-folders.js';
 import { FakeLog } from '../adapters/transport-harness.js';
 import { until } from '../until.js';
+
+type DirectoryOptions = ConstructorParameters<typeof MemberDirectory>[0];
 
 const at = (host: string) => ({ address: `${host}:7401`, clients: `${host}:7401`, http: `${host}:7501` });
 const entry = (id: string, host: string) => ({ id, address: at(host).address, http: at(host).http });
 const topologyOf = (...nodes: object[]): Topology => parseTopology({ name: 'linked', nodes });
 const LISTED = topologyOf(entry('n1', 'db1'), entry('n2', 'db2'));
 
-async function directoryIn(
-  folder: string,
-  present = () => LISTED,
-  node = 'n1',
-  log = new FakeLog(),
-): Promise<MemberDirectory> {
-  const directory = new MemberDirectory({ node, folder, topology: present(), present, log, onMove: () => undefined });
+async function directoryIn(folder: string, present = () => LISTED, node = 'n1'): Promise<MemberDirectory> {
+  const files = { folder, membersCopy: join(folder, 'copy.json'), secret: SECRET };
+  const directory = new MemberDirectory({
+    ...files,
+    node,
+    topology: present(),
+    present,
+    log: new FakeLog(),
+    onMove: () => undefined,
+  });
   await directory.load();
   return directory;
 }
@@ -69,12 +76,77 @@ test('the saved membership takes precedence over the cluster file, unless it is 
   }
 });
 
-test('a node warns if its cluster file lists none of its peers', async (t) => {
-  const [folder, log] = [await workFolder(t), new FakeLog()];
-  const directory = await directoryIn(folder, () => topologyOf(entry('n1', 'db1')), 'n1', log);
-  directory.recordLayout((await directoryIn(folder)).layout);
+/** A machine whose node n1 has the cluster file `topology`, and can lose its data folder. */
+async function machineWith(t: ExecutionContext, topology: Topology) {
+  const home = await workFolder(t);
+  const [membersCopy, log] = [membersCopyOf(join(home, 'cluster.json'), 'n1'), new FakeLog()];
+  const startEmpty = async (given: Partial<DirectoryOptions> = {}): Promise<MemberDirectory> => {
+    const [folder, file] = [await workFolder(t), given.topology ?? topology];
+    const base = { node: 'n1', folder, membersCopy, secret: SECRET, log, onMove: () => undefined };
+    const directory = new MemberDirectory({ ...base, topology: file, present: () => file, ...given });
+    await directory.load();
+    return directory;
+  };
+  return { home, membersCopy, log, startEmpty };
+}
+
+const numbered = (count: number, hasZones = false): Topology =>
+  topologyOf(
+    ...Array.from({ length: count }, (_, index) => ({
+      ...entry(`n${index + 1}`, `db${index + 1}`),
+      ...(hasZones && { zone: `z${index % 3}` }),
+    })),
+  );
+
+test('a node that has lost its data folder starts with the last known members, if its file lacks any', async (t) => {
+  for (const [listed, sizes, hasZones] of [
+    [1, [2], false],
+    [1, [2, 3, 5], false],
+    [2, [3, 5, 4], false],
+    [1, [3, 5], true],
+    [3, [5, 3], false],
+  ] as const) {
+    const file = numbered(listed);
+    const { membersCopy, startEmpty } = await machineWith(t, file);
+    for (const size of sizes) {
+      const layout = layoutFromFile(numbered(size, hasZones));
+      (await startEmpty()).recordLayout(layout);
+      await until(async () => {
+        const found = layoutFromFile((await startEmpty()).withSavedMembers(file));
+        return isDeepStrictEqual(found, layout) && existsSync(membersCopy) === size > listed;
+      }, `${listed} listed, ${size} members`);
+    }
+  }
+  t.pass();
+});
+
+test('a node that an earlier release left with only members.json saves the copy', async (t) => {
+  const [folder, { membersCopy, startEmpty }] = [await workFolder(t), await machineWith(t, numbered(1))];
+  const layout = layoutFromFile(numbered(3));
+  (await directoryIn(folder, () => numbered(3))).recordLayout(layout);
   await saved(folder);
-  t.regex(JSON.stringify(log), /The cluster file lists no other member/);
+  (await startEmpty({ folder })).recordLayout(layout);
+  await t.notThrowsAsync(until(() => existsSync(membersCopy)));
+});
+
+test('a new cluster ignores the saved members after a change of name or secret, and after init', async (t) => {
+  const file = numbered(1);
+  const { home, membersCopy, startEmpty } = await machineWith(t, file);
+  (await startEmpty()).recordLayout(layoutFromFile(numbered(3)));
+  await until(() => existsSync(membersCopy));
+  t.is((await startEmpty({ topology: { ...file, name: 'other' } })).layout.nodes.length, 1);
+  t.is((await startEmpty({ secret: Buffer.alloc(32) })).layout.nodes.length, 1);
+  t.is((await startEmpty()).layout.nodes.length, 3);
+  t.is((await cliIn(home)('init', '127.0.0.1', '--name', file.name)).code, 0);
+  t.is((await startEmpty()).layout.nodes.length, 1);
+});
+
+test('a node that cannot write beside its cluster file warns, and still saves members.json', async (t) => {
+  const [folder, { home, log, startEmpty }] = [await workFolder(t), await machineWith(t, numbered(1))];
+  const directory = await startEmpty({ folder, membersCopy: join(home, 'missing', 'copy.json') });
+  directory.recordLayout(layoutFromFile(numbered(3)));
+  await saved(folder);
+  t.regex(await until(() => log.lines[0]), /List all members in the cluster file/);
 });
 
 /** Links n1 to an n2 whose own file has the host `announced`, while the file of n1 has `listed`. */

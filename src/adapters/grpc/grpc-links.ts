@@ -7,7 +7,7 @@ import type { Membership } from '../../core/placement/ring.js';
 import { WIRE_VERSION_MIN, type SoftwareVersion, type ClusterVersions } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { Epochs, Heartbeat, LinkReceiver, PeerTransport, RequestFrame } from '../../ports/peers.js';
+import type { Epochs, Heartbeat, LinkReceiver, NonMember, PeerTransport, RequestFrame } from '../../ports/peers.js';
 import type { PeerAddresses } from '../../ports/peer-addresses.js';
 import type { Random } from '../../ports/random.js';
 import type { Tls } from '../../ports/tls.js';
@@ -30,6 +30,8 @@ interface GrpcLinksOptions {
   readonly members: () => Membership;
   /** Returns whether transactions are enabled, which excludes older nodes. */
   readonly hasTransactions: () => boolean;
+  /** Called for each link that is refused because its caller is no member. */
+  readonly onNonMember: (caller: NonMember) => void;
   readonly addresses: PeerAddresses;
   /** This node's certificate. Undefined for plaintext connections. */
   readonly tls?: Tls | undefined;

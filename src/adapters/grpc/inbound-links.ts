@@ -3,7 +3,7 @@ import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
 import type { Membership } from '../../core/placement/ring.js';
 import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
-import type { Epochs, Heartbeat, LinkReceiver, ReplyFrame, RequestFrame } from '../../ports/peers.js';
+import type { Epochs, Heartbeat, LinkReceiver, NonMember, ReplyFrame, RequestFrame } from '../../ports/peers.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
 import { refusal } from './grpc-errors.js';
@@ -26,6 +26,7 @@ interface InboundLinksOptions {
   readonly hasTransactions: () => boolean;
   readonly software: SoftwareVersion;
   readonly isPeer: (node: string) => boolean;
+  readonly onNonMember: (caller: NonMember) => void;
   /** The cluster secret that callers must prove they know. Undefined if certificates authenticate them. */
   readonly secret: Uint8Array | undefined;
   /**
@@ -137,6 +138,8 @@ export class InboundLinks {
       return `node ${process.node} belongs to cluster ${cluster}, but the caller belongs to ${hello.cluster}`;
     if (hello.to !== process.node)
       return `this is node ${process.node}, but the caller expected node ${hello.to} at this address`;
+    if (!isPeer(from))
+      this.options.onNonMember({ node: from, epoch: hello.epochs.config, members: hello.members.nodes });
     if (usesZones(members) && !supportsFeature('zones', wireVersion))
       return `cluster ${cluster} has zones, which the release of node ${from} does not support: upgrade that node`;
     if (this.options.hasTransactions() && !supportsFeature('transactions', wireVersion))

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { basename, dirname, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -13,6 +14,7 @@ import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../../core/defaults
 import { invalidArgument } from '../../core/errors.js';
 import type { Policy } from '../../core/policy.js';
 import { addJsonOption, parsePolicy, integerParser } from '../arguments.js';
+import { membersCopyOf } from '../node-process/member-directory.js';
 import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { checkZones, zoneAt } from '../../../cluster/planned-zones.js';
@@ -57,6 +59,8 @@ async function init(hosts: readonly string[], options: InitOptions, output: Outp
     const message = `${options.file} already exists and was not changed. Choose another file with --file.`;
     throw invalidArgument(message);
   }
+  // The new cluster may have the name and the secret of one whose members were saved here.
+  for (const { id } of topology.nodes) await rm(membersCopyOf(file, id), { force: true });
   const cluster = await writeClusterFile(file, topology);
   output.result(
     { file, cluster: topology },

@@ -52,10 +52,11 @@ export function layoutFromFile(topology: Topology): Layout {
 /** Reads the node's stored metadata, and completes it for a node that starts for the first time. */
 export async function loadStartupMetadata(
   store: Store,
+  directory: { withSavedMembers(topology: Topology): Topology },
   { self, topology, log }: { readonly self: ProcessId; readonly topology: Topology; readonly log: Log },
 ): Promise<PersistentMetadata> {
   const memory = await readNodeMetadata(store, topology.policy);
-  const config = await startingConfig(topology, memory, store);
+  const config = await startingConfig(directory.withSavedMembers(topology), memory, store);
   const { zone } = nodeNamed(topology, self.node);
   if (zone !== undefined && zone !== (config.layout?.goal ?? config.layout)?.zones?.[self.node])
     log.warn({ zone }, 'The zone in the cluster file is not in effect; apply it with "fulcrum zones --apply"');

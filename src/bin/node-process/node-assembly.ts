@@ -55,6 +55,7 @@ import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-ver
 import { MemberDirectory } from './member-directory.js';
 import { NodeDisk } from './node-disk.js';
 import { openNodeStore } from './node-store.js';
+import type { SecondClusterGuard } from './second-cluster-guard.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import { clusterOf, buildClientHello, loadStartupMetadata, type Cluster } from './initial-membership.js';
@@ -68,6 +69,9 @@ interface AssemblyOptions {
   readonly present: () => Topology;
   /** Absolute path of the data folder. */
   readonly folder: string;
+  /** Where the node saves the members that its cluster file lacks. */
+  readonly membersCopy: string;
+  readonly secondCluster: SecondClusterGuard;
   /** The node's TLS certificate, or undefined for plaintext connections. */
   readonly tls?: Tls | undefined;
   /** The shared secret with which nodes authenticate each other without TLS. */
@@ -103,7 +107,7 @@ interface GrpcServiceDeps {
 }
 
 export class NodeAssembly {
-  /** Resolves when the node must be stopped and assembled again, to recover its data from its peers. */
+  /** Resolves when the node must be stopped and assembled again, usually to recover its data from its peers. */
   readonly restartRequest: Promise<undefined>;
   /** Set once the node has halted because its open store is damaged. */
   damage: DamagedStore | undefined;
@@ -188,7 +192,7 @@ export class NodeAssembly {
     this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await wrapDataFolderErrors(this.#loadMetadata(store));
     checkWireVersionFor(memory.membershipConfig);
-    const cluster = clusterOf(topology, memory, folder);
+    const cluster = clusterOf(this.#directory.withSavedMembers(topology), memory, folder);
     const links: GrpcLinks = this.#createLinks(() => node);
     this.#getPeerRefusals = () => links.refusals;
     let usersChanged = (): void => undefined;
@@ -239,6 +243,8 @@ export class NodeAssembly {
     const { self, topology, folder, log } = this.#options;
     const owner = { folder, cluster: topology.name, node: self.node };
     const dataFolder = await wrapDataFolderErrors(this.#disk.withSpace(() => openDataFolder(owner)));
+    const onWait = (step: string): void => void (this.#startup.progress = { step });
+    await wrapDataFolderErrors(this.#options.secondCluster.check(onWait, this.#abortWaiting.signal));
     const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
     const system = { clock: systemClock, random: systemRandom, ...format, ...this.#storeOptions() };
     const directory = this.#directory;
@@ -255,7 +261,6 @@ export class NodeAssembly {
     const damage = this.#options.knownDamage ?? (marker === undefined ? undefined : recordedDamageError(marker.trim()));
     const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
     const openUnmarked = damage === undefined ? open : () => Promise.reject(damage);
-    const onWait = (step: string): void => void (this.#startup.progress = { step });
     const lastCopy = { ...this.#options, node: self.node, directory, onWait, signal: this.#abortWaiting.signal };
     const real = await wrapDataFolderErrors(
       openStoreOrAwaitPeers(openUnmarked, lastCopy).then((found) =>
@@ -318,7 +323,7 @@ export class NodeAssembly {
 
   /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */
   async #loadMetadata(store: Store): Promise<PersistentMetadata> {
-    const memory = await loadStartupMetadata(store, this.#options);
+    const memory = await loadStartupMetadata(store, this.#directory, this.#options);
     return { ...memory, lossEvidence: memory.lossEvidence ?? this.#lossEvidence };
   }
 
@@ -331,6 +336,11 @@ export class NodeAssembly {
       epochs: () => node().epochs,
       members: () => node().layout,
       hasTransactions: () => node().transactionStatus === 'enabled',
+      onNonMember: (caller) =>
+        node().checkNonMember(caller, () => {
+          this.#options.secondCluster.record(caller);
+          this.#requestRestart();
+        }),
       addresses: this.#directory,
       tls,
       secret,

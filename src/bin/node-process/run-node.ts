@@ -26,9 +26,11 @@ import { wrapConfigErrors } from '../cluster/start-failure.js';
 import { refuseUnfinishedRestore } from '../cluster/unfinished-restore.js';
 import { waitForStopSignal } from '../stop-signals.js';
 import { tuneV8 } from './v8-tuning.js';
+import { membersCopyOf } from './member-directory.js';
 import { NodeAssembly } from './node-assembly.js';
 import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
 import { RestartingNode } from './restarting-node.js';
+import { SecondClusterGuard } from './second-cluster-guard.js';
 
 interface RunNodeOptions {
   readonly configFile: string;
@@ -72,12 +74,15 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   let exitCode: number = NODE_EXIT.stopped;
   let leave = (_reason: string): void => undefined;
   const removed = new Promise<string>((resolve) => (leave = resolve));
+  const secondCluster = new SecondClusterGuard(folder, log);
   const assemble = (knownDamage?: DamagedStore): NodeAssembly =>
     new NodeAssembly({
       self: { node: internString(node.id), incarnation: systemRandom.hex64() },
       topology: { ...cluster.topology, insecure: isInsecure },
       present: () => reloadTopology(cluster),
       folder,
+      membersCopy: membersCopyOf(cluster.file, node.id),
+      secondCluster,
       tls,
       secret,
       log,

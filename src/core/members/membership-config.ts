@@ -57,6 +57,11 @@ export function withTransactions(config: MembershipConfig): MembershipConfig {
 /** The membership configuration of a new cluster. */
 export const INITIAL_MEMBERSHIP_CONFIG: MembershipConfig = { epoch: 1, learner: null, logs: {}, layout: null };
 
+/** Whether the cluster started on empty disks, and has not changed since, except that it may have transactions. */
+export function isFoundingConfig({ epoch, transactions }: MembershipConfig): boolean {
+  return epoch === INITIAL_MEMBERSHIP_CONFIG.epoch + (transactions ? 1 : 0);
+}
+
 /**
  * Returns the configuration of a new cluster. Zones are stored in it from the start, so that a later edit of the
  * cluster file cannot change where a node looks for keys (rule 23a).

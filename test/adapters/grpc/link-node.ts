@@ -12,7 +12,14 @@ import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import type { PeerAddresses } from '../../../src/ports/peer-addresses.js';
 import type { Tls } from '../../../src/ports/tls.js';
-import type { Heartbeat, LinkEnd, LinkReceiver, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
+import type {
+  Heartbeat,
+  LinkEnd,
+  LinkReceiver,
+  NonMember,
+  ReplyFrame,
+  RequestFrame,
+} from '../../../src/ports/peers.js';
 import { FakeLog, startWire, type RawClient } from '../transport-harness.js';
 
 export const EPOCHS = { policy: 1, config: 1 };
@@ -50,6 +57,7 @@ export class LinkNode implements LinkReceiver {
   readonly log = LOG;
   readonly ups: ProcessId[] = [];
   readonly downs: string[] = [];
+  readonly nonMembers: NonMember[] = [];
   readonly answers: ReplyFrame[] = [];
   readonly requests: (RequestFrame | Heartbeat)[] = [];
   /** Produces the reply to each request. */
@@ -92,6 +100,7 @@ export class LinkNode implements LinkReceiver {
       epochs: () => EPOCHS,
       members: () => this.members,
       hasTransactions: () => this.hasTransactions,
+      onNonMember: (caller) => this.nonMembers.push(caller),
       addresses: this.addresses,
       tls: this.tls,
       secret: this.secret,

@@ -138,6 +138,24 @@ test('a link with the wrong cluster, target or member is rejected, and both side
   await b.stop();
 });
 
+test('a caller is reported as a non-member only if it knows the secret, and names this cluster and node', async (t) => {
+  const b = node('b');
+  await b.start({});
+  t.teardown(() => b.stop());
+  const call = async (id: string, cluster: string, to: string, secret = b.secret): Promise<void> => {
+    const caller = Object.assign(node(id), { secret });
+    await caller.start({ [to]: b.server.address }, cluster);
+    await until(() => caller.logged.lines.some((line) => /link is down/.test(line)));
+    await caller.stop();
+  };
+  await call('c', 'linked', 'b', Buffer.alloc(32));
+  await call('d', 'other', 'b');
+  await call('e', 'linked', 'z');
+  t.deepEqual(b.nonMembers, []);
+  await call('a', 'linked', 'b');
+  t.deepEqual(b.nonMembers[0], { node: 'a', epoch: EPOCHS.config, members: MEMBERS.nodes });
+});
+
 test('a node that is still starting rejects peer connections only temporarily', async (t) => {
   const [a, b] = [node('a'), node('b')];
   await b.listen();

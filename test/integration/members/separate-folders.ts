@@ -20,13 +20,13 @@ export class SeparateFolders {
 
   private constructor(private readonly root: string) {}
 
-  /** Creates the files of n1, n2 and n3, and starts no node. */
-  static async create(t: ExecutionContext): Promise<SeparateFolders> {
+  /** Creates the files of the nodes, and starts none. */
+  static async create(t: ExecutionContext, ids = ['n1', 'n2', 'n3']): Promise<SeparateFolders> {
     const machines = new SeparateFolders(await workFolder(t));
     t.teardown(async () => {
       for (const id of machines.#running.keys()) await machines.kill(id);
     });
-    const nodes = await Promise.all([1, 2, 3].map(async (n) => ({ id: `n${n}`, ...(await addressesAt('127.0.0.1')) })));
+    const nodes = await Promise.all(ids.map(async (id) => ({ id, ...(await addressesAt('127.0.0.1')) })));
     await mkdir(machines.path('admin'));
     await writeFile(machines.path('admin', 'cluster.json'), JSON.stringify({ name: 'shop', nodes }));
     t.is((await machines.run('admin', 'certs', 'create', '--days', '20', '--cluster', '.')).code, 0);

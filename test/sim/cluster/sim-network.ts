@@ -5,6 +5,7 @@ import type {
   Heartbeat,
   LinkEnd,
   LinkReceiver,
+  NonMember,
   PeerTransport,
   ReplyFrame,
   RequestFrame,
@@ -35,6 +36,8 @@ export interface NetworkOptions {
   wireVersion?: number;
   /** Nodes whose links report `olderWireVersion`. */
   olderNodes?: readonly string[];
+  /** Refuses links from nodes that are not the called node's peers, as the real handshake does. */
+  refusesNonMembers?: boolean;
   /** Default: 10. */
   olderWireVersion?: number;
 }
@@ -54,6 +57,8 @@ export interface NetworkEndpoint {
   receiver: LinkReceiver | undefined;
   /** The nodes that this process connects to. */
   readonly peers: Set<string>;
+  readonly membership?: () => Omit<NonMember, 'node'>;
+  readonly onNonMember?: (caller: NonMember) => void;
 }
 
 type FrameName = RequestFrame['kind'] | 'heartbeat' | 'reply' | 'lock' | 'release';
@@ -281,6 +286,10 @@ export class SimNetwork {
     const { node } = from.process;
     const peer = this.#endpoints.get(to);
     const isCut = this.#cut.has(path(node, to)) || this.#cut.has(path(to, node));
+    if (this.options.refusesNonMembers && !isCut && peer?.receiver !== undefined && !peer.peers.has(node)) {
+      if (from.membership !== undefined) peer.onNonMember?.({ node, ...from.membership() });
+      return this.#dialLater(from, to);
+    }
     if (peer?.receiver === undefined || from.receiver === undefined || isCut || !peer.receiver.met(endOf(from))) {
       this.#dialLater(from, to);
       return;

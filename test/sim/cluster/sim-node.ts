@@ -12,11 +12,12 @@ import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import type { PersistentMetadata } from '../../../src/node/replica/persistent-metadata.js';
 import { Node } from '../../../src/node/node.js';
+import type { NodeOptions } from '../../../src/node/node-options.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { LiveSource, PolicyStep } from '../../../src/ports/admin.js';
 import { UNLIMITED_SPACE } from '../../../src/ports/disk-space.js';
 import type { Log } from '../../../src/ports/log.js';
-import type { PeerTransport } from '../../../src/ports/peers.js';
+import type { NonMember, PeerTransport } from '../../../src/ports/peers.js';
 import type { LoggedStore } from '../../../src/ports/store.js';
 import type { Observer } from '../checkers/observer.js';
 import { checkSavedSummary } from '../checkers/saved-summary.js';
@@ -91,8 +92,13 @@ export class SimNode {
   #ring: { readonly name: string; readonly ring: Ring } | undefined;
   /** Whether the node has become a voter since its disk was last replaced. */
   hasVoted = false;
+  /** The cluster file for the next start. */
+  clusterFile: SimNodeOptions['cluster'];
+  /** Whether the node has stopped because it founded a second cluster. */
+  isSecondCluster = false;
 
   constructor(options: SimNodeOptions) {
+    this.clusterFile = options.cluster;
     this.#options = options;
     this.name = options.name;
     this.clock = options.clock;
@@ -136,21 +142,21 @@ export class SimNode {
   }
 
   #run(process: Process, store: LoggedStore, memory: PersistentMetadata): void {
-    const { name, seed, cluster, zones, cacheBytesMax, graceMs, settings, network, observer } = this.#options;
+    const { name, seed, zones, cacheBytesMax, graceMs, settings, network, observer } = this.#options;
     const random = new Prng(seed, `node/${name}/${this.#startCount}`);
     const self = { node: name, incarnation: random.hex64() };
-    const members = Object.keys(memory.membershipConfig.layout?.addresses ?? addressesOf(cluster.nodes));
+    const members = Object.keys(memory.membershipConfig.layout?.addresses ?? addressesOf(this.clusterFile.nodes));
     const peers = new Set(members.filter((id) => id !== name));
-    // A joining machine's cluster file also lists the machine itself.
-    const known = cluster.nodes.includes(name) ? cluster.nodes : [...cluster.nodes, name];
     const transport = network.attach({
       host: process,
       process: self,
       epoch: () => process.node?.epochs.policy ?? 0,
       receiver: undefined,
       peers,
+      membership: () => ({ epoch: process.node!.epochs.config, members: process.node!.layout.nodes }),
+      onNonMember: (caller) => this.calledByNonMember(caller),
     });
-    const file = { ...cluster, nodes: known, addresses: addressesOf(known) };
+    const file = this.#ownFile();
     const membershipConfig =
       memory.membershipConfig === INITIAL_MEMBERSHIP_CONFIG
         ? initialConfigOf({ ...file, zones })
@@ -194,6 +200,19 @@ export class SimNode {
       },
     });
     process.node.start();
+  }
+
+  /** A joining machine's cluster file also lists the machine itself. */
+  #ownFile(): NodeOptions['cluster'] {
+    const nodes = [...new Set([...this.clusterFile.nodes, this.name])];
+    return { ...this.clusterFile, nodes, addresses: addressesOf(nodes) };
+  }
+
+  calledByNonMember(caller: NonMember): void {
+    this.#process?.node?.checkNonMember(caller, () => {
+      this.isSecondCluster = true;
+      this.crash();
+    });
   }
 
   #voted(process: Process): void {

@@ -8,6 +8,7 @@ import { runPlan } from '../run-plan.js';
 import { expectedOf, runScenario } from '../scenarios/scenario.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
 import { ENABLING_CHECKS } from '../enabling/enabling-checks.js';
+import { SECOND_CLUSTER_CHECKS } from '../second-cluster/second-cluster-checks.js';
 import { RETAINED_CHECKS } from '../retained/retained-checks.js';
 
 export interface Caught {
@@ -40,7 +41,8 @@ export function look(limits: SearchLimits): Caught {
   for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
   if (isAsked('enabling')) failures.set('enabling', errorOf(checkEnabling));
   if (isAsked('backup reads')) failures.set('backup reads', errorOf(checkBackupReads));
-  for (const [title, check] of Object.entries(RETAINED_CHECKS)) if (isAsked(title)) failures.set(title, errorOf(check));
+  for (const [title, check] of Object.entries({ ...RETAINED_CHECKS, ...SECOND_CLUSTER_CHECKS }))
+    if (isAsked(title)) failures.set(title, errorOf(check));
   for (const failure of failures.values()) checkPatchRuns(failure);
   const directed = [...failures.keys()].filter((name) => failures.get(name) !== undefined);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)

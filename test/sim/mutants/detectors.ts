@@ -2,13 +2,16 @@
 import { PRODUCTION_SETTINGS, type NodeSettings } from '../plan/node-settings.js';
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
+import { SECOND_CLUSTER_MUTANTS } from './member-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 import { RETAINED_MUTANTS } from './retained-mutants.js';
 import { TIME_MUTANTS } from './time-mutants.js';
 
 /** The scenario that must catch each bug. The test suite checks every entry. */
 export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
-  ...Object.fromEntries([...DAMAGE_MUTANTS, ...FULL_DISK_MUTANTS].map(({ name, caughtBy }) => [name, caughtBy])),
+  ...Object.fromEntries(
+    [...DAMAGE_MUTANTS, ...FULL_DISK_MUTANTS, ...SECOND_CLUSTER_MUTANTS].map(({ name, caughtBy }) => [name, caughtBy]),
+  ),
   'a write at ALL that keeps its key while it waits for a slow replica': 'slow replica',
   'adopting by version': 'adopt',
   'fast read by version': 'D2',

@@ -1,4 +1,4 @@
-/** Planted bugs in startup recovery and membership changes (docs/protocol.md rules 2 and 18). */
+/** Planted bugs in startup recovery and membership changes (docs/protocol.md rules 2, 18 and 31). */
 import type { Mutant, Patch } from './mutant.js';
 
 const LEAVES_WITH_ALL: Patch = {
@@ -177,4 +177,37 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   },
 ];
 
-export const MEMBER_MUTANTS: readonly Mutant[] = [...START_MUTANTS, ...REBALANCE_MUTANTS];
+const SECOND_CLUSTER = 'node/members/second-cluster';
+
+export const SECOND_CLUSTER_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[] = [
+  {
+    name: 'a second cluster that keeps serving',
+    file: SECOND_CLUSTER,
+    find: 'onFound();',
+    by: ';',
+    caughtBy: 'a node that founds a second cluster stops, keeps its writes and leaves the first cluster intact',
+  },
+  {
+    name: 'a re-created cluster stopped by a leftover node',
+    file: SECOND_CLUSTER,
+    find: 'founders.length >= majority(earlier.members.length)',
+    by: 'false',
+    caughtBy: 'leftover nodes stop no cluster that most of its members have re-created',
+  },
+  {
+    name: 'a changed cluster stopped by a leftover node',
+    file: SECOND_CLUSTER,
+    find: '!isFoundingConfig(config)',
+    by: 'false',
+    caughtBy: 'a leftover node with a higher epoch stops no cluster that has changed',
+  },
+  {
+    name: 'a second cluster assumed without a majority',
+    file: SECOND_CLUSTER,
+    find: 'latest?.epoch === config.epoch',
+    by: 'true',
+    caughtBy: 'a member that missed a join is not stopped by the new member',
+  },
+];
+
+export const MEMBER_MUTANTS: readonly Mutant[] = [...START_MUTANTS, ...REBALANCE_MUTANTS, ...SECOND_CLUSTER_MUTANTS];
