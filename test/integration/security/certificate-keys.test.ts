@@ -97,7 +97,7 @@ for (const [whose, hasWarning] of [
     const file = join(folder, 'cluster.json');
     if (hasWarning) rmSync(join(folder, 'certs'), { recursive: true });
     else {
-      rmSync(join(folder, 'cluster.secret'));
+      for (const ours of ['cluster.secret', 'certs/root.pem']) rmSync(join(folder, ours));
       writeFileSync(file, '{"workers":4}');
     }
     const before = readFileSync(file, 'utf8');
@@ -115,6 +115,7 @@ test('without --cluster, no command creates a second CA beside that of cluster.j
   for (const line of ['create --for a,b,c', 'renew']) t.like(await certs(line), { code: 0, err: '' });
   t.is(admin.cert('n2').checkHost('b'), 'b');
   writeFileSync(join(admin.folder, 'cluster.json'), '{');
+  rmSync(join(admin.folder, 'cluster.secret'));
   t.is((await certs('create --for a,b,c')).code, 2);
   t.false(existsSync(join(admin.folder, '.fulcrum')));
 });

@@ -96,8 +96,10 @@ function subcommand(command: Command, line: string, about: string): Command {
 async function fileWithCertificates(options: CertsOptions, output: Output): Promise<string> {
   const file = clusterFilePath(options);
   if (options.cluster !== undefined || file !== CLUSTER_FILE) return file;
-  const isFulcrums = existsSync(SECRET_FILE) || (await readClusterFile(file).then(Boolean, () => false));
   const folder = new CertificateFolder(file);
+  // A cluster file with a mistake in it is recognized by the files beside it.
+  const isFulcrums =
+    existsSync(SECRET_FILE) || folder.has(ROOT) || (await readClusterFile(file).then(Boolean, () => false));
   if (isFulcrums && (folder.has('ca') || folder.has('ca', 'key'))) return file;
   if (isFulcrums)
     output.warning(`This command uses ${FOLDER_DEFAULT}. For the cluster in ${file}, add --cluster ${file}.`);
