@@ -1,7 +1,5 @@
 /** Wraps a client to record its calls for the consistency checkers. */
-import type { Client } from '../src/client/client.js';
-import { Collection } from '../src/client/collections/collection.js';
-import { deletePrefix } from '../src/client/scan/delete-prefix.js';
+import { Client } from '../src/client/client.js';
 import { checkOptions, type OptionNames } from '../src/core/options/option-names.js';
 import type { HistoryEvent } from './history.js';
 import { HistoryWriter } from './history-writer.js';
@@ -61,12 +59,12 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
     nearCache: client.nearCache && recordedCache(client.nearCache, new HistoryWriter(history, `${process}.cache`)),
     update: (...args: Parameters<Client['update']>) => tapped().update(...args),
     lock: (...args: Parameters<Client['lock']>) => tapped().lock(...args),
-    deletePrefix: (...args: Parameters<Client['deletePrefix']>) => deletePrefix(recorded, ...args),
+    deletePrefix: (...args: Parameters<Client['deletePrefix']>) => Client.prototype.deletePrefix.apply(recorded, args),
     atomic: () => tapped().atomic(),
     snapshot: (...args: Parameters<Client['snapshot']>) => tapped().snapshot(...args),
     transaction: (...args: Parameters<Client['transaction']>) => tapped().transaction(...args),
     resolveTransaction: (...args: Parameters<Client['resolveTransaction']>) => tapped().resolveTransaction(...args),
-    collection: (...[prefix, schema]: Parameters<Client['collection']>) => new Collection(recorded, prefix, schema),
+    collection: (...args: Parameters<Client['collection']>) => Client.prototype.collection.apply(recorded, args),
     session(...args: Parameters<Client['session']>) {
       sessions += 1;
       const name = `${process}.s${sessions}`;

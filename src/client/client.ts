@@ -237,7 +237,7 @@ export class Client {
   // Method syntax would give `get` a type of its own. KeyReader explains why it must share that of `Session.get`.
   static {
     function get(this: Client, key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult> {
-      return new Promise((resolve, reject) => {
+      return this.dispatch.gate.request('get', (resolve, reject) => {
         checkOptions('get', options, GET_OPTION_NAMES, this.dispatch.warn);
         this.dispatch.get(key, options, this.dispatch.deadline(options), { resolve, reject });
       });
@@ -258,7 +258,7 @@ export class Client {
    * const { version } = await client.put('user/1', { name: 'Ada' }, { ttlMs: 60_000 });
    */
   put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
-    return new Promise((resolve, reject) => {
+    return this.dispatch.gate.request('put', (resolve, reject) => {
       checkOptions('put', options, PUT_OPTION_NAMES, this.dispatch.warn);
       this.dispatch.put(key, value, UNCONDITIONAL, options, this.dispatch.deadline(options), { resolve, reject });
     });
@@ -275,7 +275,7 @@ export class Client {
    * await client.compareAndSet('stock/7', 9, { expect: version });
    */
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
-    return new Promise((resolve, reject) => {
+    return this.dispatch.gate.request('compareAndSet', (resolve, reject) => {
       const expect = parseExpectOption((options as CompareAndSetOptions | undefined)?.expect);
       checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES, this.dispatch.warn);
       const terms = { expect, keepExpiry: options.keepExpiry };
@@ -291,7 +291,7 @@ export class Client {
    * await client.create('username/ada', { userId: 1 });
    */
   create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
-    return new Promise((resolve, reject) => {
+    return this.dispatch.gate.request('create', (resolve, reject) => {
       checkOptions('create', options, PUT_OPTION_NAMES, this.dispatch.warn);
       this.dispatch.put(key, value, { expect: 'absent' }, options, this.dispatch.deadline(options), {
         resolve,
@@ -308,7 +308,7 @@ export class Client {
    * await client.delete('user/1');
    */
   delete(key: string, options: DeleteOptions = NO_OPTIONS): Promise<MutateResult> {
-    return new Promise((resolve, reject) => {
+    return this.dispatch.gate.request('delete', (resolve, reject) => {
       checkOptions('delete', options, DELETE_OPTION_NAMES, this.dispatch.warn);
       const expect = optionalExpectation('delete', options, this.dispatch.warn);
       const deadlineMs = this.dispatch.deadline(options);
@@ -326,12 +326,8 @@ export class Client {
    * @example
    * const { value } = await client.update<number>('visits', (count = 0) => count + 1);
    */
-  async update<T = unknown>(
-    key: string,
-    change: Change<T>,
-    options: UpdateOptions = NO_OPTIONS,
-  ): Promise<UpdateResult<T>> {
-    return this.updater.run(key, change, options);
+  update<T = unknown>(key: string, change: Change<T>, options: UpdateOptions = NO_OPTIONS): Promise<UpdateResult<T>> {
+    return this.dispatch.gate.runOuter('update', () => this.updater.run(key, change, options));
   }
 
   /**
@@ -345,7 +341,7 @@ export class Client {
    * const { value } = await client.increment('stock/7', -1, { min: 0, opId: 'order-123' });
    */
   increment(key: string, by = 1, options: IncrementOptions = NO_OPTIONS): Promise<IncrementResult> {
-    return this.incrementer.run(key, by, options);
+    return this.dispatch.gate.run('increment', () => this.incrementer.run(key, by, options));
   }
 
   /**
@@ -427,10 +423,12 @@ export class Client {
         lookUp: (what, level) => this.dispatch.lookUp(target, what, level, { signal }, deadlineMs),
         replicas: this.#engine.nodes.ring.replicasOf(target).length,
       });
-    if (!('idempotencyKey' in writeRef)) return resolveOne(key, writeRef);
-    return resolveIdempotencyKey(this.#deps.seal, key, writeRef.idempotencyKey, (target, idempotencyKey) =>
-      resolveOne(target, { idempotencyKey }),
-    );
+    return this.dispatch.gate.run('resolve', () => {
+      if (!('idempotencyKey' in writeRef)) return resolveOne(key, writeRef);
+      return resolveIdempotencyKey(this.#deps.seal, key, writeRef.idempotencyKey, (target, idempotencyKey) =>
+        resolveOne(target, { idempotencyKey }),
+      );
+    });
   }
 
   /**
@@ -460,7 +458,7 @@ export class Client {
    */
   transaction<T>(run: (tx: Transaction) => T | Promise<T>, options?: TransactionOptions): Promise<T | undefined>;
   transaction(run: (tx: Transaction) => unknown, options: TransactionOptions = {}): Promise<unknown> {
-    return this.transactionRunner.run(run, options);
+    return this.dispatch.gate.runOuter('transaction', () => this.transactionRunner.run(run, options));
   }
 
   /**
@@ -471,7 +469,7 @@ export class Client {
    * await client.atomic().check('email/ada', 'absent').put('email/ada', 1).put('user/1', { name: 'Ada' }).commit();
    */
   atomic(): AtomicOperation {
-    return new AtomicOperation(new CommitBuilder(this.#transactions));
+    return new AtomicOperation(new CommitBuilder(this.#transactions, this.dispatch.gate));
   }
 
   /**
@@ -492,7 +490,9 @@ export class Client {
   snapshot<T = unknown>(keys: SnapshotKeys<1>, options?: SnapshotOptions): Promise<SnapshotResults<T, 1>>;
   snapshot<T = unknown>(keys: readonly string[], options?: SnapshotOptions): Promise<ReadResult<T>[]>;
   snapshot<T>(keys: readonly string[], options: SnapshotOptions = {}): Promise<ReadResult<T>[]> {
-    return this.#transactions.snapshot(keys, options) as Promise<ReadResult<T>[]>;
+    return this.dispatch.gate.run('snapshot', () => this.#transactions.snapshot(keys, options)) as Promise<
+      ReadResult<T>[]
+    >;
   }
 
   /**
@@ -505,7 +505,7 @@ export class Client {
    * const { outcome } = await client.resolveTransaction('order-123');
    */
   resolveTransaction(operation: string, options: SnapshotOptions = {}): Promise<TransactionResolution> {
-    return this.#transactions.resolve(operation, options);
+    return this.dispatch.gate.run('resolveTransaction', () => this.#transactions.resolve(operation, options));
   }
 
   /**
@@ -593,7 +593,7 @@ export class Client {
    * const { deleted } = await client.deletePrefix('session/', { onProgress: console.log });
    */
   deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
-    return deletePrefix(this, prefix, options);
+    return deletePrefix(this, prefix, options, this.dispatch.gate);
   }
 
   /**
@@ -659,18 +659,21 @@ export class Client {
    * await users.put('1', { name: 'Ada' });
    */
   collection<In = unknown, Out = In>(prefix: string, schema?: StandardSchema<In, Out>): Collection<In, Out> {
-    return new Collection(this, prefix, schema);
+    return new Collection(this, prefix, schema, this.dispatch.gate);
   }
 
-  /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
+  /**
+   * Ends watches and waiting `lock` calls, lets every other call finish, frees locks, then closes the connections.
+   * Later calls fail with UNAVAILABLE, unless the callback of a running call may have made them.
+   */
   close(): Promise<void> {
-    for (const client of [this, ...this.#interceptedClients]) client.#watches.close();
-    const cleanup = [this, ...this.#interceptedClients].flatMap((client) => [
-      ...client.#locks.close(),
-      ...client.updater.close(),
-      ...client.transactionRunner.close(),
-    ]);
-    return cleanup.length === 0 ? this.#engine.close() : Promise.allSettled(cleanup).then(() => this.#engine.close());
+    const { gate } = this.#engine;
+    const clients = [this, ...this.#interceptedClients];
+    for (const client of clients) client.#watches.close();
+    const cleanup = clients.flatMap((client) => client.#locks.close(gate.drained));
+    gate.close();
+    const closed = Promise.allSettled([gate.drained, ...cleanup]).then(() => this.#engine.close());
+    return gate.isInCallback ? Promise.resolve() : closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -167,7 +167,7 @@ function queueError(code: ErrorCode, text: Explanation, retryAfterMs?: number): 
 }
 
 /** Explains one of the client's own refusals, which state the effect first. */
-function notSent(call: CallSummary, cause: string, remedy?: string): Explanation {
+function notSent(call: Pick<CallSummary, 'title'>, cause: string, remedy?: string): Explanation {
   const message = `the ${call.title} was not sent: ${cause}${remedy === undefined ? '' : `. ${remedy}`}`;
   return { message, causeText: cause };
 }
@@ -189,7 +189,7 @@ export function queueIsFull(call: CallSummary, waiting: number): FulcrumError {
   return queueError('OVERLOADED', notSent(call, cause, 'Wait for some of them, or raise maxWaiting'));
 }
 
-export function clientIsClosed(call: CallSummary): FulcrumError {
+export function clientIsClosed(call: Pick<CallSummary, 'title'>): FulcrumError {
   return permanentRefusal('UNAVAILABLE', notSent(call, 'this client is closed'));
 }
 

@@ -156,7 +156,8 @@ export class NearCache {
     }
     try {
       const deadlineMs = this.#deps.dispatch.deadline(options);
-      const fetched = this.#fetchFromCluster<T>({ key, level, maxAgeMs, deadlineMs, signal }, known);
+      const lookup = { key, level, maxAgeMs, deadlineMs, signal };
+      const fetched = this.#deps.dispatch.gate.run('get', () => this.#fetchFromCluster<T>(lookup, known));
       return await unlessAborted(fetched, signal, (reason) => failures.aborted(readCallSummary(key), reason));
     } catch (error) {
       return this.#fallBack(key, level, known, error);

@@ -103,9 +103,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
   }
 
   enter(call: Call): void {
-    // A batch that was started before `close` may finish.
-    const continuesBatch = call.continuesBatch && this.inFlight > 0;
-    if (this.#isClosed && !continuesBatch) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
+    if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#admitOrEnqueue(call);
     else this.#applyRateLimit(this.#throttle, call);
   }

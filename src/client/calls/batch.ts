@@ -110,7 +110,9 @@ export function getMany(dispatch: Dispatch, keys: readonly string[], options: Ge
   const captured = captureOptions(options, GET_OPTION_NAMES);
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
-  return runBatch(
+  return runPublicBatch(
+    dispatch,
+    'getMany',
     ownKeys,
     (index, waiter) => dispatch.get(ownKeys[index]!, captured, deadline.deadlineMs, waiter),
     deadline,
@@ -146,7 +148,7 @@ export function putMany(
       dispatch.mutate(key, mutation, { ...captured, opId: idempotencyKey }, deadline.deadlineMs, own),
     );
   };
-  return runBatch(keys, start, deadline);
+  return runPublicBatch(dispatch, 'putMany', keys, start, deadline);
 }
 
 export function deleteMany(
@@ -161,7 +163,22 @@ export function deleteMany(
   const ownKeys = [...keys];
   const start: StartEntry<MutateResult> = (index, waiter) =>
     dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.deadlineMs, waiter);
-  return runBatch(ownKeys, start, deadline);
+  return runPublicBatch(dispatch, 'deleteMany', ownKeys, start, deadline);
+}
+
+/** A closed client fails each entry, not the batch. */
+function runPublicBatch<R>(
+  { gate }: Dispatch,
+  title: string,
+  keys: readonly string[],
+  start: StartEntry<R>,
+  deadline: BatchDeadline,
+): Promise<Entry<R>[]> {
+  return gate.run(
+    title,
+    () => runBatch(keys, start, deadline),
+    (error) => runBatch(keys, (_, waiter) => waiter.reject(error)),
+  );
 }
 
 function tryBuildWrite(dispatch: Dispatch, entry: unknown, batch: PutEntries): EntryWrite | FulcrumError {

@@ -11,6 +11,7 @@ import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { checkKey, signalOf, checkLevel, checkTimeout, refuse, type Settings } from './settings.js';
 import type { CallOptions, GetOptions, MutateOptions, PutOptions } from './options.js';
 import type { Call, AttemptChannel, Waiter } from '../call.js';
+import type { CallGate } from './call-gate.js';
 import { GetCall } from './get-call.js';
 import { MutateCall } from './mutate-call.js';
 import type { Engine } from './engine.js';
@@ -178,6 +179,10 @@ export class Dispatch {
   /** Whether neither the call nor the client sets a timeout. */
   hasDefaultTimeout({ timeoutMs }: CallOptions): boolean {
     return timeoutMs === undefined && this.settings.hasDefaultTimeout;
+  }
+
+  get gate(): CallGate {
+    return this.engine.gate;
   }
 
   get transfers(): SlowTransfers {

@@ -35,6 +35,7 @@ import {
   type AttemptOutcome,
 } from './attempt-outcomes.js';
 import { hasAttemptTimedOut, nextCheckMs, setTimeouts } from './attempt-timeout.js';
+import { CallGate } from './call-gate.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
 import {
   deliverReply,
@@ -64,6 +65,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   readonly events: Events;
   readonly transfers: SlowTransfers;
   readonly pacing: Pacing;
+  readonly gate = new CallGate();
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
   readonly #attemptTimeoutMs: number;
@@ -149,7 +151,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     return metricsOf(this.#observers.meters, this.#admission, this.nodes.metrics(this.now()));
   }
 
-  /** Refuses new calls, waits for pending calls, then closes the connections. */
+  /** Refuses new requests, waits for pending ones, then closes the connections. Call it once `gate` has drained. */
   close(): Promise<void> {
     this.#closePromise ??= new Promise<void>((resolve) => {
       this.#resolveClose = resolve;

@@ -1,6 +1,7 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isList, type Entry } from '../calls/batch.js';
+import { CallGate } from '../calls/call-gate.js';
 import { captureOptions, deepCopy } from '../calls/copy-arguments.js';
 import {
   COMPARE_AND_SET_OPTION_NAMES,
@@ -95,14 +96,23 @@ export class Collection<Input = unknown, Output = Input> {
   readonly prefix: string;
   readonly #store: CollectionStore;
   readonly #validator: SchemaCheck<Output>;
+  readonly #gate: CallGate;
+  readonly #hasSchema: boolean;
 
   /** Internal: use `client.collection()`. Throws INVALID_ARGUMENT. */
-  constructor(store: CollectionStore, prefix: string, schema: StandardSchema<Input, Output> | undefined) {
+  constructor(
+    store: CollectionStore,
+    prefix: string,
+    schema: StandardSchema<Input, Output> | undefined,
+    gate = new CallGate(),
+  ) {
     const problem = boundProblem('the prefix of a collection', prefix);
     if (problem !== undefined) refuse(problem);
     this.prefix = prefix;
     this.#store = store;
     this.#validator = new SchemaCheck(schema);
+    this.#gate = gate;
+    this.#hasSchema = schema !== undefined;
   }
 
   /** Internal: what a transaction needs to read and write a collection's keys. */
@@ -118,7 +128,9 @@ export class Collection<Input = unknown, Output = Input> {
     key: string,
     options?: ReadOptions<Known>,
   ): Promise<ReadResult<Output> | OrPlain<GetResult<Output>, Known>> {
-    return this.#validateReadResult(key, await this.#store.get(this.#prefixedKey(key), options));
+    return this.#withSchema(async () =>
+      this.#validateReadResult(key, await this.#store.get(this.#prefixedKey(key), options)),
+    );
   }
 
   /** Like `client.put`, and validates the value first. */
@@ -146,6 +158,14 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Like `client.update`, and validates both the stored value and the function's result. */
   async update(
+    key: string,
+    change: CollectionChange<Input, Output>,
+    options?: UpdateOptions,
+  ): Promise<UpdateResult<Output>> {
+    return this.#withSchema(() => this.#update(key, change, options));
+  }
+
+  async #update(
     key: string,
     change: CollectionChange<Input, Output>,
     options?: UpdateOptions,
@@ -179,6 +199,10 @@ export class Collection<Input = unknown, Output = Input> {
     keys: readonly string[],
     options?: ReadOptions<Known>,
   ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>>[]> {
+    return this.#withSchema(() => this.#getMany(keys, options));
+  }
+
+  async #getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult<Output>>[]> {
     const asked = isList(keys) ? [...keys] : keys;
     const stored = isList(asked) ? asked.map((key) => this.#prefixedKey(key)) : asked;
     const entries = await this.#store.getMany(stored, options);
@@ -196,6 +220,10 @@ export class Collection<Input = unknown, Output = Input> {
     entries: readonly PutRow<Input, NullInCalls<Known>>[],
     options?: PutManyOptions,
   ): Promise<Entry<MutateResult>[]> {
+    return this.#withSchema(() => this.#putMany(entries, options));
+  }
+
+  async #putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
     const captured = copyOptions(options);
@@ -222,18 +250,23 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Like `client.deletePrefix`, within the collection. `deletePrefix('', { all: true })` empties the collection. */
   deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
-    return deletePrefix(this, prefix, options);
+    return deletePrefix(this, prefix, options, this.#gate);
   }
 
   /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */
   scan(options?: ScanArguments): AsyncGenerator<ScanItem<Output>, void, undefined> {
-    return this.#validateScanItems(this.#store.scan(this.#prefixedRange(options)));
+    const items = this.#validateScanItems(this.#store.scan(this.#prefixedRange(options)));
+    const next = items.next.bind(items);
+    items.next = () => this.#withSchema(next);
+    return items;
   }
 
   /** Like `client.page`, within the collection. Rejects if any value is invalid. */
   async page(options?: PageArguments): Promise<Page<Output>> {
-    const { items, pagination } = await this.#store.page(this.#prefixedRange(options));
-    return { items: await Promise.all(items.map((item) => this.#validateScanItem(item))), pagination };
+    return this.#withSchema(async () => {
+      const { items, pagination } = await this.#store.page(this.#prefixedRange(options));
+      return { items: await Promise.all(items.map((item) => this.#validateScanItem(item))), pagination };
+    });
   }
 
   /** Like `client.scanKeys`, within the collection. Values are not validated. */
@@ -264,6 +297,11 @@ export class Collection<Input = unknown, Output = Input> {
     });
   }
 
+  /** Runs a call that validates values. A schema may delay the call's request, or use the client itself. */
+  #withSchema<T>(call: () => Promise<T>): Promise<T> {
+    return this.#hasSchema ? this.#gate.holdOpen(call) : call();
+  }
+
   /** Adds the prefix. An empty or non-string key is passed through, so that the client rejects it. */
   #prefixedKey(key: string): string {
     return typeof key === 'string' && key !== '' ? this.prefix + key : key;
@@ -282,7 +320,9 @@ export class Collection<Input = unknown, Output = Input> {
     send: (stored: string, checked: unknown) => Promise<MutateResult>,
   ): Promise<MutateResult> {
     const stored = this.#prefixedKey(key);
-    const sent = andThen(this.#validator.written(stored, value), (checked) => send(stored, checked.stored));
+    const sent = this.#withSchema(async () =>
+      andThen(this.#validator.written(stored, value), (checked) => send(stored, checked.stored)),
+    );
     return { ...(await sent), key };
   }
 

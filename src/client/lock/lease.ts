@@ -17,7 +17,7 @@ interface Grant {
 }
 
 /** The leases of a client that have not ended, each with the function that ends it when the client closes. */
-export type OpenLeases = Map<Lease, () => Promise<void>>;
+export type OpenLeases = Map<Lease, (callsEnded: Promise<void>) => Promise<void>>;
 
 export class Lease implements AsyncDisposable {
   /**
@@ -47,7 +47,7 @@ export class Lease implements AsyncDisposable {
     this.#grant = grant;
     this.#openLeases = open;
     this.token = grant.record.token;
-    open.set(this, () => this.#close());
+    open.set(this, (callsEnded) => this.#close(callsEnded));
     this.#schedule();
   }
 
@@ -65,12 +65,17 @@ export class Lease implements AsyncDisposable {
 
   /** Frees the lock. Never rejects, so that it cannot hide the result of the protected work: see `releaseError`. */
   release(): Promise<void> {
-    this.#releasePromise ??= this.signal.aborted ? Promise.resolve() : this.#free();
+    this.#releasePromise ??= this.#hasEnded ? Promise.resolve() : this.#free();
     return this.#releasePromise;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  /** The signal of a closed client's lease is aborted before the lease ends. */
+  get #hasEnded(): boolean {
+    return this.signal.aborted && !this.#isHeld;
   }
 
   get #remainingTtlMs(): number {
@@ -90,7 +95,7 @@ export class Lease implements AsyncDisposable {
   }
 
   async #renew(): Promise<void> {
-    if (this.signal.aborted) return;
+    if (this.#hasEnded) return;
     const { clock, clusterClock } = this.#context;
     const sinceMs = clock.monotonicMs();
     const { record: held, sinceMs: heldSinceMs } = this.#grant;
@@ -125,13 +130,11 @@ export class Lease implements AsyncDisposable {
     return replaceRecordIfHeld(this.#context, { key: this.key, own, version, next, timeoutMs });
   }
 
-  #close(): Promise<void> {
-    const wasHeld = this.#isHeld;
-    // `release` sends its write asynchronously, so the holder's abort listeners run before another client can take the
-    // lock.
-    const released = this.release();
-    if (wasHeld) this.#abort('its client was closed');
-    return released;
+  /** Tells the holder to stop, but keeps the lock for the calls that it has started. */
+  async #close(callsEnded: Promise<void>): Promise<void> {
+    if (this.#isHeld) this.#abort('its client was closed');
+    await callsEnded;
+    await this.release();
   }
 
   #expire(): void {

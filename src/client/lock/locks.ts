@@ -53,11 +53,14 @@ export class Locks {
     }
   }
 
-  /** Rejects waiting calls and ends leases. Returns the cleanup that must settle before the connections close. */
-  close(): Promise<unknown>[] {
+  /**
+   * Rejects waiting calls and aborts leases, whose locks stay held until `callsEnded` resolves. Returns the cleanup that
+   * must settle before the connections close.
+   */
+  close(callsEnded: Promise<void>): Promise<unknown>[] {
     this.#isClosed = true;
     for (const cancel of this.#pendingAcquisitions.values()) cancel();
-    return [...this.#pendingAcquisitions.keys(), ...[...this.#leases.values()].map((end) => end())];
+    return [...this.#pendingAcquisitions.keys(), ...[...this.#leases.values()].map((end) => end(callsEnded))];
   }
 
   async #acquireInOrder(request: LockRequest): Promise<Lease> {

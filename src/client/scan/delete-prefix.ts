@@ -3,6 +3,7 @@ import { FulcrumError } from '../../core/errors.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
 import { boundProblem } from '../../core/scan/key-range.js';
 import type { Entry } from '../calls/batch.js';
+import { CallGate } from '../calls/call-gate.js';
 import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { MutateResult } from '../results.js';
@@ -42,6 +43,7 @@ export async function deletePrefix(
   store: PrefixStore,
   prefix: string,
   options: DeletePrefixOptions = {},
+  gate = new CallGate(),
 ): Promise<DeletePrefixResult> {
   const problem = boundProblem('the prefix of deletePrefix', prefix);
   if (problem !== undefined) refuse(problem);
@@ -50,7 +52,10 @@ export async function deletePrefix(
   checkOnProgress(onProgress);
   if (prefix === '' && all !== true)
     refuse('an empty prefix matches every key. Nothing was deleted; to delete them all, pass { all: true }');
-  return new PrefixDeletion(store, prefix, { level, timeoutMs, signal }, onProgress).run();
+  const report = (progress: DeletePrefixResult): unknown => gate.callBack(() => onProgress?.(progress));
+  return gate.runOuter('deletePrefix', () =>
+    new PrefixDeletion(store, prefix, { level, timeoutMs, signal }, report).run(),
+  );
 }
 
 class PrefixDeletion {
@@ -61,7 +66,7 @@ class PrefixDeletion {
     private readonly store: PrefixStore,
     private readonly prefix: string,
     private readonly options: CallOptions,
-    private readonly onProgress: DeletePrefixOptions['onProgress'],
+    private readonly onProgress: (progress: DeletePrefixResult) => unknown,
   ) {}
 
   async run(): Promise<DeletePrefixResult> {
@@ -88,7 +93,7 @@ class PrefixDeletion {
     this.#hasUnknownOutcomes ||= failed.some(({ error }) => !error.definite);
     if (failed.length === keys.length) throw failed[0]!.error;
     this.#deleted += keys.length - failed.length;
-    await this.onProgress?.({ deleted: this.#deleted });
+    await this.onProgress({ deleted: this.#deleted });
     const permanent = failed.find(({ error }) => !error.retryable && error.code !== 'OUTCOME_UNKNOWN');
     if (permanent !== undefined) throw permanent.error;
     return failed.map(({ key }) => key);

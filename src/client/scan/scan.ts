@@ -1,5 +1,6 @@
 /** Implements the client's scans, pages and counts. */
 import { PAGE_ITEMS_MAX } from '../../core/defaults.js';
+import type { FulcrumError } from '../../core/errors.js';
 import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
@@ -45,6 +46,11 @@ interface TimeoutOptions {
   readonly signal: AbortSignal | undefined;
 }
 
+type PageReader = (
+  plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | 'signal'>,
+  bounds: TimeoutOptions,
+) => Promise<PageResult>;
+
 /** What a scan requests from the nodes, and what it takes from each page. */
 interface Projection<Item> {
   readonly returns: PagePlan['returns'];
@@ -62,30 +68,50 @@ export class Scanner {
   ) {}
 
   page(options: PageArguments): Promise<Page> {
-    return this.#page(options, ITEM_PROJECTION);
+    return this.deps.engine.gate.run('page', () => this.#page(options, ITEM_PROJECTION));
   }
 
   async pageKeys(options: PageArguments): Promise<KeysPage> {
-    const { items, pagination } = await this.#page(options, KEY_PROJECTION);
+    const { items, pagination } = await this.deps.engine.gate.run('page', () => this.#page(options, KEY_PROJECTION));
     return { keys: items, pagination };
   }
 
   scan(options: ScanArguments): AsyncGenerator<ScanItem, void, undefined> {
-    return flattenPages(this.#scan(options, ITEM_PROJECTION));
+    return this.#iterate(options, ITEM_PROJECTION);
   }
 
   scanKeys(options: ScanArguments): AsyncGenerator<string, void, undefined> {
-    return flattenPages(this.#scan(options, KEY_PROJECTION));
+    return this.#iterate(options, KEY_PROJECTION);
   }
 
-  async count({ prefix, from, to, level, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
+  count({ prefix, from, to, level, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
     checkOnProgress(onProgress);
-    let count = 0;
-    for await (const keys of this.#scan({ prefix, from, to, level, timeoutMs, signal }, KEY_PROJECTION)) {
-      count += keys.length;
-      await onProgress?.({ count });
-    }
-    return count;
+    const { gate } = this.deps.engine;
+    const start = async (): Promise<number> => {
+      let count = 0;
+      for await (const keys of this.#scan({ prefix, from, to, level, timeoutMs, signal }, KEY_PROJECTION)) {
+        count += keys.length;
+        await gate.callBack(() => onProgress?.({ count }));
+      }
+      return count;
+    };
+    return onProgress === undefined ? gate.run('count', start) : gate.runOuter('count', start);
+  }
+
+  /**
+   * Each `next` is a call of its own, because `close()` cannot know whether the caller will ask for more. A later `next`
+   * fails only if it needs another page.
+   */
+  #iterate<Item>(options: ScanArguments, projection: Projection<Item>): AsyncGenerator<Item, void, undefined> {
+    let refusal: FulcrumError | undefined;
+    const read: PageReader = (plan, bounds) =>
+      refusal === undefined ? this.#read(plan, bounds) : Promise.reject(refusal);
+    return flattenPages(this.#scan(options, projection, read), (next) =>
+      this.deps.engine.gate.run('scan', next, (error) => {
+        refusal = error;
+        return next();
+      }),
+    );
   }
 
   async #page<Item>(
@@ -113,13 +139,17 @@ export class Scanner {
   }
 
   /** Not a generator itself, so that invalid options throw synchronously. */
-  #scan<Item>(options: ScanArguments, projection: Projection<Item>): AsyncGenerator<readonly Item[], void, undefined> {
+  #scan<Item>(
+    options: ScanArguments,
+    projection: Projection<Item>,
+    reader = this.#read,
+  ): AsyncGenerator<readonly Item[], void, undefined> {
     // Callers often pass a null or empty cursor for "from the beginning".
     const { rest, level } = this.#applyCursor(rangeOf(options), {
       level: options.level,
       cursor: options.cursor || undefined,
     });
-    return this.#pages(rest, level, parseScanLimit(options), this.#parseTimeoutOptions(options), projection);
+    return this.#pages(rest, level, parseScanLimit(options), this.#parseTimeoutOptions(options), projection, reader);
   }
 
   /** Returns the part of the range that follows the cursor, and the level at which to read it. */
@@ -137,6 +167,7 @@ export class Scanner {
     limit: number,
     bounds: TimeoutOptions,
     { returns, itemsOf }: Projection<Item>,
+    reader: PageReader,
   ): AsyncGenerator<readonly Item[], void, undefined> {
     let [rest, left, size] = [range, limit, FIRST_PAGE_SIZE];
     const { engine } = this.deps;
@@ -144,7 +175,7 @@ export class Scanner {
     const read = (): Promise<PageResult> => {
       requestedMs = engine.exactNow();
       const plan = { range: rest, anchor: range.from, level, returns, items: Math.min(left, size), enough: 1, skip: 0 };
-      return this.#read(plan, bounds);
+      return reader(plan, bounds);
     };
     let next: Prefetch | undefined;
     // Prefetching stops once a page was wasted, because the caller is then slow or writes as it scans.
@@ -170,10 +201,7 @@ export class Scanner {
     }
   }
 
-  #read(
-    plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | 'signal'>,
-    { timeoutMs, isExtendable, signal }: TimeoutOptions,
-  ): Promise<PageResult> {
+  readonly #read: PageReader = (plan, { timeoutMs, isExtendable, signal }) => {
     const nowMs = this.deps.engine.exactNow();
     const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, returns, items, enough, skip } = plan;
@@ -190,7 +218,7 @@ export class Scanner {
       isExtendable,
       signal,
     });
-  }
+  };
 
   #cursors(): Cursors {
     return new Cursors(this.deps.seal, this.deps.engine.nodes.view.name, this.settings.cursorSecret);

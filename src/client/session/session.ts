@@ -81,7 +81,7 @@ export class Session {
   }
 
   /** Like `client.get`, but never returns an older state than this session has seen. */
-  get: KeyReader['get'] = (key, options) => this.#get(key, options);
+  get: KeyReader['get'] = (key, options) => this.#deps.dispatch.gate.run('get', () => this.#get(key, options));
 
   #get<T>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
@@ -120,7 +120,7 @@ export class Session {
 
   /** Like `client.delete`. Later reads in this session do not return the deleted value. */
   delete(key: string, options: DeleteOptions = {}): Promise<MutateResult> {
-    return new Promise((resolve, reject) => {
+    return this.#deps.dispatch.gate.request('delete', (resolve, reject) => {
       checkOptions('delete', options, DELETE_OPTION_NAMES, this.#deps.dispatch.warn);
       this.#checkCapacity(key);
       const expect = optionalExpectation('delete', options, this.#deps.dispatch.warn);
@@ -134,7 +134,11 @@ export class Session {
   }
 
   /** Like `client.increment`. Later reads in this session return this value or a newer one. */
-  async increment(key: string, by = 1, options: IncrementOptions = {}): Promise<IncrementResult> {
+  increment(key: string, by = 1, options: IncrementOptions = {}): Promise<IncrementResult> {
+    return this.#deps.dispatch.gate.run('increment', () => this.#increment(key, by, options));
+  }
+
+  async #increment(key: string, by: number, options: IncrementOptions): Promise<IncrementResult> {
     this.#checkCapacity(key);
     const { incrementer, engine } = this.#deps;
     const write: { stands?: boolean } = {};
@@ -146,7 +150,7 @@ export class Session {
     });
     // An increment that fell back to compare-and-set reports no ballot for the session to track, so read the key to get
     // one. The increment was applied, so a failed read must not reject the call.
-    write.stands ??= await this.get(key, { level: 'QUORUM', signal: options.signal }).then(
+    write.stands ??= await this.#get(key, { level: 'QUORUM', signal: options.signal }).then(
       () => true,
       () => false,
     );
@@ -175,7 +179,7 @@ export class Session {
   }
 
   #put(key: string, value: unknown, wanted: WriteConditions, options: PutOptions): Promise<MutateResult> {
-    return new Promise((resolve, reject) => {
+    return this.#deps.dispatch.gate.request('write', (resolve, reject) => {
       this.#checkCapacity(key);
       const { dispatch } = this.#deps;
       const waiter = this.#createWriteWaiter(key, false, resolve, reject);

@@ -6,6 +6,7 @@ import type { Expectation } from '../../core/register/operation.js';
 import { decodeInteger } from '../../core/register/stored-integer.js';
 import { TRANSACTION_KEYS_MAX, type ItemWrite, type TransactionItem } from '../../core/register/transaction.js';
 import { sameVersion } from '../../core/register/version.js';
+import type { CallGate } from '../calls/call-gate.js';
 import { captureOptions } from '../calls/copy-arguments.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { allOf, andThen, type MaybePromise } from '../collections/maybe-promise.js';
@@ -28,7 +29,10 @@ export class CommitBuilder {
   readonly #keys = new Map<string, BufferedKey>();
   #validationError: string | undefined;
 
-  constructor(private readonly deps: AtomicDeps) {}
+  constructor(
+    private readonly deps: AtomicDeps,
+    private readonly gate: CallGate,
+  ) {}
 
   check(key: string, expect: Expectation): void {
     const buffered = this.#entryForKey(key);
@@ -49,12 +53,18 @@ export class CommitBuilder {
     this.#validationError ??= problem;
   }
 
-  async commit(options: CommitOptions): Promise<CommitResult> {
+  commit(options: CommitOptions): Promise<CommitResult> {
+    return this.gate.run('commit', () => this.#commit(options));
+  }
+
+  async #commit(options: CommitOptions): Promise<CommitResult> {
     checkOptions('commit', options, COMMIT_OPTION_NAMES, this.deps.warn);
     if (this.#validationError !== undefined) refuse(this.#validationError);
     const [keys, captured] = [[...this.#keys.values()], captureOptions(options, COMMIT_OPTION_NAMES)];
     const validated = allOf(keys.map(({ writes }) => writes));
-    return andThen(validated, async (writes) => {
+    // An asynchronous schema may use the client.
+    const ready = validated instanceof Promise ? this.gate.holdOpen(() => validated) : validated;
+    return andThen(ready, async (writes) => {
       let items: TransactionItem[];
       try {
         items = keys.map(({ key, expect }, at) => ({ key, expect, write: requireSingleWrite(key, writes[at]) }));

@@ -16,11 +16,10 @@ const UNSENT_CALL_SUMMARY = { title: 'transaction', mutates: true, isSafeToRepea
 export class FunctionRunner {
   readonly #context: TransactionContext;
   readonly #directWrites: DirectWriteDetector;
-  readonly #pendingResults = new Set<Promise<unknown>>();
   readonly #aborts = new Aborts<PendingTransaction>((call, reason) =>
     call.interrupt(failures.aborted(UNSENT_CALL_SUMMARY, reason)),
   );
-  #isClosed = false;
+  #pendingCount = 0;
 
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
@@ -34,20 +33,19 @@ export class FunctionRunner {
 
   async run(run: TransactionPlan['run'], options: TransactionOptions): Promise<unknown> {
     const plan = this.#buildPlan(run, options);
-    const [{ signal }, { onReceipt }, { size }] = [plan, options, this.#pendingResults];
+    const [{ signal }, { onReceipt }] = [plan, options];
     if (signal?.aborted === true) throw failures.aborted(UNSENT_CALL_SUMMARY, signal.reason);
-    if (this.#isClosed) throw failures.clientIsClosed(UNSENT_CALL_SUMMARY);
-    if (size >= this.settings.maxInFlight + this.settings.maxWaiting)
-      throw failures.queueIsFull(UNSENT_CALL_SUMMARY, size);
+    if (this.#pendingCount >= this.settings.maxInFlight + this.settings.maxWaiting)
+      throw failures.queueIsFull(UNSENT_CALL_SUMMARY, this.#pendingCount);
     const watched = new MonitoredCallback(this.#directWrites);
     const pending = new PendingTransaction(this.#context, { ...plan, run: (tx) => watched.run(() => run(tx)) });
     if (signal !== undefined) this.#aborts.watch(pending, signal);
     const result = pending.run().catch((error: unknown) => {
       throw watched.qualify(error);
     });
-    this.#pendingResults.add(result);
+    this.#pendingCount += 1;
     const { value, receipt } = await result.finally(() => {
-      this.#pendingResults.delete(result);
+      this.#pendingCount -= 1;
       this.#aborts.unwatch(pending);
     });
     try {
@@ -59,12 +57,6 @@ export class FunctionRunner {
       });
     }
     return value;
-  }
-
-  /** Refuses further transactions, and returns the results of the pending ones. */
-  close(): Promise<unknown>[] {
-    this.#isClosed = true;
-    return [...this.#pendingResults];
   }
 
   #buildPlan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {

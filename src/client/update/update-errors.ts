@@ -25,10 +25,6 @@ export function aborted(key: string, reason: unknown): FulcrumError {
   );
 }
 
-export function clientClosed(key: string): FulcrumError {
-  return permanentRefusal('UNAVAILABLE', `${describeUpdate(key)} was not sent: this client is closed`);
-}
-
 export function queueFull(key: string, limit: number): FulcrumError {
   const message = `${describeUpdate(key)} was not sent: ${limit} updates are pending. Wait for some of them, or raise maxWaiting`;
   return retryableRefusal('OVERLOADED', message);

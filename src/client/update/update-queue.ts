@@ -55,10 +55,6 @@ export class UpdateQueue {
     return this.#updates.size === 0;
   }
 
-  get results(): Promise<unknown>[] {
-    return [...this.#updates].map(({ result }) => result);
-  }
-
   add(update: PendingUpdate): void {
     update.writesBefore = this.#sentWriteCount;
     this.#updates.add(update);

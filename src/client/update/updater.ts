@@ -9,7 +9,7 @@ import { IdempotentUpdate } from './idempotent-update.js';
 import type { UpdateContext } from './key-requests.js';
 import { PendingUpdate, type UpdatePlan } from './pending-update.js';
 import type { Change, UpdateResult } from './types.js';
-import { aborted, clientClosed, queueFull } from './update-errors.js';
+import { aborted, queueFull } from './update-errors.js';
 import { UpdateQueue } from './update-queue.js';
 import { checkAttempts } from './retry-limits.js';
 
@@ -18,7 +18,6 @@ export class Updater {
   readonly #aborts = new Aborts<PendingUpdate>((update, reason) => update.interrupt(aborted(update.plan.key, reason)));
   private readonly context: UpdateContext;
   #pendingCount = 0;
-  #isClosed = false;
 
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
@@ -27,12 +26,11 @@ export class Updater {
     this.context = { ...context, contention: new Contention(context.random) };
   }
 
-  /** Queues an update. Throws synchronously if it is invalid or aborted, or if the client is closed or overloaded. */
+  /** Queues an update. Throws synchronously if it is invalid or aborted, or if the client is overloaded. */
   run<T>(key: string, change: Change<T>, options: UpdateOptions): Promise<UpdateResult<T>> {
     const plan = this.#buildPlan(key, change as Change<unknown>, options);
     const signal = signalOf(options);
     if (signal?.aborted === true) throw aborted(key, signal.reason);
-    if (this.#isClosed) throw clientClosed(key);
     if (this.#pendingCount >= this.settings.maxInFlight + this.settings.maxWaiting)
       throw queueFull(key, this.#pendingCount);
     this.context.dispatch.directWrites?.onWrite();
@@ -48,12 +46,6 @@ export class Updater {
     this.#queues.set(key, queue);
     queue.add(update);
     return update.result as Promise<UpdateResult<T>>;
-  }
-
-  /** Refuses further updates, and returns the results of the pending ones. */
-  close(): Promise<unknown>[] {
-    this.#isClosed = true;
-    return [...this.#queues.values()].flatMap(({ results }) => results);
   }
 
   #buildPlan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {

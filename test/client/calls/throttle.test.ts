@@ -83,16 +83,14 @@ test('aborting a throttled call frees its slot and does not affect others', asyn
   await Promise.all([first, third]);
 });
 
-test('close rejects calls that are waiting for the throttle', async (t) => {
-  const { client, clock, cluster } = await connected({ throttle: { ratePerSecond: 1, burst: 1 } });
+test('close lets the calls that wait for the throttle finish', async (t) => {
+  const here = await connected({ throttle: { ratePerSecond: 1, burst: 1 } });
+  const { client, clock, cluster } = here;
   cluster.script = goodReply;
-  const first = client.get(KEY);
-  const second = fails(t, client.get(KEY), 'UNAVAILABLE');
+  const calls = [client.get(KEY), client.get(KEY)];
   await clock.turn();
-  const closed = client.close();
-  await clock.turn();
-  t.regex((await second).message, /closed/);
-  await Promise.all([first, closed]);
+  await settled(here, Promise.all([...calls, client.close()]));
+  t.is(cluster.received.length, 2);
   t.is(clock.timers, 0);
 });
 

@@ -57,15 +57,15 @@ test('a scan stops waiting for nodes that stay down', async (t) => {
   t.true(here.contents.lists.length <= 2, 'the healthy node is not polled');
 });
 
-test('a waiting scan ends on timeout, on abort and when the client closes', async (t) => {
+test('a waiting scan ends on timeout and on abort, and close waits for it', async (t) => {
   const here = await scannable(KEYS, { timeoutMs: 30_000 });
   for (const node of ['n2', 'n3']) stop(here, node);
   const abort = new AbortController();
-  const [aborted, closed] = [here.client.page({ signal: abort.signal }), here.client.page()];
+  const [aborted, closed] = [here.client.page({ signal: abort.signal }), here.client.page({ timeoutMs: 3_000 })];
   const error = await fails(t, within(here, 1_000, here.client.page({ timeoutMs: 1_000 })), 'UNAVAILABLE');
   t.deepEqual(error.missing, ['n2', 'n3']);
   abort.abort();
   await fails(t, within(here, 100, aborted), 'ABORTED');
-  void here.client.close();
-  await t.throwsAsync(within(here, 100, closed), { message: /closed/ });
+  const [last] = await within(here, 3_000, Promise.all([fails(t, closed, 'UNAVAILABLE'), here.client.close()]));
+  t.deepEqual(last.missing, ['n2', 'n3']);
 });

@@ -1,0 +1,111 @@
+/**
+ * Every public call passes this gate, so that `close()` can wait for whole calls. The engine sees only requests, and
+ * cannot tell whether a call has further steps.
+ */
+import type { FulcrumError } from '../../core/errors.js';
+import { clientIsClosed } from '../failures.js';
+
+type Start<T> = () => Promise<T>;
+
+export class CallGate {
+  /** Resolves once the gate is closed and every call has ended. */
+  readonly drained: Promise<void>;
+  #resolveDrained!: () => void;
+  #isClosed = false;
+  #runningCount = 0;
+  #holdCount = 0;
+  #isInCallback = false;
+
+  constructor() {
+    this.drained = new Promise((resolve) => (this.#resolveDrained = resolve));
+  }
+
+  /** Whether the code that runs now was called by {@link callBack}. Its call cannot end while it waits for `drained`. */
+  get isInCallback(): boolean {
+    return this.#isInCallback;
+  }
+
+  /**
+   * Runs a call, unless the gate is closed and nothing holds it open.
+   *
+   * @param refuse - reports the refusal. Default: the call rejects.
+   */
+  run<T>(title: string, start: Start<T>, refuse: (error: FulcrumError) => Promise<T> = reject): Promise<T> {
+    return this.#isClosed && this.#holdCount === 0 ? refuse(clientIsClosed({ title })) : this.#track(start);
+  }
+
+  /** Runs a call that holds the gate open. After `close`, such a call is always refused. */
+  runOuter<T>(title: string, start: Start<T>): Promise<T> {
+    return this.#isClosed ? reject(clientIsClosed({ title })) : this.holdOpen(start);
+  }
+
+  /**
+   * Keeps admitting calls until `work` has ended. This is for work that makes public calls, itself or in the
+   * application's callbacks. Unrelated calls are admitted too, because only AsyncLocalStorage could tell them apart, and
+   * that slows down every promise of the process. Work that starts after `close` holds nothing, so the wait ends.
+   */
+  holdOpen<T>(work: Start<T>): Promise<T> {
+    if (this.#isClosed) return work();
+    return this.#track(async () => {
+      this.#holdCount += 1;
+      try {
+        return await work();
+      } finally {
+        this.#holdCount -= 1;
+      }
+    });
+  }
+
+  /** Calls a function of the application that its call awaits without a timeout. */
+  callBack<T>(callback: () => T): T {
+    const wasInCallback = this.#isInCallback;
+    this.#isInCallback = true;
+    try {
+      return callback();
+    } finally {
+      this.#isInCallback = wasInCallback;
+    }
+  }
+
+  /** Like {@link run}, for a call that settles a waiter. If `start` throws, the call rejects. */
+  request<T>(
+    title: string,
+    start: (resolve: (result: T) => void, reject: (error: unknown) => void) => void,
+  ): Promise<T> {
+    return this.run(title, () => new Promise(start));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#runningCount === 0) this.#resolveDrained();
+  }
+
+  /** Returns a new promise, so that Node still reports a rejection that the caller ignores. */
+  #track<T>(start: Start<T>): Promise<T> {
+    this.#runningCount += 1;
+    try {
+      return start().then(this.#succeed, this.#fail);
+    } catch (error) {
+      return reject(error).catch(this.#fail);
+    }
+  }
+
+  readonly #succeed = <T>(result: T): T => {
+    this.#end();
+    return result;
+  };
+
+  readonly #fail = (error: unknown): never => {
+    this.#end();
+    throw error;
+  };
+
+  #end(): void {
+    this.#runningCount -= 1;
+    if (this.#isClosed && this.#runningCount === 0) this.#resolveDrained();
+  }
+}
+
+async function reject(error: unknown): Promise<never> {
+  throw error;
+}
