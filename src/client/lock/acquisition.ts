@@ -4,7 +4,16 @@ import { pause } from '../calls/aborts.js';
 import type { GetResult } from '../results.js';
 import { ChangeWaiter, POLL_MS } from './change-waiter.js';
 import { Lease, type OpenLeases } from './lease.js';
-import { toReleasedRecord, parseLockRecord, type LockRecord } from './lock-record.js';
+import {
+  FENCING_TOKENS_PER_MS,
+  toReleasedRecord,
+  parseLockRecord,
+  tokenFloor,
+  replaceRecord,
+  holderName,
+  isHeldBy,
+  type LockRecord,
+} from './lock-record.js';
 import {
   CLEANUP_TIMEOUT_MS,
   isConflict,
@@ -18,10 +27,6 @@ import { WaitQueue } from './wait-queue.js';
 /** A waiter wakes at least this often, to refresh its queue entry. */
 const SLEEP_MAX_MS = 1_000;
 const CONFLICT_BACKOFF_MS = 50;
-/**
- * Fencing tokens are based on the time in microseconds, so adding 1 per acquisition never puts them ahead of the clock.
- */
-const FENCING_TOKENS_PER_MS = 1_000;
 /**
  * Write errors after which acquisition continues, because the next read of the lock shows whether the write succeeded.
  */
@@ -90,7 +95,7 @@ export class Acquisition {
         isFirst: this.#observedVersion === undefined,
       };
     const heldMs = record?.holder == null ? 0 : this.#remainingMs(record, this.#observedVersion);
-    if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
+    if (isHeldBy(record, this.#holderId) || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
     if (this.#nowMs < deadlineMs) {
       await this.#queue.join();
     } else if (record?.holder != null && record.expiresAtMs === undefined) {
@@ -125,17 +130,21 @@ export class Acquisition {
   async #claim(read: GetResult, previous: LockRecord | undefined): Promise<Lease | number> {
     const { calls, clock, clusterClock } = this.context;
     const { key, ttlMs, signal } = this.request;
-    // The lock's key was deleted, so its last time-based fencing token is unknown. Wait out the maximum clock skew to
+    // The lock's key was deleted or has expired, so its last time-based fencing token is unknown. Wait out the maximum clock skew to
     // make sure that the new token is higher.
     if (!read.found && read.version !== undefined)
       await pause(clock, Math.max(0, this.#observedVersion!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
     signal?.throwIfAborted();
     const sinceMs = this.#nowMs;
-    // Base the fencing token on the clock, so that it keeps increasing even if the lock is deleted or restored from a
-    // backup.
-    const token = Math.max((previous?.token ?? 0) + 1, clusterClock.estimateMs(sinceMs) * FENCING_TOKENS_PER_MS);
+    // Base the fencing token on the clock, so that it keeps increasing even if the lock expires, is deleted or is
+    // restored from a backup.
+    const token = Math.max(
+      (previous?.token ?? 0) + 1,
+      clusterClock.estimateMs(sinceMs) * FENCING_TOKENS_PER_MS,
+      tokenFloor(this.context, read.version),
+    );
     const record: LockRecord = {
-      holder: this.#holderId,
+      holder: holderName(this.#holderId, read, previous),
       token,
       ttlMs,
       expiresAtMs: clusterClock.latestMs(sinceMs) + ttlMs,
@@ -148,6 +157,9 @@ export class Acquisition {
     const opId = isTimeDisputed ? `lock/${this.#holderId}/${this.context.random.hex64()}` : undefined;
     // The write takes no signal: cancelling it would leave its outcome unknown.
     const { version } = await calls.compareAndSet(key, record, { expect, opId });
+    // A purged key has no version, so only this write can show that the clocks were set back.
+    if (previous === undefined && token < tokenFloor(this.context, version))
+      return this.#claim({ ...read, found: true, version }, record);
     const lease = new Lease(this.context, key, { record, version, sinceMs }, this.leases);
     await this.#queue.leave(true);
     if (!lease.signal.aborted) return lease;
@@ -174,8 +186,9 @@ export class Acquisition {
     try {
       const read = await calls.get(this.request.key, { level: 'QUORUM', timeoutMs });
       const record = parseLockRecord(read);
-      if (record?.holder === this.#holderId)
-        await calls.compareAndSet(read.key, toReleasedRecord(record), { expect: read.version!, timeoutMs });
+      if (!isHeldBy(record, this.#holderId)) return;
+      const release = { key: read.key, own: record, version: read.version!, next: toReleasedRecord(record), timeoutMs };
+      await replaceRecord(this.context, calls, release);
     } catch {
       // Ignore cleanup errors, so that the caller receives the original error of the `lock` call.
     }

@@ -39,11 +39,11 @@ export class LockSimulation {
   readonly cluster: SimCluster;
   readonly random: Prng;
 
-  constructor(seed = 1) {
+  constructor(seed = 1, graceMs = HOUR_MS) {
     const base = planOfScenario('PC/EC', NODES, 3);
     const disk = { ...base.disk, segmentBytes: 1 << 20 };
     this.cluster = new SimCluster(
-      { ...base, seed, disk, graceMs: HOUR_MS, clockOffsetMs: { n1: 200, n3: -200 } },
+      { ...base, seed, disk, graceMs, clockOffsetMs: { n1: 200, n3: -200 } },
       NULL_OBSERVER,
     );
     this.random = new Prng(seed, 'locks');

@@ -1,0 +1,116 @@
+/** Tests the expiry of released locks. Days pass by a jump of all node clocks. */
+import test, { type ExecutionContext } from 'ava';
+import type { Client } from '../../../src/client/client.js';
+import { FulcrumError } from '../../../src/core/errors.js';
+import { ClientHost, LockSimulation } from './lock-simulation.js';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const GRACE_MS = 60_000;
+
+function simulate(
+  title: string,
+  script: (t: ExecutionContext, world: LockSimulation, db: Client) => Promise<void>,
+  seed = 1,
+): void {
+  test.serial(title, (t) => {
+    const world = new LockSimulation(seed, GRACE_MS);
+    return world.run(async () => script(t, world, await world.connect()));
+  });
+}
+
+async function shiftClocks(world: LockSimulation, byMs: number): Promise<void> {
+  for (const { clock } of world.cluster.machines) clock.set(clock.offset + byMs * 1_000);
+  await world.sleep(5_000);
+}
+
+async function takeTurn(db: Client): Promise<number> {
+  const lease = await db.lock('job', { waitMs: 20_000 });
+  await lease.release();
+  if (lease.releaseError !== undefined) throw lease.releaseError;
+  return lease.token;
+}
+
+/** Acquires and releases the lock as release 0.1.0 does, which only counts. */
+async function takeCountedTurn(db: Client): Promise<number> {
+  const { found, value, version } = await db.get<{ token: number }>('job');
+  const token = (value?.token ?? 0) + 1;
+  await db.compareAndSet('job', { holder: null, token, ttlMs: 1_000 }, { expect: found ? version : 'absent' });
+  return token;
+}
+
+async function dieHolding(world: LockSimulation): Promise<number> {
+  const host = new ClientHost();
+  const { token } = await (await world.connect(host)).lock('job', { ttlMs: 1_000 });
+  host.dead = true;
+  return token;
+}
+
+async function isStored(db: Client): Promise<boolean> {
+  return (await db.get('job')).found;
+}
+
+for (const [how, use] of Object.entries<(world: LockSimulation, db: Client) => Promise<unknown>>({
+  released: (_, db) => takeTurn(db),
+  'released by several waiters': (world) => Promise.all([1, 2, 3].map(async () => takeTurn(await world.connect()))),
+  'taken from a dead holder and released': (world, db) => dieHolding(world).then(() => takeTurn(db)),
+  'freed by close()': async (world) => {
+    await using holder = await world.connect();
+    await holder.lock('job');
+  },
+}))
+  simulate(`a lock that was ${how} leaves no key after a day`, async (t, world, db) => {
+    await use(world, db);
+    await shiftClocks(world, DAY_MS - HOUR_MS);
+    t.true(await isStored(db));
+    await shiftClocks(world, 2 * HOUR_MS);
+    t.false(await isStored(db));
+    t.false((await db.get('job#lock-queue')).found);
+  });
+
+simulate('a lock is freed although the nodes refuse its TTL', async (t, world, db) => {
+  const refusal = new FulcrumError({ code: 'CLOCK_SKEW', message: 'unconfirmed', definite: true, retryable: true });
+  const lease = await db
+    .withTap({
+      read: (_, waiter) => waiter,
+      write: (_, { mutation }, waiter) => {
+        if (mutation.kind === 'put' && mutation.ttlMs > 0) throw refusal;
+        return waiter;
+      },
+    })
+    .lock('job');
+  await lease.release();
+  t.is(lease.releaseError, undefined);
+  await t.notThrowsAsync((await world.connect()).lock('job', { waitMs: 0 }));
+});
+
+simulate('a held lock does not expire when the clocks jump by days', async (t, world, db) => {
+  await takeTurn(db);
+  const lease = await db.lock('job', { ttlMs: 60_000 });
+  await shiftClocks(world, 3 * DAY_MS);
+  await t.throwsAsync((await world.connect()).lock('job', { waitMs: 70_000 }), { code: 'TIMEOUT' });
+  t.false(lease.signal.aborted);
+});
+
+simulate(
+  'a lock that an older SDK has used never expires, because its tokens may not follow the time',
+  async (t, world, db) => {
+    await takeTurn(db);
+    await takeCountedTurn(db);
+    await dieHolding(world);
+    const token = await takeTurn(db);
+    await shiftClocks(world, 3 * DAY_MS);
+    t.true((await takeCountedTurn(db)) > token);
+  },
+);
+
+simulate('a lock whose token is ahead of the clocks stays until a day after that token', async (t, world, db) => {
+  const token = await takeTurn(db);
+  await db.put('job', { holder: null, token: token + 3 * DAY_MS * 1_000, ttlMs: 1_000 }, { ttlMs: DAY_MS });
+  const ahead = await takeTurn(db);
+  await shiftClocks(world, 2 * DAY_MS);
+  t.true(await isStored(db));
+  await shiftClocks(world, 2 * DAY_MS + HOUR_MS);
+  t.false(await isStored(db));
+  t.true((await takeTurn(db)) > ahead);
+});
