@@ -21,6 +21,7 @@ import type { Scrubber } from './repair/scrubber.js';
 import { inspectLocalCopy, listLocalConflicts } from './reads/local-listing.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { readBackupRecords } from './backup/backup-reads.js';
+import { createIdentity } from './backup/create-identity.js';
 import { checkForEarlierCluster } from './members/second-cluster.js';
 import type { NodeOptions } from './node-options.js';
 import { BackupMarkCall } from './transaction/backup-mark-call.js';
@@ -166,9 +167,11 @@ export class Node implements Kv {
   readonly ballots: AdminService['ballots'] = (...args) => this.#components.scans.ballots(...args);
 
   /** Reads full records for a backup. This node must be a replica of the keys. */
-  readonly records: AdminService['records'] = (...args) => {
-    const { executeInternal: execute, ring, scans } = this.#components;
-    readBackupRecords({ execute, ring, scans }, ...args);
+  readonly records: AdminService['records'] = (request, done) => {
+    const { executeInternal: execute, ring, scans, router } = this.#components;
+    const read = (): void => readBackupRecords({ execute, ring, scans }, request, done);
+    if (request.createsIdentity === true) createIdentity(router.transactions, read);
+    else read();
   };
 
   /** Changes a backup's marks on transaction slots. */

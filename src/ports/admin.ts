@@ -91,6 +91,8 @@ export interface RecordsRequest {
   readonly keys: readonly string[];
   /** For each key, the ballot that all its replicas held, or '' if they did not agree. Empty if none were compared. */
   readonly ballots: readonly string[];
+  /** Whether the node first gives the cluster an identity, unless it has one. Older nodes ignore this. */
+  readonly createsIdentity?: boolean | undefined;
 }
 
 /** How long a backup waits for a slow node to list its keys. That node may hold the only copy of a write at ONE. */

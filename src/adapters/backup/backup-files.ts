@@ -33,9 +33,7 @@ interface PackedPart {
   readonly listed: ManifestPart;
 }
 
-interface BackupContents {
-  /** The name of the cluster. */
-  readonly cluster: string;
+interface BackupContents extends Pick<Manifest, 'cluster' | 'identity'> {
   /** The backup's entries, in key order. */
   readonly entries: AsyncIterable<readonly BackupEntry[]>;
   /** Consumed after `entries`. Each of these replaces any earlier entry of its key. */
@@ -47,7 +45,7 @@ interface BackupContents {
 }
 
 export async function* generateBackupFiles(
-  { cluster, entries, overrides, clock, missing }: BackupContents,
+  { cluster, identity, entries, overrides, clock, missing }: BackupContents,
   partBytes = PART_BYTES,
 ): AsyncGenerator<BackupFile, void, undefined> {
   const begunAt = new Date().toISOString();
@@ -77,6 +75,7 @@ export async function* generateBackupFiles(
   yield packManifest({
     format: overriding > 0 ? FORMAT_WITH_OVERRIDES : FORMAT,
     cluster,
+    identity,
     begunAt,
     endedAt: new Date().toISOString(),
     clock: clock(),

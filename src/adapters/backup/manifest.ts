@@ -1,4 +1,5 @@
 /** The manifest lists a backup's part files. It is written last, so its presence marks the backup as complete. */
+import type { ClusterIdentity } from '../../core/members/cluster-identity.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import { isPartName, sha256, type BackupFile } from './part-files.js';
@@ -7,6 +8,8 @@ export interface Manifest {
   readonly format: number;
   /** Name of the cluster. */
   readonly cluster: string;
+  /** Absent if the cluster had none, and in backups of older releases. */
+  readonly identity?: ClusterIdentity | undefined;
   /**
    * When the backup started. It contains every write acknowledged before then, unless the write was stored only on
    * replicas listed in {@link missing}.
@@ -65,6 +68,10 @@ export function unpackManifest(bytes: Uint8Array): Manifest {
   return manifest;
 }
 
+export function hashOfManifest(manifest: Manifest): string {
+  return sha256(JSON.stringify(manifest));
+}
+
 function formatManifest(manifest: Manifest): string {
-  return `${JSON.stringify({ ...manifest, checksum: sha256(JSON.stringify(manifest)) }, null, 2)}\n`;
+  return `${JSON.stringify({ ...manifest, checksum: hashOfManifest(manifest) }, null, 2)}\n`;
 }

@@ -34,9 +34,12 @@ export class RecordReader {
    * Returns the records in the given order, skipping keys without a value. Throws if a key stays unreadable for
    * `RETRY_TIMEOUT_MS`.
    */
-  async read(keys: readonly string[]): Promise<readonly BackupEntry[]> {
+  async read(
+    keys: readonly string[],
+    options?: Pick<RecordsRequest, 'createsIdentity'>,
+  ): Promise<readonly BackupEntry[]> {
     const entries: BackupEntry[] = [];
-    for await (const batch of this.batches({ keys, ballots: [] })) entries.push(...batch);
+    for await (const batch of this.batches({ keys, ballots: [], ...options })) entries.push(...batch);
     return entries;
   }
 
@@ -104,7 +107,7 @@ export class RecordReader {
     const keys = some.map((at) => request.keys[at]!);
     const ballots = request.ballots.length === 0 ? [] : some.map((at) => request.ballots[at]!);
     const startedMs = performance.now();
-    const { records, clock, missing } = await source.records({ keys, ballots }, RECORDS_TIMEOUT_MS);
+    const { records, clock, missing } = await source.records({ ...request, keys, ballots }, RECORDS_TIMEOUT_MS);
     if (records.length === 0) throw noReplicaReady(keys[0]!);
     for (let index = 0; index < records.length; index += 1) found[some[index]!] = records[index];
     for (const node of missing) this.onMissing?.(node);

@@ -9,6 +9,7 @@ import { createLogger } from '../../../src/adapters/system/logger.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import { openNodeStore } from '../../../src/bin/node-process/node-store.js';
+import { IDENTITY_KEY } from '../../../src/core/members/cluster-identity.js';
 import { leafIndexName } from '../../../src/core/repair/merkle-tree.js';
 import { workFolder } from '../../integration/cli/run-cli.js';
 
@@ -38,7 +39,7 @@ test.serial('each restored node has its records, indexes and value files, and ne
     t.true(records.every((record) => record?.state?.value?.length === PLAN.valueBytes));
     t.deepEqual(
       index.map(({ name }) => name),
-      KEYS.map(leafIndexName).sort(),
+      [...KEYS, IDENTITY_KEY].map(leafIndexName).sort(),
     );
   }
 });

@@ -4,7 +4,8 @@ import type { Command } from 'commander';
 import { isLocal } from '../../../../cluster/planned-topology.js';
 import { readBackup } from '../../../adapters/backup/backup-files.js';
 import { readBackupFiles } from '../../../adapters/backup/backup-folder.js';
-import type { Manifest } from '../../../adapters/backup/manifest.js';
+import { restoredIdentityEntry } from '../../../adapters/backup/backup-owner.js';
+import { hashOfManifest, type Manifest } from '../../../adapters/backup/manifest.js';
 import { sha256, type BackupEntry } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
@@ -180,15 +181,11 @@ function warnIfUnfinished({ targets, marker }: RestorePlan, output: Output): voi
 
 function checkBackup(manifest: Manifest, cluster: ClusterFile, { kept, marker }: RestorePlan): void {
   refuseSameName(manifest, cluster);
-  if (kept.length === 0 || marker.backup === hashOf(manifest)) return;
+  if (kept.length === 0 || marker.backup === hashOfManifest(manifest)) return;
   throw invalidArgument(
     `An interrupted restore filled ${kept.map(({ path }) => path).join(', ')} from a different backup. ` +
       'Nothing was restored. Use that backup, or move this data away first.',
   );
-}
-
-function hashOf(manifest: Manifest): string {
-  return sha256(JSON.stringify(manifest));
 }
 
 /**
@@ -232,10 +229,11 @@ async function restoreDataFolders(
     checkBackup(manifest, cluster, plan);
     if (problems.length > 0)
       throw new Error(`The backup is damaged or incomplete, and nothing was restored: ${problems.join('; ')}`);
+    await restored.write([restoredIdentityEntry(manifest, topology.name, floorOf(manifest))]);
     await restored.finish(initialMetadata(manifest, cluster, ring));
     if (isNew) await writeClusterFile(cluster.file, cluster.topology);
     // Every marker names the backup before any node can start, so a repeated restore knows which folders to keep.
-    for (const target of plan.targets) await target.prepare(hashOf(manifest));
+    for (const target of plan.targets) await target.prepare(hashOfManifest(manifest));
     for (const target of plan.targets) await target.commit(topology.name);
     return manifest;
   } catch (error) {
@@ -253,19 +251,21 @@ async function restoreDataFolders(
  * votes.
  */
 function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ring): (id: string) => MetadataChange[] {
-  const time = manifest.clock + CLOCK_BOUND_MS * 1_000;
-  const floor: Ballot = { time, node: 'backup', incarnation: sha256(manifest.cluster).slice(0, 16), sub: 0 };
   const logOf = (id: string): string => sha256(JSON.stringify([manifest, topology.name, id])).slice(0, 16);
   const logs = Object.fromEntries(ring.nodes.map((id) => [id, logOf(id)]));
   const config = { ...membershipConfigFromFile(topology), epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
   const members = { nodes: ring.nodes, replicas: ring.replicas };
   return (id) => [
-    floorEntry(floor),
+    floorEntry(floorOf(manifest)),
     walIdEntry(logs[id]!),
     membershipConfigEntry(config),
     membersEntry(members),
     newClusterEntry(true),
   ];
+}
+
+function floorOf({ clock, cluster }: Manifest): Ballot {
+  return { time: clock + CLOCK_BOUND_MS * 1_000, node: 'backup', incarnation: sha256(cluster).slice(0, 16), sub: 0 };
 }
 
 function startCommandFor({ file }: ClusterFile, { cluster, id }: RestoreOptions): string {

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateBackupFiles } from '../../../adapters/backup/backup-files.js';
 import { readFolderManifest, saveBackup } from '../../../adapters/backup/backup-folder.js';
+import { readIdentity, relationTo } from '../../../adapters/backup/backup-owner.js';
 import { ballotPages } from '../../../adapters/backup/key-listing.js';
 import { readBackupEntries } from '../../../adapters/backup/entry-prefetch.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
@@ -16,7 +17,7 @@ import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
 import { systemClock } from '../../../adapters/system/system-clock.js';
 import { CodecError } from '../../../adapters/wire/codec-error.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
-import { FulcrumError, invalidArgument, messageOf } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, messageOf, permanentRefusal } from '../../../core/errors.js';
 import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
 import type { Client } from '../../../index.js';
 import { BALLOTS_GRACE_MS } from '../../../ports/admin.js';
@@ -43,6 +44,11 @@ const CLEANUP_TIMEOUT_MS = 2_000;
 
 type BackupPages = AsyncIterable<readonly BackupEntry[]>;
 
+interface Source {
+  readonly client: Client;
+  readonly nodes: ReadyNodes;
+}
+
 interface SavedBackup {
   readonly manifest: Manifest;
   readonly written: { readonly parts: number; readonly bytes: number };
@@ -62,14 +68,22 @@ async function previousBackupIn(folder: string): Promise<Manifest | undefined> {
   }
 }
 
-/** Throws INVALID_ARGUMENT unless a backup of the client's cluster may replace the one in the folder. */
-async function requireReplaceable(client: Client, folder: string): Promise<void> {
-  const cluster = client.cluster.name;
+/**
+ * Throws INVALID_ARGUMENT unless a backup of this cluster may replace the one in the folder. Returns the name of the
+ * backed-up cluster if this one was restored from that backup.
+ */
+async function requireReplaceable({ client, nodes }: Source, folder: string): Promise<string | undefined> {
   const before = await previousBackupIn(folder);
-  if (before !== undefined && before.cluster !== cluster) {
-    const message = `${folder} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
-    throw invalidArgument(message);
-  }
+  if (before === undefined) return undefined;
+  const cluster = client.cluster.name;
+  const relation = relationTo(before, { cluster, identity: await readIdentity(new RecordReader(nodes), false) });
+  if (relation !== 'foreign') return relation === 'restored' ? before.cluster : undefined;
+  throw invalidArgument(
+    before.cluster === cluster
+      ? `${folder} holds a backup of another cluster that is also named ${cluster}, taken at ${before.begunAt}. ` +
+          'Nothing was changed. If this cluster has lost its data, restore that backup. Otherwise choose another folder.'
+      : `${folder} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`,
+  );
 }
 
 export async function takeBackup(
@@ -78,49 +92,50 @@ export async function takeBackup(
   options: TakeBackupOptions,
   output: Output,
 ): Promise<SavedBackup> {
-  if (to === '-') {
-    // The program's own listener exits with 0 if the reader closes the pipe, but part of a backup is of no use.
-    process.stdout.removeAllListeners('error');
-    return saveWithRestarts(client, to, options, output);
-  }
-  // The first check spares a refused backup the wait. Only the one under the lock is final.
-  await requireReplaceable(client, to);
-  return withFolderLock(to, output, async () => {
-    await requireReplaceable(client, to);
-    return saveWithRestarts(client, to, options, output);
-  });
-}
-
-async function saveWithRestarts(
-  client: Client,
-  to: string,
-  options: TakeBackupOptions,
-  output: Output,
-): Promise<SavedBackup> {
   const { nodes: given, ...credentials } = await locateNodes(options);
   const addresses = client.cluster.nodes.map(({ address }) => address);
   const nodes = new ReadyNodes(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), credentials), given);
+  const source = { client, nodes };
   try {
-    for (let restarts = 0; ; restarts += 1) {
-      try {
-        return await save(client, nodes, to, options, output);
-      } catch (error) {
-        if (!(error instanceof UntrackedTransactions) || to === '-' || restarts === RESTARTS_MAX) throw error;
-        output.note(`${error.why}. Starting again; unchanged parts are reused.`);
-      }
+    if (to === '-') {
+      // The program's own listener exits with 0 if the reader closes the pipe, but part of a backup is of no use.
+      process.stdout.removeAllListeners('error');
+      return await save(source, to, options, output);
     }
+    // The first check spares a refused backup the wait. Only the one under the lock is final.
+    await requireReplaceable(source, to);
+    return await withFolderLock(to, output, () => saveToFolder(source, to, options, output));
   } finally {
     nodes.close();
   }
 }
 
+async function saveToFolder(
+  source: Source,
+  folder: string,
+  options: TakeBackupOptions,
+  output: Output,
+): Promise<SavedBackup> {
+  for (let restarts = 0; ; restarts += 1) {
+    const predecessor = await requireReplaceable(source, folder);
+    if (predecessor !== undefined)
+      output.note(`Replacing the backup of cluster ${predecessor}, from which this cluster was restored.`);
+    try {
+      return await save(source, folder, options, output);
+    } catch (error) {
+      if (!(error instanceof UntrackedTransactions) || restarts === RESTARTS_MAX) throw error;
+      output.note(`${error.why}. Starting again; unchanged parts are reused.`);
+    }
+  }
+}
+
 async function save(
-  client: Client,
-  nodes: ReadyNodes,
+  { client, nodes }: Source,
   to: string,
   options: TakeBackupOptions,
   output: Output,
 ): Promise<SavedBackup> {
+  const identity = await readIdentity(new RecordReader(nodes), options.atomic);
   const missing = new Set<string>();
   const onMissing = (node: string): void => void missing.add(node);
   const reader = new RecordReader(nodes, onMissing);
@@ -145,9 +160,8 @@ async function save(
       ? step(`backup ${to}: changes by transactions`, tracker.overrides(limit))
       : undefined;
     const cluster = client.cluster.name;
-    const capture = new ManifestCapture(
-      generateBackupFiles({ cluster, entries, overrides, clock: () => reader.clock, missing }),
-    );
+    const files = generateBackupFiles({ cluster, identity, entries, overrides, clock: () => reader.clock, missing });
+    const capture = new ManifestCapture(requireSameCluster(files, nodes, identity));
     if (to === '-') await writeToStandardOutput(toTar(capture.files()));
     const written = to === '-' ? undefined : await saveBackup(to, capture.files());
     const manifest = capture.manifest!;
@@ -155,6 +169,22 @@ async function save(
   } finally {
     await tracker.end();
     stopListening();
+  }
+}
+
+/** Withholds the manifest if another cluster has taken over the addresses, because reads are retried across restarts. */
+async function* requireSameCluster(
+  files: AsyncIterable<BackupFile>,
+  nodes: ReadyNodes,
+  identity: Manifest['identity'],
+): AsyncGenerator<BackupFile> {
+  for await (const file of files) {
+    const isChecked = file.name === MANIFEST_FILE && identity !== undefined;
+    if (isChecked && (await readIdentity(new RecordReader(nodes), false))?.id !== identity.id) {
+      const message = 'The cluster lost its data or was replaced during the backup. Any previous backup is unchanged.';
+      throw permanentRefusal('UNAVAILABLE', message);
+    }
+    yield file;
   }
 }
 
