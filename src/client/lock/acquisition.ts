@@ -188,7 +188,7 @@ export class Acquisition {
       const record = parseLockRecord(read);
       if (!isHeldBy(record, this.#holderId)) return;
       const release = { key: read.key, own: record, version: read.version!, next: toReleasedRecord(record), timeoutMs };
-      await replaceRecord(this.context, calls, release);
+      await replaceRecord(calls, release);
     } catch {
       // Ignore cleanup errors, so that the caller receives the original error of the `lock` call.
     }

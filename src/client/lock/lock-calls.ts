@@ -1,4 +1,5 @@
 /** The reads and writes of locks, which queue apart from the application's calls. */
+import type { Ballot } from '../../core/register/ballot.js';
 import type { Waiter } from '../call.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { DeleteOptions, GetOptions, CompareAndSetOptions } from '../calls/options.js';
@@ -6,7 +7,8 @@ import { parseExpectOption } from '../calls/writes.js';
 import type { GetResult, MutateResult } from '../results.js';
 
 export interface LockCalls {
-  compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult>;
+  /** @param above - the write takes the slow path if the key's ballot is lower */
+  compareAndSet(key: string, value: unknown, options: CompareAndSetOptions, above?: Ballot): Promise<MutateResult>;
   get<T = unknown>(key: string, options: GetOptions): Promise<GetResult<T>>;
   delete(key: string, options: DeleteOptions): Promise<MutateResult>;
 }
@@ -17,9 +19,9 @@ export function lockCalls(dispatch: Dispatch, traffic: 'lock' | 'lease'): LockCa
       new Promise<GetResult<T>>((resolve, reject) => {
         dispatch.get(key, options, dispatch.deadline(options), { resolve, reject, traffic } as Waiter<GetResult>);
       }),
-    compareAndSet: (key, value, options) =>
+    compareAndSet: (key, value, options, above) =>
       new Promise((resolve, reject) => {
-        const terms = { expect: parseExpectOption(options.expect) };
+        const terms = { expect: parseExpectOption(options.expect), above };
         dispatch.put(key, value, terms, options, dispatch.deadline(options), { resolve, reject, traffic });
       }),
     delete: (key, options) =>

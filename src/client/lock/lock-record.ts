@@ -1,6 +1,5 @@
 /** The value of a lock's key. It changes only by compare-and-set, and SDKs of every release read and write it. */
 import { FulcrumError } from '../../core/errors.js';
-import { isTtl } from '../../core/limits/key-value-limits.js';
 import { parseVersion } from '../../core/register/version.js';
 import { refuse } from '../calls/settings.js';
 import type { GetResult } from '../results.js';
@@ -11,11 +10,11 @@ import { isConflict, SKEW_MARGIN_MS, type LockContext } from './lock.js';
  * Fencing tokens are based on the time in microseconds, so adding 1 per acquisition never puts them ahead of the clock.
  */
 export const FENCING_TOKENS_PER_MS = 1_000;
-/** How long a released lock is kept, after both its release and the time of its token (docs/protocol.md rule 15a). */
 const RELEASED_TTL_MS = 24 * 3_600_000;
-/** The most by which a token is ahead of the key's next ballot: the skew between clocks, and the lag of a ballot. */
+/** The most by which the token of an expiring record is ahead of the record's version. */
 const TOKEN_LEAD_MS = 2 * SKEW_MARGIN_MS;
 
+const TOKEN_BALLOT = { node: 'lock', incarnation: '0000000000000000', sub: 0 };
 /** Marks the holder of a lock that expires once it is released. */
 const EXPIRING_SUFFIX = '/expiring';
 
@@ -48,9 +47,17 @@ export function toReleasedRecord({ token, ttlMs }: LockRecord): LockRecord {
  * otherwise 0. A version has the time of a ballot, and a key's ballots grow even after its tombstone is purged.
  */
 export function tokenFloor({ clock, clusterClock }: LockContext, version: string | undefined): number {
-  const timeMs = Math.ceil((parseVersion(version ?? '')?.time ?? 0) / 1_000);
-  const wereClocksSetBack = timeMs > clusterClock.latestMs(clock.monotonicMs()) + SKEW_MARGIN_MS;
-  return wereClocksSetBack ? (timeMs + TOKEN_LEAD_MS) * FENCING_TOKENS_PER_MS : 0;
+  const wereClocksSetBack = timeMsOf(version) > clusterClock.latestMs(clock.monotonicMs()) + SKEW_MARGIN_MS;
+  return wereClocksSetBack ? tokenAbove(version) : 0;
+}
+
+/** Returns a token above that of any record that has a TTL and at most this version. */
+function tokenAbove(version: string | undefined): number {
+  return (timeMsOf(version) + TOKEN_LEAD_MS) * FENCING_TOKENS_PER_MS;
+}
+
+function timeMsOf(version: string | undefined): number {
+  return Math.ceil((parseVersion(version ?? '')?.time ?? 0) / 1_000);
 }
 
 /**
@@ -83,38 +90,40 @@ interface LockRecordUpdate {
 }
 
 /** Replaces a holder's own record. Returns the new version, or undefined if the record is no longer the holder's. */
-export async function replaceRecordIfHeld(context: LockContext, update: LockRecordUpdate): Promise<string | undefined> {
+export async function replaceRecordIfHeld(
+  { leaseCalls: calls }: LockContext,
+  update: LockRecordUpdate,
+): Promise<string | undefined> {
   const { key, own, timeoutMs } = update;
-  const { leaseCalls: calls } = context;
   try {
-    return await replaceRecord(context, calls, update);
+    return await replaceRecord(calls, update);
   } catch (error) {
     if (!isConflict(error)) throw error;
   }
   const read = await calls.get<Partial<LockRecord> | null>(key, { level: 'QUORUM', timeoutMs });
   if (read.value?.holder !== own.holder || read.value.token !== own.token) return undefined;
-  return replaceRecord(context, calls, { ...update, version: read.version! });
+  return replaceRecord(calls, { ...update, version: read.version! });
 }
 
 /**
  * Replaces a holder's record by compare-and-set, and returns the new version. Only a released record gets a TTL, because
- * a jump of the clocks must not remove a held one.
+ * a jump of the clocks must not remove a held one (docs/protocol.md rule 15a).
  */
 export async function replaceRecord(
-  { clock, clusterClock }: LockContext,
   calls: LockCalls,
   { key, own, version, next, timeoutMs }: LockRecordUpdate,
 ): Promise<string> {
-  const options = { expect: version, timeoutMs };
-  const aheadMs = Math.ceil(own.token / FENCING_TOKENS_PER_MS) - clusterClock.estimateMs(clock.monotonicMs());
-  const ttlMs = RELEASED_TTL_MS + Math.max(0, aheadMs);
-  if (next.holder === null && expiresWhenReleased(own) && isTtl(ttlMs)) {
+  let expect = version;
+  if (next.holder === null && expiresWhenReleased(own)) {
+    // The owner path keeps the time of an old ballot, so ask for one that is about as late as the token.
+    const above = { ...TOKEN_BALLOT, time: own.token - SKEW_MARGIN_MS * FENCING_TOKENS_PER_MS };
     try {
-      return (await calls.compareAndSet(key, next, { ...options, ttlMs })).version;
+      expect = (await calls.compareAndSet(key, next, { expect, timeoutMs, ttlMs: RELEASED_TTL_MS }, above)).version;
+      if (tokenAbove(expect) > own.token) return expect;
     } catch (error) {
       // A node that doubts the time refuses a TTL. Freeing the lock matters more than removing its key.
       if (!(error instanceof FulcrumError && error.code === 'CLOCK_SKEW')) throw error;
     }
   }
-  return (await calls.compareAndSet(key, next, options)).version;
+  return (await calls.compareAndSet(key, next, { expect, timeoutMs })).version;
 }
