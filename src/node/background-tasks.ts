@@ -53,7 +53,7 @@ interface BackgroundDeps {
   readonly calls: () => number;
   readonly transferLimits?: TransferLimits | undefined;
   readonly scrubPeriodMs?: number | undefined;
-  readonly onStoreDamage?: ((what: string) => void) | undefined;
+  readonly onStoreDamage?: ((what: string, cause?: unknown) => void) | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
   readonly onPolicyState: (policyState: PolicyState) => void;
   /** Called if the store cannot be read. */

@@ -51,7 +51,7 @@ export interface NodeOptions {
   /** The time between background scrubs. Default: no background scrub. */
   readonly scrubPeriodMs?: number | undefined;
   /** Called when a scrub finds damage that hides ballots. The node must halt and recover the whole store. */
-  readonly onStoreDamage?: ((what: string) => void) | undefined;
+  readonly onStoreDamage?: ((what: string, cause?: unknown) => void) | undefined;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;

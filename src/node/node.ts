@@ -184,8 +184,8 @@ export class Node implements Kv {
   }
 
   /** Stops voting and serving at once, because the store is damaged. A running scrub reports that. */
-  halt(): void {
-    this.#components.background.scrubber.storeDamageFound();
+  halt(cause?: Error): void {
+    this.#components.background.scrubber.storeDamageFound(cause);
     this.#components.shutdown.halt();
   }
 

@@ -148,6 +148,8 @@ export interface FileCheck {
   readonly bytes: number;
   /** Describes any damage to the file that may make the ballots of its records unreadable. */
   readonly damage?: string | undefined;
+  /** The error of a failed read, as opposed to a wrong checksum. The file may then be intact. */
+  readonly cause?: unknown;
   /** True if the file had been deleted or replaced while it was open, and its records have been written again. */
   readonly wasRewritten?: boolean | undefined;
 }

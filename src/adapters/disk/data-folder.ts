@@ -131,7 +131,11 @@ export async function readDamageMarker(folder: string): Promise<string | undefin
     const message = `${file} marks this node's data as damaged, but cannot be read: ${(cause as Error).message}. Nothing was changed. Make the file readable and start the node again.`;
     throw invalidArgument(message, cause);
   });
-  return marker?.toString();
+  // Releases before 0.6.0 also recorded failed reads, which the verification of the store meets again if they persist.
+  const text = marker?.toString();
+  return /is damaged: (E[A-Z]+: |IO error: (?!.*No such file)|\S+ has an unreadable sector)/.test(text ?? '')
+    ? undefined
+    : text;
 }
 
 /** Moves the damaged data into a new `damaged-<time>` subfolder and returns its path. */

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /**
  * - `io`: the device failed. In a read, that may be a bad sector or, on btrfs and ZFS, a wrong checksum.
  * - `corrupt`: the file system's own metadata is damaged.
+ * - `unreachable`: the device or the file server is gone, which says nothing about the stored data.
  * - `full`: the disk or a quota is exhausted.
  * - `descriptors`, `memory`: the process or the system has run out of these.
  * - `busy`: the call was interrupted, or another process has the file.
@@ -18,6 +19,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export type DiskErrorKind =
   | 'io'
   | 'corrupt'
+  | 'unreachable'
   | 'full'
   | 'descriptors'
   | 'memory'
@@ -28,7 +30,7 @@ export type DiskErrorKind =
 
 /**
  * Each errno's kind, and its text in glibc, then in musl and macOS where they differ. Every other errno means a wrong
- * path or argument, or a lost device or server, and says nothing about the stored data.
+ * path or argument, and says nothing about the stored data.
  */
 const ERRNOS = {
   EIO: ['io', 'Input/output error', 'I/O error'],
@@ -38,6 +40,11 @@ const ERRNOS = {
   // ext4, XFS and F2FS report a wrong checksum and an invalid structure as these two.
   EBADMSG: ['corrupt', 'Bad message'],
   EUCLEAN: ['corrupt', 'Structure needs cleaning'],
+  ESTALE: ['unreachable', 'Stale file handle', 'Stale NFS file handle'],
+  ETIMEDOUT: ['unreachable', 'Connection timed out', 'Operation timed out'],
+  ENOTCONN: ['unreachable', 'Transport endpoint is not connected', 'Socket not connected', 'Socket is not connected'],
+  ENXIO: ['unreachable', 'No such device or address', 'Device not configured'],
+  ENODEV: ['unreachable', 'No such device'],
   ENOSPC: ['full', 'No space left on device'],
   EDQUOT: ['full', 'Disk quota exceeded', 'Quota exceeded', 'Disc quota exceeded'],
   EMFILE: ['descriptors', 'Too many open files', 'No file descriptors available'],
@@ -89,6 +96,11 @@ export function isDiskError(error: unknown, ...kinds: readonly DiskErrorKind[]):
   return errno !== undefined && kinds.includes(ERRNOS[errno][0]);
 }
 
+/** Whether the disk or its file system failed the call. Such an error may pass, so it is no proof of damage. */
+export function isDeviceError(error: unknown): boolean {
+  return isDiskError(error, 'io', 'corrupt', 'unreachable');
+}
+
 /** Whether the error means that stored bytes cannot be read. It must not be the error of a write or a sync. */
 export function isUnreadable(error: unknown): boolean {
   return isDiskError(error, 'io', 'corrupt');
@@ -101,13 +113,13 @@ export function isFailedRead(error: unknown): boolean {
   );
 }
 
-/** Repeats a read that finds its data unreadable. If this still rejects with such an error, the data is damaged. */
-export async function withRereads<T>(read: () => Promise<T>, shouldReread = isUnreadable): Promise<T> {
+/** Repeats a read that finds its data unreadable. */
+export async function withRereads<T>(read: () => Promise<T>): Promise<T> {
   for (const delayMs of REREAD_DELAYS_MS) {
     try {
       return await read();
     } catch (error) {
-      if (!shouldReread(error)) throw error;
+      if (!isUnreadable(error)) throw error;
     }
     await sleep(delayMs);
   }

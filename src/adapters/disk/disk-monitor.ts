@@ -1,18 +1,24 @@
-/** Tracks a node's disk use and the results of its background compactions. */
+/** Tracks a node's disk use and its open files, and the results of its background compactions. */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskStats } from '../../core/live/node-stats.js';
 import type { Log } from '../../ports/log.js';
-import { isDiskError } from './disk-errors.js';
+import { errnoOf, isDiskError } from './disk-errors.js';
 import type { FreeSpace } from './free-space.js';
 import type { CompactionListener } from './level-compactor.js';
+import { descriptorsNeeded, openFilesAdvice, openFilesLimit } from './open-files.js';
 
 const PERIOD_MS = 5_000;
+/** The share of the limit on open files from which the node warns. */
+const OPEN_FILES_WARNING_SHARE = 0.8;
+const WARNING_PERIOD_MS = 3_600_000;
 
 export class DiskMonitor implements CompactionListener {
   #stats: DiskStats = { storeBytes: 0, walBytes: 0, compactions: 0, compactionFailures: 0, reclaimedBytes: 0 };
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
+  #descriptorsNeeded: number | undefined;
+  #warnedAtMs = -Infinity;
 
   /** @param folder - The node's data folder. */
   constructor(
@@ -33,11 +39,16 @@ export class DiskMonitor implements CompactionListener {
   /** Measures the folders now, and then periodically until {@link stop}. */
   async start(): Promise<void> {
     try {
-      const storeBytes = await folderBytes(join(this.folder, 'store'));
-      const walBytes = await folderBytes(join(this.folder, 'log'));
+      const [store, wal] = [join(this.folder, 'store'), join(this.folder, 'log')];
+      const storeFiles = await readdir(store);
+      this.#checkOpenFiles(descriptorsNeeded(storeFiles));
+      const storeBytes = await totalBytes(store, storeFiles);
+      const walBytes = await totalBytes(wal, await readdir(wal));
       this.#stats = { ...this.#stats, storeBytes, walBytes };
     } catch (error) {
-      if (!this.#isStopped) this.log.warn({ error }, 'Disk use could not be measured; its metrics are out of date');
+      const advice = errnoOf(error) === 'EMFILE' ? `. ${openFilesAdvice(this.#descriptorsNeeded)}` : '';
+      if (!this.#isStopped)
+        this.log.warn({ error }, `Disk use could not be measured; its metrics are out of date${advice}`);
     }
     if (!this.#isStopped) this.#timer = setTimeout(() => void this.start(), PERIOD_MS).unref();
   }
@@ -56,15 +67,23 @@ export class DiskMonitor implements CompactionListener {
     this.#stats = { ...this.#stats, compactionFailures: this.#stats.compactionFailures + 1 };
     this.log.error({ error }, 'Compaction failed; deleted data still takes up disk space');
   }
+
+  #checkOpenFiles(needed: number): void {
+    this.#descriptorsNeeded = needed;
+    const limit = openFilesLimit() ?? Infinity;
+    if (needed < OPEN_FILES_WARNING_SHARE * limit || performance.now() - this.#warnedAtMs < WARNING_PERIOD_MS) return;
+    this.#warnedAtMs = performance.now();
+    this.log.warn({ limit, needed }, `The node may soon run out of open files. ${openFilesAdvice(needed, limit)}`);
+  }
 }
 
 /**
  * Returns the total size of a folder's files. Checks one file at a time, to keep the thread pool free for the
  * write-ahead log.
  */
-async function folderBytes(folder: string): Promise<number> {
+async function totalBytes(folder: string, names: readonly string[]): Promise<number> {
   let bytes = 0;
-  for (const name of await readdir(folder)) {
+  for (const name of names) {
     try {
       bytes += (await stat(join(folder, name))).size;
     } catch (error) {

@@ -51,7 +51,7 @@ export async function checkReplay(
 ): Promise<void> {
   const replayed = (await readManifest(folder)).lastSequence;
   if (replayed < lastSequence || (logs.length > 1 && !hasAllLoggedWrites(logs, valueOf)))
-    throw new Error('LevelDB could not read one of its log files');
+    throw Object.assign(new Error('LevelDB could not read one of its log files'), { code: 'EIO' });
 }
 
 /** Returns the number of a log file, or undefined for any other file name. */

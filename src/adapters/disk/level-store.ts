@@ -63,6 +63,8 @@ export interface LevelStoreOptions extends LevelTuning {
    * Like `valueFiles`, for format 5: record headers and retained outcomes. Removing the value files removes these too.
    */
   readonly recordHeaders?: (() => boolean) | 'remove' | undefined;
+  /** Set once read errors are known to persist. An unreadable value then damages only its record, also during the start. */
+  readonly allowsUnreadableValues?: boolean | undefined;
   /** Called before the value files are removed. Resolving with false cancels the removal. */
   readonly mayConvert?: (store: Store) => Promise<boolean>;
 }
@@ -131,7 +133,7 @@ class LevelStore implements ProvisionalStore {
     this.#writer = new LevelWriter(database);
     this.#valueFiles = new ValueFiles(folder, options.valueFileBytes);
     this.#valueReader = new ValueReader(this.#valueFiles);
-    this.#valueReader.isStrict = true;
+    this.#valueReader.isStrict = options.allowsUnreadableValues !== true;
     this.#records = new LevelRecords(database, this.#valueReader);
     this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
     this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
@@ -149,7 +151,7 @@ class LevelStore implements ProvisionalStore {
    * then also loses its record's ballots.
    */
   async open(): Promise<void> {
-    let damaged = await this.#valueFiles.open(this.#database);
+    let damaged = await this.#valueFiles.open(this.#database, this.#options.allowsUnreadableValues);
     if (await this.#headerConversion.mayHaveOldPointers()) {
       damaged = await this.#valueFiles.verify(this.#options.onVerified);
       if (damaged.size > 0) await this.#headerConversion.checkOldPointers(damaged);

@@ -7,8 +7,8 @@ import { open, type FileHandle } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { storeClosedError } from '../../core/errors.js';
 import { NO_ENTRIES, type Done, type Store } from '../../ports/store.js';
-import { isUnreadable, withRereads } from './disk-errors.js';
-import { DamagedStore, damagedStore, isMissingTable, openWithRereads } from './store-failures.js';
+import { isDeviceError, isFailedRead, isUnreadable, systemCallOf, withRereads } from './disk-errors.js';
+import { DamagedStore, damagedStore, isMissingTable } from './store-failures.js';
 import { isTransientReadError, isTransientWriteError, transientFailure } from './transient-errors.js';
 
 /**
@@ -102,7 +102,7 @@ export class ReopeningStore implements Store {
 
   #toReadError(error: Error): Error {
     const { folder } = this.#options;
-    if (isUnreadable(error) || isMissingTable(error)) return damagedStore(folder, error);
+    if (isDeviceError(error) || isMissingTable(error)) return damagedStore(folder, error);
     return isTransientReadError(error) ? transientFailure(folder, 'read', error) : error;
   }
 
@@ -112,6 +112,8 @@ export class ReopeningStore implements Store {
       const refusal = this.#hasFailed ? await this.#reopen() : null;
       if (refusal !== null) return done(refusal);
       const error = await new Promise<Error | null>((resolve) => change(this.#store!, resolve));
+      // A write first reads the pointers of its damaged records.
+      if (error !== null && systemCallOf(error) === 'read') return done(this.#toReadError(error));
       if (error === null || !isTransientWriteError(error)) return done(error);
       this.#hasFailed = true;
       done(transientFailure(this.#options.folder, 'write', error));
@@ -123,7 +125,9 @@ export class ReopeningStore implements Store {
       .then(
         () => null,
         (error: unknown) =>
-          error instanceof DamagedStore ? error : transientFailure(this.#options.folder, 'be reopened', error),
+          error instanceof DamagedStore || isFailedRead(error)
+            ? damagedStore(this.#options.folder, error)
+            : transientFailure(this.#options.folder, 'be reopened', error),
       )
       .finally(() => (this.#reopening = undefined));
     return this.#reopening;
@@ -137,7 +141,7 @@ export class ReopeningStore implements Store {
     const failed = this.#store;
     this.#store = undefined;
     await failed?.close();
-    this.#store = await openWithRereads(this.#options.folder, this.#options.reopen);
+    this.#store = await this.#options.reopen();
     this.#hasFailed = false;
   }
 }

@@ -1,10 +1,13 @@
 /** Converts LevelDB and file system failures to errors that state the effect on the data and the remedy. */
+import { dirname, join } from 'node:path';
 import { FulcrumError, messageOf, permanentRefusal } from '../../core/errors.js';
 import { CodecError } from '../wire/codec-error.js';
-import { causeChain, innermostMessage, isDiskError, isFailedRead, isFromLevelDb, withRereads } from './disk-errors.js';
+import { causeChain, innermostMessage, isDiskError, isFromLevelDb, errnoOf } from './disk-errors.js';
+import { descriptorsNeededBy, openFilesAdvice } from './open-files.js';
 
 /**
- * Reports corrupt stored data. The store was not modified. The remedy depends on the other nodes
+ * Reports a store that must not be used any more. It was not modified. If the cause is an errno (`isDeviceError`), the
+ * data may be intact, and the node verifies it again. Otherwise the remedy depends on the other nodes
  * (damaged-store-guard.ts).
  */
 export class DamagedStore extends FulcrumError {}
@@ -34,8 +37,8 @@ export class UnreplayableWrites extends FulcrumError {
 }
 
 /** Creates the error for damage that a scrub or an earlier process has described. */
-export function recordedDamageError(message: string): DamagedStore {
-  return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
+export function recordedDamageError(message: string, cause?: unknown): DamagedStore {
+  return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
 }
 
 /** Creates the error for a store or folder that failed to open. The data is unchanged. */
@@ -53,13 +56,6 @@ export function damagedStore(folder: string, cause: unknown): DamagedStore {
   const reason = isInvalid ? 'a stored record or index is invalid' : innermostMessage(cause);
   const message = `The store in ${folder} is damaged: ${reason}. The node does not use it, and nothing in it was changed.`;
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
-}
-
-/** Opens a store, and throws {@link DamagedStore} if one of its files stays unreadable. */
-export function openWithRereads<T>(folder: string, open: () => Promise<T>): Promise<T> {
-  return withRereads(open, isFailedRead).catch((error: unknown) => {
-    throw isFailedRead(error) ? damagedStore(folder, error) : error;
-  });
 }
 
 /** Creates the error for a failed write. The write may still appear after a restart; acknowledged writes are kept. */
@@ -116,10 +112,18 @@ function openFailureMessage(folder: string, cause: unknown): string {
   if (isDiskError(cause, 'denied')) {
     return `The folder ${folder} cannot be written: ${reason}. Nothing was changed. Give this user write permission.`;
   }
+  if (isDiskError(cause, 'descriptors'))
+    return `The store in ${folder} cannot be opened: ${reason}. Its data is unchanged. ${descriptorAdvice(folder, cause)}.`;
   if (isDiskFull(cause)) {
     return `The store in ${folder} cannot be opened: the disk is full. Its data is unchanged. Free some space and start again.`;
   }
   return `The store in ${folder} cannot be opened: ${reason}. Its data is unchanged. Check the folder and the disk.`;
+}
+
+/** @param folder - A node's `store` or `log` folder. */
+export function descriptorAdvice(folder: string, cause: unknown): string {
+  if (errnoOf(cause) === 'ENFILE') return "Raise the system's limit on open files (fs.file-max on Linux)";
+  return openFilesAdvice(descriptorsNeededBy(join(dirname(folder), 'store')));
 }
 
 /** Whether LevelDB could not take its lock. */

@@ -65,7 +65,7 @@ export class LevelStoreFiles implements StoreFiles {
       return (await isIntactInSteps(table)) ? { bytes } : { bytes, damage: `${name} does not match its checksums` };
     } catch (error) {
       if (isDiskError(error, 'missing')) return { bytes: 0, damage: `${name} is missing`, isMissing: true };
-      if (isUnreadable(error)) return { bytes: 0, damage: `${name} has an unreadable sector` };
+      if (isUnreadable(error)) return { bytes: 0, damage: `${name} cannot be read`, cause: error };
       throw error;
     }
   }

@@ -1,7 +1,7 @@
 /** Tells the errors after which a storage operation may be repeated from those after which the node must exit. */
 import { TransientFailure } from '../../core/storage/transient-failure.js';
 import { errnoOf, innermostMessage, isDiskError, isFromLevelDb, systemCallOf } from './disk-errors.js';
-import { isStoreDamage } from './store-failures.js';
+import { descriptorAdvice, isStoreDamage } from './store-failures.js';
 
 /**
  * Returns whether a failed write can be retried: either a file or folder could not be opened, or the disk is full. Even
@@ -29,7 +29,7 @@ export function transientFailure(
 ): TransientFailure {
   const reason = innermostMessage(cause);
   const remedy = isDiskError(cause, 'descriptors')
-    ? 'Close connections or raise the limit on open files (ulimit -n)'
+    ? `${descriptorAdvice(folder, cause)}, or close connections`
     : isDiskError(cause, 'full')
       ? 'Free some disk space'
       : 'Check the disk, its permissions and the free memory';

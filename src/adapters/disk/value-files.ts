@@ -7,7 +7,7 @@ import { open, readdir, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { endOfPrefix } from '../../core/scan/key-range.js';
 import { crc32c } from './crc32c.js';
-import { isDiskError, isUnreadable, withRereads } from './disk-errors.js';
+import { isDiskError, isUnreadable } from './disk-errors.js';
 import { formatEntry, VALUE_FILE_PREFIX, type LevelDatabase } from './level-database.js';
 import type { LevelChange } from './level-writer.js';
 import { PRIVATE_FILE, syncFolder } from './private-files.js';
@@ -70,14 +70,14 @@ export class ValueFiles {
     return join(this.folder, nameOf(id));
   }
 
-  /** Opens the files that the database lists. Returns those that are missing, unreadable or too short. */
-  async open(database: LevelDatabase): Promise<Set<number>> {
+  /** Opens the files that the database lists. Returns those that are missing, too short, or unreadable if allowed. */
+  async open(database: LevelDatabase, allowsUnreadable = false): Promise<Set<number>> {
     const stored = await database.values({ gt: VALUE_FILE_PREFIX, lt: endOfPrefix(VALUE_FILE_PREFIX) }).all();
     const incomplete = new Set<number>();
     for (const bytes of stored) {
       const file = JSON.parse(Buffer.from(bytes).toString()) as ValueFile;
-      const handle = await withRereads(() => open(this.pathOf(file.id))).catch((error: unknown) => {
-        if (!isDiskError(error, 'missing') && !isUnreadable(error)) throw error;
+      const handle = await open(this.pathOf(file.id)).catch((error: unknown) => {
+        if (!isDiskError(error, 'missing') && !(allowsUnreadable && isUnreadable(error))) throw error;
       });
       if (handle !== undefined) this.#handles.set(file.id, handle);
       this.#files.set(file.id, file);
@@ -95,7 +95,8 @@ export class ValueFiles {
     for await (const content of readAhead(listed.map(({ id }) => this.pathOf(id)))) {
       const file = listed[done]!;
       if (verifiedContent(file, content) === undefined) damaged.add(file.id);
-      onProgress?.((done += 1), listed.length);
+      done += 1;
+      onProgress?.(done, listed.length);
     }
     return damaged;
   }

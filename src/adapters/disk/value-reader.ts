@@ -2,7 +2,7 @@
 import { read, readSync } from 'node:fs';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { isUnreadable, withRereads } from './disk-errors.js';
+import { isUnreadable } from './disk-errors.js';
 import { SlowReads } from './slow-reads.js';
 import type { EntryLocation } from './value-entry.js';
 import type { ValueFiles } from './value-files.js';
@@ -38,8 +38,8 @@ type Entries = (Buffer | undefined)[];
 
 export class ValueReader {
   /**
-   * If true, an unreadable sector counts as damage only if further reads fail too. Set during startup, so that a
-   * transient error cannot affect the replay of the write-ahead log.
+   * If true, an unreadable sector fails the call. Set during startup, because a logged write that is replayed on a
+   * damaged record loses its value for good.
    */
   isStrict = false;
   readonly #slowReads = new SlowReads();
@@ -66,7 +66,7 @@ export class ValueReader {
       const bytesRead = this.#readNow(span, bytes);
       const tookMs = this.monotonicMs() - startedMs;
       if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
-      else deferred.push(...(this.#needsRereads(span) ? [span] : splitPerEntry(span)));
+      else deferred.push(...splitPerEntry(span));
       this.#slowReads.record(tookMs, span.length);
       if ((blockedMs += tookMs) > YIELD_AFTER_MS) blockedMs = await nextIteration(0);
     }
@@ -101,31 +101,29 @@ export class ValueReader {
     try {
       return readSync(span.fd, bytes, 0, span.length, span.offset);
     } catch (error) {
-      return rethrowUnlessUnreadable(error);
+      return this.#rethrowUnlessDamage(span, error);
     }
   }
 
   async #readInPool(span: CoalescedRead, entries: Entries): Promise<void> {
     const bytes = Buffer.allocUnsafe(span.length);
-    const attempt = async (): Promise<number> =>
-      (await readInPool(span.fd, bytes, 0, span.length, span.offset)).bytesRead;
-    const bytesRead = await (this.#needsRereads(span) ? withRereads(attempt) : attempt()).catch(
-      rethrowUnlessUnreadable,
+    const bytesRead = await readInPool(span.fd, bytes, 0, span.length, span.offset).then(
+      (result) => result.bytesRead,
+      (error: unknown) => this.#rethrowUnlessDamage(span, error),
     );
     if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
     else for (const part of splitPerEntry(span)) await this.#readInPool(part, entries);
   }
 
-  /** If a pointer has no header, reporting its entry as damaged invalidates the whole store. */
-  #needsRereads({ members }: CoalescedRead): boolean {
-    return members.length === 1 && (this.isStrict || members[0]!.location.hasHeader === false);
+  /**
+   * An unreadable sector damages its entries until a later read succeeds. A pointer without a header cannot stand in
+   * for its record, so the error then fails the whole call, like any other error.
+   */
+  #rethrowUnlessDamage({ members }: CoalescedRead, error: unknown): 0 {
+    const lacksHeader = members.length === 1 && members[0]!.location.hasHeader === false;
+    if (!isUnreadable(error) || this.isStrict || lacksHeader) throw error;
+    return 0;
   }
-}
-
-/** A sector that the disk cannot read damages its entries. Any other error fails the whole call. */
-function rethrowUnlessUnreadable(error: unknown): 0 {
-  if (!isUnreadable(error)) throw error;
-  return 0;
 }
 
 function sliceIntoEntries({ offset, members }: CoalescedRead, bytes: Buffer, entries: Entries): void {

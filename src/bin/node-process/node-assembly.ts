@@ -4,7 +4,10 @@ import { runningNode, writeRunFile } from '../../../cluster/processes/run-file.j
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiries } from '../../adapters/cluster-file/certificate-files.js';
+import { rootToken } from '../../adapters/cluster-file/cluster-secret.js';
 import { readDamageMarker, openDataFolder, quarantineDamagedData } from '../../adapters/disk/data-folder.js';
+import { isDeviceError } from '../../adapters/disk/disk-errors.js';
+import { waitOutDiskErrors, type OutageOptions } from '../../adapters/disk/disk-outage.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
 import {
   damagedStore,
@@ -54,7 +57,7 @@ import { createFrameReplay } from '../../node/replica/owner-path.js';
 import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-version.js';
 import { MemberDirectory } from './member-directory.js';
 import { NodeDisk } from './node-disk.js';
-import { openNodeStore } from './node-store.js';
+import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import type { SecondClusterGuard } from './second-cluster-guard.js';
 import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
@@ -109,7 +112,7 @@ interface GrpcServiceDeps {
 export class NodeAssembly {
   /** Resolves when the node must be stopped and assembled again, usually to recover its data from its peers. */
   readonly restartRequest: Promise<undefined>;
-  /** Set once the node has halted because its open store is damaged. */
+  /** Set once the node has halted because its open store is damaged or cannot be read. */
   damage: DamagedStore | undefined;
   #requestRestart!: () => void;
   /** Callbacks that each cut the node off at once, in the order in which they must run. */
@@ -198,7 +201,7 @@ export class NodeAssembly {
     let usersChanged = (): void => undefined;
     const node: Node = this.#createNode({ store, links, memory, cluster });
     const { clock } = this.#platform;
-    const users = await wrapDataFolderErrors(this.#loadUserRegistry(node, () => usersChanged()));
+    const users = await this.#onDisk(() => this.#loadUserRegistry(node, () => usersChanged()));
     const kv = new RateLimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
     const hello = (): Hello =>
       buildClientHello(node, this.#directory.withCurrentAddresses(node.layout), self, topology);
@@ -222,7 +225,7 @@ export class NodeAssembly {
     this.#haltSteps.push(
       () => void grpc.stop(),
       () => pipes.stop(),
-      () => node.halt(),
+      (damage) => node.halt(damage),
     );
     node.start(users);
     this.#disk.startPruning(node.checkRedundancy);
@@ -240,11 +243,11 @@ export class NodeAssembly {
   }
 
   async #openStore(): Promise<LoggedStore> {
-    const { self, topology, folder, log } = this.#options;
+    const { self, topology, folder, tls, secret, log, knownDamage } = this.#options;
     const owner = { folder, cluster: topology.name, node: self.node };
-    const dataFolder = await wrapDataFolderErrors(this.#disk.withSpace(() => openDataFolder(owner)));
-    const onWait = (step: string): void => void (this.#startup.progress = { step });
-    await wrapDataFolderErrors(this.#options.secondCluster.check(onWait, this.#abortWaiting.signal));
+    const dataFolder = await this.#onDisk(() => this.#disk.withSpace(() => openDataFolder(owner)));
+    const { onWait, signal } = this.#outageOptions;
+    await this.#onDisk(() => this.#options.secondCluster.check(onWait, signal));
     const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
     const system = { clock: systemClock, random: systemRandom, ...format, ...this.#storeOptions() };
     const directory = this.#directory;
@@ -257,11 +260,15 @@ export class NodeAssembly {
       onFatal: this.#onFailure,
     };
     const options = { ...system, ...wal, folder, log, isOnlyCopy };
-    const marker = isOnlyCopy ? undefined : await readDamageMarker(folder);
-    const damage = this.#options.knownDamage ?? (marker === undefined ? undefined : recordedDamageError(marker.trim()));
-    const open = (): Promise<WalStore> => this.#disk.withSpace(() => openNodeStore(options));
+    const marker = isOnlyCopy
+      ? undefined
+      : await waitOutDiskErrors(() => readDamageMarker(folder), this.#outageOptions);
+    const damage = knownDamage ?? (marker === undefined ? undefined : recordedDamageError(marker.trim()));
+    const open = (more?: Partial<NodeStoreOptions>): Promise<WalStore> =>
+      this.#disk.withSpace(() => openNodeStore({ ...options, ...more }));
     const openUnmarked = damage === undefined ? open : () => Promise.reject(damage);
-    const lastCopy = { ...this.#options, node: self.node, directory, onWait, signal: this.#abortWaiting.signal };
+    const credentials = { tls, token: rootToken(secret) };
+    const lastCopy = { ...this.#options, ...this.#outageOptions, ...owner, directory, credentials };
     const real = await wrapDataFolderErrors(
       openStoreOrAwaitPeers(openUnmarked, lastCopy).then((found) =>
         found instanceof DamagedStore ? this.#replaceCorruptStore(open, found) : found,
@@ -275,6 +282,17 @@ export class NodeAssembly {
     this.#stamper = new FolderStamper(dataFolder, systemClock, log);
     this.#cleanupSteps.push(() => this.#stamper?.stop());
     return store;
+  }
+
+  get #outageOptions(): OutageOptions {
+    const { folder, log } = this.#options;
+    const onWait = (step: string): void => void (this.#startup.progress = { step });
+    return { folder, log, clock: systemClock, onWait, signal: this.#abortWaiting.signal };
+  }
+
+  /** Runs a step of the start that reads the data folder, and waits while the disk fails it. */
+  #onDisk<T>(step: () => Promise<T>): Promise<T> {
+    return wrapDataFolderErrors(waitOutDiskErrors(step, this.#outageOptions));
   }
 
   /** Makes the store's background tasks report the damage that they find. */
@@ -295,16 +313,23 @@ export class NodeAssembly {
     else if (this.damage === undefined || error instanceof InvariantViolation) onFatal(error);
   };
 
-  /** Stops voting and serving before it returns. The next assembly then recovers like any start on a damaged store. */
+  /**
+   * Stops voting and serving before it returns. The next assembly then recovers like any start on a damaged store or,
+   * after a failed read, verifies the store again.
+   */
   #halt(damage: DamagedStore): void {
-    if (this.damage !== undefined) return;
+    const [earlier, isProven] = [this.damage, !isDeviceError(damage)];
+    if (earlier !== undefined && !(isProven && isDeviceError(earlier))) return;
     this.damage = damage;
+    if (isProven) this.#disk.markDamaged(damage.message);
+    if (earlier !== undefined) return;
     this.#stopping = true;
-    this.#disk.markDamaged(damage.message);
     for (const step of this.#haltSteps) step(damage);
     this.#options.log.error(
       { error: damage.cause ?? damage },
-      `The store needs a full recovery. ${FULL_RECOVERY_ADVICE}`,
+      isProven
+        ? `The store needs a full recovery. ${FULL_RECOVERY_ADVICE}`
+        : 'The store cannot be read; the node stops serving until it has verified the store again',
     );
     this.#requestRestart();
   }
@@ -387,7 +412,7 @@ export class NodeAssembly {
         bytesPerSecond: topology.rebalanceBytesPerSecond,
       },
       scrubPeriodMs: SCRUB_PERIOD_MS,
-      onStoreDamage: (what) => this.#halt(recordedDamageError(what)),
+      onStoreDamage: (what, cause) => this.#halt(recordedDamageError(what, cause)),
       counterfactualShare: topology.counterfactuals ?? COUNTERFACTUAL_SHARE,
     });
   }

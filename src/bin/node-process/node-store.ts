@@ -36,6 +36,7 @@ export interface NodeStoreOptions extends Pick<
   readonly tuning?: LevelTuning | undefined;
   readonly valueFiles?: LevelStoreOptions['valueFiles'];
   readonly recordHeaders?: LevelStoreOptions['recordHeaders'];
+  readonly allowsUnreadableValues?: LevelStoreOptions['allowsUnreadableValues'];
   /** Whether no other node has this node's keys. A truncated WAL then needs an operator's decision. */
   readonly isOnlyCopy?: boolean | undefined;
 }
@@ -61,6 +62,7 @@ export async function openNodeStore({
   tuning,
   valueFiles,
   recordHeaders,
+  allowsUnreadableValues,
   isOnlyCopy = false,
   ...options
 }: NodeStoreOptions): Promise<WalStore> {
@@ -71,6 +73,7 @@ export async function openNodeStore({
     compaction,
     valueFiles,
     recordHeaders,
+    allowsUnreadableValues,
     mayConvert: mayDowngradeFormat,
   };
   const first = await openProvisionalStore(levelOptions);

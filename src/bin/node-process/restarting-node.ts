@@ -1,4 +1,5 @@
-/** Keeps a node running in one process, and assembles it again whenever it must recover its data from its peers. */
+/** Keeps a node running in one process, and assembles it again whenever it must verify or recover its data. */
+import { isDeviceError } from '../../adapters/disk/disk-errors.js';
 import type { DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { ListeningAddresses, NodeAssembly } from './node-assembly.js';
 
@@ -50,7 +51,9 @@ export class RestartingNode {
   }
 
   #restart(): Promise<ListeningAddresses> {
-    this.#assembly = this.assemble(this.#assembly.damage);
+    const { damage } = this.#assembly;
+    // A failed read proves nothing about the data.
+    this.#assembly = this.assemble(isDeviceError(damage) ? undefined : damage);
     return this.start();
   }
 }

@@ -20,6 +20,8 @@ export interface ScrubFailure {
   readonly reason: string;
   /** The details, if the store has damage that hides ballots. */
   readonly storeDamage?: string;
+  /** The error that revealed that damage, if any. */
+  readonly cause?: unknown;
 }
 
 interface ScrubPassDeps {
@@ -73,10 +75,11 @@ export class ScrubPass {
     if (name === undefined) return this.#readPage();
     if (files === undefined) return onEnd({ reason: 'the store is closed' });
     const startedMs = clock.monotonicMs();
-    files.check(name, (error, { bytes, damage, wasRewritten }) => {
+    files.check(name, (error, { bytes, damage, cause, wasRewritten }) => {
       if (this.#isCancelled) return;
       if (error !== null) return onEnd({ reason: error.message });
-      if (damage !== undefined) return onEnd({ reason: damage, storeDamage: `The store is damaged: ${damage}.` });
+      if (damage !== undefined)
+        return onEnd({ reason: damage, storeDamage: `The store is damaged: ${damage}.`, cause });
       if (wasRewritten === true) {
         this.counts.rewrittenFiles += 1;
         log.warn({ file: name }, 'Another process deleted or replaced a value file; its records were written again');
@@ -108,7 +111,7 @@ export class ScrubPass {
 
   #failureOf(error: Error): ScrubFailure {
     return this.deps.store.files?.isDamage(error) === true
-      ? { reason: 'the ballots of a record are unreadable', storeDamage: error.message }
+      ? { reason: 'the ballots of a record are unreadable', storeDamage: error.message, cause: error }
       : { reason: error.message };
   }
 

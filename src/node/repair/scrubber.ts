@@ -21,7 +21,7 @@ interface ScrubberDeps {
    * numbers.
    */
   readonly periodMs: number | undefined;
-  readonly onStoreDamage?: ((what: string) => void) | undefined;
+  readonly onStoreDamage?: ((what: string, cause?: unknown) => void) | undefined;
 }
 
 type ProgressListener = (step: ScrubStep) => void;
@@ -90,9 +90,9 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
   }
 
   /** Ends a running scrub, because some read has found damage that needs a full recovery. */
-  storeDamageFound(): void {
+  storeDamageFound(cause?: Error): void {
     const reason = 'a read found damage in its store';
-    if (this.#pass !== undefined) this.#end({ reason, storeDamage: reason });
+    if (this.#pass !== undefined) this.#end({ reason, storeDamage: reason, cause });
   }
 
   repaired(key: string): void {
@@ -177,7 +177,7 @@ export class Scrubber extends PeriodicTask<ScrubberDeps> {
     if (storeDamage === undefined)
       return context.log.error({ ...counts, reason }, 'The scrub could not read the store; it continues in an hour');
     this.#storeDamage = failure;
-    onStoreDamage?.(storeDamage);
+    onStoreDamage?.(storeDamage, failure.cause);
   }
 
   #report(pass: ScrubPass | undefined, phase: ScrubStep['phase'], reason: string): void {

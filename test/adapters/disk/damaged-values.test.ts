@@ -224,8 +224,8 @@ test.serial('one failed read is damage only in a running store with headers; oth
   };
   failWith('EIO');
   t.true(isDamaged((await read(running, ['expiring']))[0]));
-  // These stores read again, in the thread pool.
-  for (const store of [provisional, old]) t.false(isDamaged((await read(store, ['expiring']))[0]));
+  for (const store of [provisional, old])
+    await t.throwsAsync(read(store, ['expiring']), { message: /could not be read: EIO/ });
   failWith('ENOMEM');
   await t.throwsAsync(read(running, ['expiring']), { message: /could not be read/ });
   Object.assign(fs, { readSync });

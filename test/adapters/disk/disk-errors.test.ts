@@ -22,6 +22,7 @@ import { systemError } from './system-error.js';
 const KINDS: Record<DiskErrorKind | 'none', string> = {
   io: 'EIO ENODATA EILSEQ',
   corrupt: process.platform === 'linux' ? 'EBADMSG EUCLEAN' : 'EBADMSG',
+  unreachable: 'ESTALE ETIMEDOUT ENOTCONN ENXIO ENODEV',
   full: 'ENOSPC EDQUOT',
   descriptors: 'EMFILE ENFILE',
   memory: 'ENOMEM',
@@ -30,8 +31,8 @@ const KINDS: Record<DiskErrorKind | 'none', string> = {
   missing: 'ENOENT',
   unsupported: 'ENOTSUP ENOSYS EXDEV EMLINK ENOLCK',
   none:
-    'EBADF EDEADLK EDESTADDRREQ EEXIST EFAULT EFBIG EINVAL EISDIR ELOOP ENAMETOOLONG ENODEV ENOTDIR ENOTEMPTY ENXIO ' +
-    'EOVERFLOW EPIPE ESPIPE ESTALE ETIMEDOUT ENOTCONN',
+    'EBADF EDEADLK EDESTADDRREQ EEXIST EFAULT EFBIG EINVAL EISDIR ELOOP ENAMETOOLONG ENOTDIR ENOTEMPTY ' +
+    'EOVERFLOW EPIPE ESPIPE',
 };
 
 /** What `strerror` returns in glibc, musl and macOS, where one of them differs from libuv. */
@@ -44,6 +45,7 @@ const TEXTS = {
   ENFILE: ['Too many open files in system'],
   ENOMEM: ['Cannot allocate memory', 'Out of memory'],
   EBUSY: ['Device or resource busy', 'Resource busy'],
+  ESTALE: ['Stale file handle', 'Stale NFS file handle'],
   ENOLCK: ['No locks available'],
 };
 
@@ -91,8 +93,7 @@ test("LevelDB's text maps to the same errno with every C library", (t) => {
     for (const text of texts) t.is(errnoOf(levelError(text)), name as ReturnType<typeof errnoOf>);
   for (const name of ['ENOSPC', 'EACCES', 'EPERM', 'EROFS', 'ENOENT', 'EAGAIN'] as const)
     t.is(errnoOf(levelError(getSystemErrorMap().get(-constants.errno[name])![1])), name);
-  for (const text of ['No error information', 'Remote I/O error', 'Stale file handle'])
-    t.is(errnoOf(levelError(text)), undefined);
+  for (const text of ['No error information', 'Remote I/O error']) t.is(errnoOf(levelError(text)), undefined);
 });
 
 test('LevelDB may repeat a write only after an error that no sync returns, or on a full disk', (t) => {

@@ -1,5 +1,5 @@
 /** A node that runs out of file descriptors says so, and resumes without a restart. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { Agent, get, type IncomingMessage } from 'node:http';
@@ -7,14 +7,26 @@ import { connect as dial, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import test from 'ava';
+import { Level } from 'level';
 import { getJson } from '../../../cluster/processes/http-json.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
+import { BYTE_KEYS, type LevelDatabase } from '../../../src/adapters/disk/level-database.js';
 import { connect } from '../../../src/index.js';
 import { until } from '../../until.js';
 import { CLI, workFolder } from '../cli/run-cli.js';
 import { canAttach, workloadRunner } from './injected-workload.js';
 
 const DESCRIPTORS = 100;
+
+async function addTables(folder: string): Promise<void> {
+  const level = new Level(join(folder, 'n1', 'store')) as unknown as LevelDatabase;
+  for (let table = 0; table < DESCRIPTORS; table += 1) {
+    const key = Buffer.from(`z${1_000 + table}`);
+    await level.put(key.toString(), key);
+    await level.compactRange(key, key, BYTE_KEYS);
+  }
+  await level.close();
+}
 
 test.serial('a node whose connections take every descriptor is not ready until they close', async (t) => {
   const folder = await workFolder(t);
@@ -60,7 +72,7 @@ test.serial('a node whose connections take every descriptor is not ready until t
     return said.status !== 200 && said;
   });
   t.is(stalled.status, 503);
-  t.regex(stalled.reason!, /too many open files.*ulimit -n/i);
+  t.regex(stalled.reason!, /too many open files.*limit on open files is 100,.*ulimit -n/i);
   await client.put('during', large);
   t.is((await client.get('large')).value, large);
 
@@ -70,7 +82,13 @@ test.serial('a node whose connections take every descriptor is not ready until t
   for (const key of ['large', 'during', 'after']) t.is((await client.get(key)).value, large);
   node.kill('SIGTERM');
   t.deepEqual(await once(node, 'close'), [0, null]);
-  t.regex(log, /The store is stalled.*The store works again/s);
+  t.regex(log, /may soon run out of open files.*needs about 10\d.*The store is stalled.*The store works again/s);
+
+  await addTables(folder);
+  const { status, stderr } = spawnSync('sh', command, { cwd: folder, encoding: 'utf8', timeout: 200_000 });
+  t.is(status, 3, stderr);
+  t.regex(stderr, /limit on open files is 100, and the node needs about 2\d\d/);
+  t.notRegex(stderr, /Check the/);
 });
 
 (canAttach ? test.serial : test.serial.skip)(
