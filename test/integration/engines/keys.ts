@@ -128,7 +128,7 @@ export const keyCalls: Cases = {
     for (const key of keys) await here.put(key, 'new', QUORUM);
     for (const repeat of [rows.toReversed(), rows.slice(2)])
       for (const { result } of await there.putMany(repeat)) t.true(result?.receipt.replayed);
-    await here.putMany([{ key: keys[0]!, value: 'expired', ttlMs: -1 }], QUORUM);
+    await here.putMany([{ key: keys[0]!, value: 'expired', ttlMs: -2 }], QUORUM);
     t.deepEqual(await values(), [undefined, 'new', 'new']);
   },
 
