@@ -94,7 +94,12 @@ export class InProcessPipe implements Pipe {
   }
 
   echo(batch: readonly { readonly id: number }[]): void {
-    this.#deferUnlessClosed(() => this.#events.echoed(batch.map(({ id }) => id)));
+    this.#deferUnlessClosed(() =>
+      this.#events.echoed(
+        batch.map(({ id }) => id),
+        this.#deps.now(),
+      ),
+    );
   }
 
   announce(): void {

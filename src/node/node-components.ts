@@ -3,7 +3,6 @@ import type { Micros } from '../core/register/ballot.js';
 import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import type { NodeState } from '../core/live/node-stats.js';
 import { lostNodesIn } from '../core/members/membership-config.js';
-import type { MajorityTime } from '../core/peers/majority-clock.js';
 import type { PolicyState } from '../core/policy.js';
 import { Ring } from '../core/placement/ring.js';
 import type { UserListVersion } from '../ports/access.js';
@@ -16,7 +15,7 @@ import { LocalReadFastPath } from './reads/local-read-fast-path.js';
 import { LiveStatsCollector } from './live/live-stats.js';
 import { PeerWalPositions } from './peers/peer-wal-positions.js';
 import { wireMembership, type MembershipComponents } from './membership-wiring.js';
-import { INTERNAL_SOURCE, type NodeClock } from './requests/request-check.js';
+import { INTERNAL_SOURCE } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import { Readiness } from './readiness.js';
 import { Shutdown } from './shutdown.js';
@@ -28,7 +27,7 @@ import { RequestLifecycle } from './request-lifecycle.js';
 
 const NO_USER_REGISTRY: UserListVersion = { isKnown: true, epoch: 0, heard: () => undefined };
 
-export class NodeComponents implements NodeClock {
+export class NodeComponents {
   readonly id: string;
   readonly live: LiveStatsCollector;
   /** Repair and other background tasks. */
@@ -45,7 +44,6 @@ export class NodeComponents implements NodeClock {
   readonly shutdown: Shutdown;
   readonly requests: RequestLifecycle;
   readonly now = (): Micros => this.context.links.now();
-  readonly time = (): MajorityTime => this.context.links.clocks.read();
   readonly executeInternal: Kv['execute'] = (request, done) => this.requests.execute(request, done, INTERNAL_SOURCE);
   #users = NO_USER_REGISTRY;
 

@@ -116,7 +116,7 @@ export class Node implements Kv {
   readonly now = (): Micros => this.#components.now();
 
   /** Generates an operation ID for a request that has none, using this node's ballot generator. */
-  readonly mint = (key: string): Ballot => this.#components.context.mint.mint(key, this.now());
+  readonly mint = (key: string, above?: Micros): Ballot => this.#components.context.mint.mint(key, this.now(), above);
 
   readonly chooseSlot: ChooseSlot = (...args) => this.#components.router.transactions.chooseSlot(...args);
 

@@ -1,6 +1,6 @@
 /** Validates and admits each request, passes it to the router, and releases its capacity when it is answered. */
 import type { Level } from '../core/level.js';
-import { defaultLevel, servesWithoutMajority, type PolicyState } from '../core/policy.js';
+import { defaultLevel, type PolicyState } from '../core/policy.js';
 import {
   isRangeRequest,
   sizeOf,
@@ -10,6 +10,7 @@ import {
   type Request,
   type ScanRequest,
 } from '../core/requests/request.js';
+import type { Micros } from '../core/register/ballot.js';
 import type { Ring } from '../core/placement/ring.js';
 import type { Epochs } from '../ports/peers.js';
 import { ClientQueue } from './admission/client-queue.js';
@@ -18,28 +19,21 @@ import { listLocalKeys } from './reads/local-listing.js';
 import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
-import {
-  clockRefusalOf,
-  isExemptFromShedding,
-  refusalOf,
-  type NodeClock,
-  type RequestSource,
-} from './requests/request-check.js';
+import { isExemptFromShedding, refusalOf, type RequestSource } from './requests/request-check.js';
+import { checkWriteTime } from './requests/write-time-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
-import { reachesMajority } from './requests/key-replicas.js';
 import type { MemberLifecycle } from './members/member-lifecycle.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';
 import type { ScanService } from './scan/scan-service.js';
 import * as refusals from '../core/requests/refusals.js';
 import type { NodeOptions } from './node-options.js';
-import { shortfallOf } from './writes/consensus-reply.js';
 import { visibleReply } from './requests/increment-support.js';
 
 type Done = (reply: Reply) => void;
 
 interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store' | 'memory'> {
-  readonly node: NodeClock & { readonly epochs: Epochs; readonly policyState: PolicyState };
+  readonly node: { readonly now: () => Micros; readonly epochs: Epochs; readonly policyState: PolicyState };
   readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly members: Pick<MemberLifecycle, 'votes' | 'refusal'>;
@@ -59,8 +53,8 @@ export class RequestLifecycle implements RequestOwner {
       hasRestarted: deps.memory.members !== undefined,
       admission: deps.admission,
       // A node that is stopping still serves the requests that it has queued.
-      execute: (request, done, source) =>
-        deps.shutdown.isDrained ? done(refusals.stopping()) : this.#start(request, done, source),
+      execute: (request, done, source, waitedMs) =>
+        deps.shutdown.isDrained ? done(refusals.stopping()) : this.#start(request, done, source, waitedMs),
       refuse: (request, reply, source, done) =>
         isRangeRequest(request) ? done(reply) : this.#refuse(request, reply, source, done),
     });
@@ -73,7 +67,7 @@ export class RequestLifecycle implements RequestOwner {
     else this.#start(request, done, source);
   }
 
-  #start(request: Request, done: Done, source: RequestSource): void {
+  #start(request: Request, done: Done, source: RequestSource, waitedMs = 0): void {
     const { origin, connection } = source;
     const { members } = this.deps;
     if (!members.votes) {
@@ -82,7 +76,7 @@ export class RequestLifecycle implements RequestOwner {
       else this.#refuse(request, refusal, source, done);
     } else if (request.kind === 'list') listLocalKeys(this.deps, request, connection, done);
     else if (request.kind === 'scan') this.#scan(request, done, source);
-    else this.#executeOnKey(request, done, source);
+    else this.#executeOnKey(request, done, source, waitedMs);
   }
 
   #scan(request: ScanRequest, done: Done, { origin, connection }: RequestSource): void {
@@ -95,10 +89,18 @@ export class RequestLifecycle implements RequestOwner {
     });
   }
 
-  #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource): void {
-    const { origin, connection } = source;
-    const problem = refusalOf(request, origin) ?? this.#clockRefusal(request, source);
+  #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource, waitedMs = 0): void {
+    const problem = refusalOf(request, source.origin);
     if (problem !== undefined) return this.#refuse(request, problem, source, done);
+    if (request.kind === 'get') return this.#admit(request, done, source);
+    const terms = { source, waitedMs, level: this.#levelOf(request), policy: this.deps.node.policyState.policy };
+    checkWriteTime(this.deps.context, request, terms, (checked) =>
+      checked.kind === 'mutate' ? this.#admit(checked, done, source) : this.#refuse(request, checked, source, done),
+    );
+  }
+
+  #admit(request: GetRequest | MutateRequest, done: Done, source: RequestSource): void {
+    const { connection } = source;
     const bytes = sizeOf(request);
     const full = this.deps.admission.take(bytes, connection);
     if (full !== undefined) {
@@ -111,18 +113,6 @@ export class RequestLifecycle implements RequestOwner {
     pending.source = source;
     pending.heldBytes = bytes;
     this.deps.router.route(pending);
-  }
-
-  /** A write that also lacks the majority that it needs gets that error, which tells the client to use another node. */
-  #clockRefusal(request: GetRequest | MutateRequest, source: RequestSource): Reply | undefined {
-    if (request.kind === 'get') return undefined;
-    const { node, context, ring } = this.deps;
-    const refusal = clockRefusalOf(request, source, node);
-    if (refusal === undefined) return undefined;
-    const [replicas, { policy }] = [ring.replicasOf(request.key), node.policyState];
-    const isDecided = request.operation.form === 'consensus';
-    if (reachesMajority(context, replicas) || (!isDecided && servesWithoutMajority(policy))) return refusal;
-    return refusals.noMajority(policy, isDecided, shortfallOf(context, { replicas, level: this.#levelOf(request) }, 0));
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: RequestSource, done: Done): void {

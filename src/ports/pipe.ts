@@ -34,6 +34,9 @@ export interface NodeAddress {
   readonly address: string;
 }
 
+/** The echo request with which a client checks that a node responds, and asks for its time. */
+export const PING = { id: 2 ** 31 - 3, key: '', value: new Uint8Array(0) } as const;
+
 export interface PipeRequest {
   /** The request id, unique on this stream and echoed in the reply. */
   readonly id: number;
@@ -74,7 +77,8 @@ export interface PipeEvents {
   changed(hello: Hello): void;
   /** Called with each batch of replies. `clock` is the node's time when it sent the batch. */
   replied(batch: readonly PipeReply[], clock: Micros, decodeMs?: number): void;
-  echoed(ids: readonly number[]): void;
+  /** `clock` is the node's time, if the echo answers a {@link PING} and the node's release reports it. */
+  echoed(ids: readonly number[], clock?: Micros): void;
   /** Called once when the stream closes or fails to open. */
   closed(reason: Error): void;
 }

@@ -85,3 +85,36 @@ test('after the cluster’s clocks are set back, operation IDs use the new time 
   t.is(incarnation, '00000000000000dd');
   t.true(clock.mint(10).time > time);
 });
+
+test('the wall clock decides between two nodes that disagree, unless one of them is disconnected', (t) => {
+  for (const errorMs of [-5_000, 5_000]) {
+    const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
+    const exchange = { sentMs: 0, receivedMs: 0, wallClock: T0 };
+    clock.learn('n1', { ...exchange, clock: T0 });
+    clock.learn('n2', { ...exchange, clock: T0 + errorMs * 1_000 });
+    t.is(clock.estimateMs(0), T0 / 1_000);
+    clock.forget('n1');
+    clock.learn('n2', { ...exchange, clock: T0 + errorMs * 1_000 });
+    t.is(clock.estimateMs(0), T0 / 1_000 + errorMs);
+  }
+});
+
+test('idle nodes do not outvote the one that answers after days of drift, but still outvote a wrong one', (t) => {
+  const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
+  for (const node of ['n1', 'n2', 'n3']) clock.learn(node, { sentMs: 0, receivedMs: 0, clock: T0 });
+  clock.learn('n1', { sentMs: 1_000, receivedMs: 1_000, clock: T0 - 3_600_000_000 });
+  t.true(Math.abs(clock.estimateMs(1_000) - (T0 / 1_000 + 1_000)) <= 1);
+  const laterMs = 3 * 86_400_000;
+  clock.learn('n2', { sentMs: laterMs, receivedMs: laterMs, clock: T0 + (laterMs - 12_000) * 1_000 });
+  t.is(clock.estimateMs(laterMs), T0 / 1_000 + laterMs - 12_000);
+});
+
+test('a reply that waited in the socket during a sleep does not set the time back', (t) => {
+  let [monotonicMs, wall] = [0, T0];
+  const machine = { monotonicMs: () => monotonicMs, physicalMicros: () => wall };
+  const clock = new ClusterClock(CLIENT, () => '00000000000000dd', machine);
+  clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
+  [monotonicMs, wall] = [2, T0 + 12_002_000];
+  clock.learn('n1', { sentMs: 1, receivedMs: 2, clock: T0 + 1_500, wallClock: wall });
+  t.is(clock.mint(2).time, wall);
+});

@@ -1,7 +1,8 @@
 /** A node's gRPC server: SDK streams, peer links, unary calls, administration, health checks and reflection. */
 import { logVerbosity, setLogVerbosity, type Server, type UntypedHandleCall } from '@grpc/grpc-js';
 import { UploadBudget } from '../../core/limits/upload-budget.js';
-import type { Ballot, Micros } from '../../core/register/ballot.js';
+import type { Micros } from '../../core/register/ballot.js';
+import type { MintId } from '../../core/requests/new-write.js';
 import type { ChooseSlot } from '../../core/transaction/slot-choice.js';
 import type { ChangeSource } from '../../ports/changes.js';
 import type { NodeChaos } from '../../ports/chaos.js';
@@ -50,7 +51,7 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   /** Fault injection. Undefined unless the node was started with chaos enabled. */
   readonly chaos?: NodeChaos | undefined;
   /** Generates an operation ID for a unary request that has none. */
-  readonly mint: (key: string) => Ballot;
+  readonly mint: MintId;
   readonly chooseSlot: ChooseSlot;
   /** Handles each gRPC stream that another node opens to this one. */
   readonly link: (call: DuplexFrameStream) => void;

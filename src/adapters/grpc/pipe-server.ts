@@ -19,6 +19,7 @@ import { ACCESS_REVOKED_MESSAGE, type AuthGuard } from './auth-guard.js';
 import {
   decodeClientFrame,
   encodeEcho,
+  encodeEchoReply,
   encodeLoadReport,
   encodeNodeHello,
   hasZones,
@@ -178,7 +179,7 @@ class PipeSession {
   }
 
   echo(echoes: readonly Echo[], call: ServerStream): void {
-    call.send(encodeEcho(echoes));
+    call.send(encodeEchoReply(echoes, this.#options.now));
     if (call.isBackedUp) this.#pauseReading();
   }
 

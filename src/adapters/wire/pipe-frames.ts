@@ -7,7 +7,7 @@ import { POLICIES } from '../../core/policy.js';
 import type { RebalanceStep } from '../../core/placement/ring.js';
 import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { LoadReport } from '../../ports/kv.js';
-import type { Hello, NodeAddress, PipeReply, PipeRequest } from '../../ports/pipe.js';
+import { PING, type Hello, type NodeAddress, type PipeReply, type PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';
 import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './columns/variable-length-columns.js';
 import { CodecError } from './codec-error.js';
@@ -61,7 +61,7 @@ type ClientFrame =
 type NodeFrame =
   | { readonly kind: 'hello'; readonly hello: Hello }
   | { readonly kind: 'replies'; readonly replies: readonly PipeReply[]; readonly clock: Micros }
-  | { readonly kind: 'echo'; readonly ids: readonly number[] }
+  | { readonly kind: 'echo'; readonly ids: readonly number[]; readonly clock?: Micros }
   | { readonly kind: 'load'; readonly report: LoadReport; readonly lastReceivedId: number };
 
 const writer = new FrameWriter();
@@ -91,6 +91,11 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
   const values = batch.map((item) => item.value);
   writeByteArrays(writer, values);
   return writer.finish();
+}
+
+/** Encodes the answer to an echo request. A ping's answer has the time as a second ID, which needs no new wire version. */
+export function encodeEchoReply(batch: readonly Echo[], now: () => Micros): Buffer {
+  return encodeEcho(batch[0]?.id === PING.id ? [PING, { ...PING, id: now() }] : batch);
 }
 
 /** Encodes a load report as an echo whose IDs are its fields, so that it needs no new wire version. */
@@ -163,6 +168,7 @@ function readNodeFrame(reader: FrameReader): NodeFrame {
 
 function nodeEchoOf(ids: readonly number[]): NodeFrame {
   const [first, queuedMs = 0, isWriting = 0, lastReceivedId = 0] = ids;
+  if (first === PING.id) return { kind: 'echo', ids: [first], clock: ids[1] };
   if (first !== LOAD_ECHO_ID) return { kind: 'echo', ids };
   return { kind: 'load', report: { queuedMs, isWriting: isWriting === 1 }, lastReceivedId };
 }

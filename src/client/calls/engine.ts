@@ -90,7 +90,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.events = new Events(deps.clock);
     this.#clock = new CachedClock(deps.clock);
     this.#observers = new Observers(options, deps, () => this.nodes.clusterName);
-    this.#clusterClock = new ClusterClock(deps.client, () => deps.random.hex64());
+    this.#clusterClock = new ClusterClock(deps.client, () => deps.random.hex64(), deps.clock);
     this.#deadlines = new TimerWheel<Call | Straggler>(deps.clock, (entry, polledMs) =>
       entry instanceof Straggler ? this.#stragglerTimedOut(entry, polledMs) : this.#timerFired(entry, polledMs),
     );
@@ -285,20 +285,26 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (isRateLimit(error)) return this.pacing.retry(attempt, error, this.now());
     if (error.code === 'TOO_OLD') return this.#restartWithNewId(call, new FulcrumError(error));
     // The reply has updated the cluster's time, so a new operation ID may be accepted.
-    if (error.code === 'CLOCK_SKEW' && call.unresolved === 0) call.discardOperation();
+    if (error.code === 'CLOCK_SKEW' && call.unresolved === 0) {
+      this.#clusterClock.forgetFloor(call.key);
+      call.discardOperation();
+    }
     this.#retryOrFail(call, new FulcrumError(error), this.#recordRefusal(call, error, isCutOff));
   }
 
   /**
    * Classifies a refused attempt. A node that is starting or stopping counts like one that is not connected: its refusal
-   * uses up no attempt, and the call moves to any healthy node or waits for one.
+   * uses up no attempt, and the call moves to any healthy node or waits for one. The call also waits for clocks to agree.
    */
   #recordRefusal(call: Call, error: ErrorDetails, isCutOff: boolean): FailureReason {
-    if (!isRestartRefusal(call, error)) return isCutOff ? 'cutOff' : 'refused';
+    // A lease repeats a failed renewal itself, and a release has a form that needs no time.
+    const isSkewed = error.code === 'CLOCK_SKEW' && call.traffic !== 'lease';
+    if (!isSkewed && !isRestartRefusal(call, error)) return isCutOff ? 'cutOff' : 'refused';
     call.tries -= 1;
+    if (isSkewed) return 'notReady';
     if (this.nodes.hasHealthyNode(call, this.now())) return 'cutOff';
     this.#slowStart.restart(this.now());
-    return 'restarting';
+    return 'notReady';
   }
 
   /**
@@ -307,8 +313,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
    * the late reply to an earlier attempt can still tell the outcome.
    */
   #restartWithNewId(call: Call, failure: FulcrumError): void {
-    const isAbove = failure.floor === undefined || this.#clusterClock.advancePast(failure.floor, this.now());
-    const mayTry = call.unresolved === 0 && isAbove && this.now() < call.deadlineMs;
+    this.#clusterClock.learnFloor(call.key, failure.floor ?? 0, this.now());
+    const mayTry = call.unresolved === 0 && this.now() < call.deadlineMs;
     if (mayTry && call.restartWithNewId()) this.#startAttempt(call);
     else if (mayAnswerLate(call)) this.#startBackoff(call, failure, call.deadlineMs);
     else this.#reject(call, failures.finalCallError(call, failure));

@@ -5,7 +5,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import { majority, requiredReplicas, type Level } from '../../core/level.js';
 import { IDEMPOTENT_WRITE_COST, WRITE_COST } from '../../core/limits/work-cost.js';
-import { makeOperation, readsState, type Operation } from '../../core/register/operation.js';
+import { readsState, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { Reply, Request } from '../../core/requests/request.js';
@@ -65,7 +65,7 @@ export class MutateCall extends Call {
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { level, form, mutation, idempotencyKey, above, reservation } = this.write;
-    const operation = this.#operation ?? this.#startOperation(makeOperation(clock.mint(nowMs), form, mutation));
+    const operation = this.#operation ?? this.#startOperation(clock.newOperation(this.key, form, mutation, nowMs));
     return { kind: 'mutate', key: this.key, level, operation, idempotencyKey, above, reservation, timeoutMs };
   }
 

@@ -8,10 +8,10 @@ import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resili
 import type { WaitDeadlines } from './wait-deadlines.js';
 
 /**
- * Why an attempt failed. `refused`, `restarting` and `noNode` are retried after a delay, the others immediately.
+ * Why an attempt failed. `refused`, `notReady` and `noNode` are retried after a delay, the others immediately.
  * - `refused`: the node returned an error.
  * - `cutOff`: the node could not reach a majority, or is starting or stopping, and another node is available.
- * - `restarting`: the node is starting or stopping, and no other node is available.
+ * - `notReady`: the node is starting or stopping and no other node is available, or the clocks disagree.
  * - `connectionLost`: the connection was lost after the attempt was sent.
  * - `timedOut`: the attempt timed out.
  * - `unsent`: the connection was lost before the attempt was sent, or went stale during a pause of this process.
@@ -21,7 +21,7 @@ import type { WaitDeadlines } from './wait-deadlines.js';
 export type FailureReason =
   | 'refused'
   | 'cutOff'
-  | 'restarting'
+  | 'notReady'
   | 'connectionLost'
   | 'timedOut'
   | 'unsent'
@@ -99,7 +99,7 @@ export class Retries {
   #pauseMs(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, leftMs: number): number {
     if (why === 'noNode') return NODE_POLL_MS;
     const unit = this.random.unit();
-    if (why !== 'restarting') return Math.max(1, pauseBefore(call.tries + 1, failure, unit));
+    if (why !== 'notReady') return Math.max(1, pauseBefore(call.tries + 1, failure, unit));
     // Each poll costs the node some work, so the interval grows. The last poll comes just before the time is up.
     const pauseMs = ((1 + unit) / 2) * Math.min(nowMs - call.startedMs, RESTART_POLL_MAX_MS);
     return Math.max(NODE_POLL_MS, Math.min(pauseMs, Math.floor(leftMs) - RETRY_MIN_TIME_MS));
@@ -117,19 +117,19 @@ function causeOf(why: FailureReason, waits: boolean): RetryCause {
 }
 
 function isImmediate(why: FailureReason): boolean {
-  return why !== 'refused' && why !== 'restarting' && why !== 'noNode';
+  return why !== 'refused' && why !== 'notReady' && why !== 'noNode';
 }
 
 /**
  * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, or
- * the node had no quorum or was restarting. The first retry after a lost connection is also exempt, because all calls
+ * the node had no quorum or was not ready. The first retry after a lost connection is also exempt, because all calls
  * on the connection fail together and the budget would cover only a few.
  * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
 function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boolean {
   if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'connectionLost') return tries === 1;
-  return why === 'unsent' || why === 'noNode' || why === 'cutOff' || why === 'restarting';
+  return why === 'unsent' || why === 'noNode' || why === 'cutOff' || why === 'notReady';
 }
 
 /** A write that one overloaded node has refused probably waits as long at the next, and could then end unknown. */

@@ -135,7 +135,7 @@ export class Acquisition {
     if (!read.found && read.version !== undefined)
       await pause(clock, Math.max(0, this.#observedVersion!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
     signal?.throwIfAborted();
-    const sinceMs = this.#nowMs;
+    const [sinceMs, sinceWall] = [this.#nowMs, clock.physicalMicros()];
     // Base the fencing token on the clock, so that it keeps increasing even if the lock expires, is deleted or is
     // restored from a backup.
     const token = Math.max(
@@ -160,7 +160,9 @@ export class Acquisition {
     // A purged key has no version, so only this write can show that the clocks were set back.
     if (previous === undefined && token < tokenFloor(this.context, version))
       return this.#claim({ ...read, found: true, version }, record);
-    const lease = new Lease(this.context, key, { record, version, sinceMs }, this.leases);
+    // If the reply has shown a later time, contenders would take the lease for expired too soon. Claim it again.
+    if (clusterClock.estimateMs(sinceMs) + ttlMs > record.expiresAtMs! + SKEW_MARGIN_MS) return this.#tryAcquire();
+    const lease = new Lease(this.context, key, { record, version, sinceMs, sinceWall }, this.leases);
     await this.#queue.leave(true);
     if (!lease.signal.aborted) return lease;
     const message = `the lease of ${ttlMs} ms ended before the cluster's reply arrived`;

@@ -1,4 +1,5 @@
 /** A held lock, which renews itself until it is released or lost. */
+import type { Micros } from '../../core/register/ballot.js';
 import type { Timer } from '../../ports/clock.js';
 import { toReleasedRecord, replaceRecordIfHeld, type LockRecord } from './lock-record.js';
 import type { LockContext } from './lock.js';
@@ -14,6 +15,8 @@ interface Grant {
   readonly version: string;
   /** When the write began, on the monotonic clock. The lease ends `ttlMs` later. */
   readonly sinceMs: number;
+  /** The same moment on the wall clock, which keeps running while the machine is suspended. */
+  readonly sinceWall: Micros;
 }
 
 /** The leases of a client that have not ended, each with the function that ends it when the client closes. */
@@ -48,6 +51,7 @@ export class Lease implements AsyncDisposable {
     this.#openLeases = open;
     this.token = grant.record.token;
     open.set(this, (callsEnded) => this.#close(callsEnded));
+    context.clusterClock.jumpListeners.add(this.#onTimeJump);
     this.#schedule();
   }
 
@@ -78,18 +82,35 @@ export class Lease implements AsyncDisposable {
     return this.signal.aborted && !this.#isHeld;
   }
 
+  /** A suspended machine loses its lease if its wall clock and the cluster's time both say so. Either alone may jump. */
   get #remainingTtlMs(): number {
-    return this.#grant.sinceMs + this.#grant.record.ttlMs - this.#context.clock.monotonicMs();
+    const { clock, clusterClock } = this.#context;
+    const { record, sinceMs, sinceWall } = this.#grant;
+    const nowMs = clock.monotonicMs();
+    const byWallMs = record.ttlMs - (clock.physicalMicros() - sinceWall) / 1_000;
+    const byClusterMs = (record.expiresAtMs ?? Infinity) - clusterClock.estimateMs(nowMs);
+    return Math.min(sinceMs + record.ttlMs - nowMs, Math.max(byWallMs, byClusterMs));
   }
 
+  /** Renews at once, because contenders judge the stored expiry by the new time. */
+  readonly #onTimeJump = (): void => {
+    if (this.#renewalTimer === undefined) return;
+    this.#renewalTimer.cancel();
+    this.#renewAfter(0);
+  };
+
   #schedule(): void {
+    const { clock, clusterClock } = this.#context;
+    const { ttlMs, expiresAtMs = Infinity } = this.#grant.record;
     this.#expiryTimer?.cancel();
-    this.#expiryTimer = this.#context.clock.setTimer(Math.max(0, this.#remainingTtlMs), () => this.#expire());
-    this.#renewAfter(this.#remainingTtlMs - this.#grant.record.ttlMs * (1 - RENEW_AT_TTL_FRACTION));
+    this.#expiryTimer = clock.setTimer(Math.max(0, this.#remainingTtlMs), () => this.#expire());
+    const leftMs = Math.min(this.#remainingTtlMs, expiresAtMs - clusterClock.estimateMs(clock.monotonicMs()));
+    this.#renewAfter(leftMs - ttlMs * (1 - RENEW_AT_TTL_FRACTION));
   }
 
   #renewAfter(delayMs: number): void {
     this.#renewalTimer = this.#context.clock.setTimer(Math.max(0, delayMs), () => {
+      this.#renewalTimer = undefined;
       this.#renewing = this.#renew();
     });
   }
@@ -97,7 +118,7 @@ export class Lease implements AsyncDisposable {
   async #renew(): Promise<void> {
     if (this.#hasEnded) return;
     const { clock, clusterClock } = this.#context;
-    const sinceMs = clock.monotonicMs();
+    const [sinceMs, sinceWall] = [clock.monotonicMs(), clock.physicalMicros()];
     const { record: held, sinceMs: heldSinceMs } = this.#grant;
     // A starting node may report a time in the past. An expiry based on that time would let a contender take the lock.
     const extendedMs = (held.expiresAtMs ?? 0) + Math.floor(sinceMs - heldSinceMs);
@@ -105,7 +126,7 @@ export class Lease implements AsyncDisposable {
     try {
       const version = await this.#write(record, Math.min(Math.max(1, this.#remainingTtlMs), WRITE_TIMEOUT_MS));
       if (version === undefined) return this.#markLost('another client has taken it, or its key was changed');
-      this.#grant = { record, version, sinceMs };
+      this.#grant = { record, version, sinceMs, sinceWall };
       this.#renewalError = undefined;
       if (this.#isHeld) this.#schedule();
     } catch (error) {
@@ -154,6 +175,7 @@ export class Lease implements AsyncDisposable {
 
   #stop(): void {
     this.#isHeld = false;
+    this.#context.clusterClock.jumpListeners.delete(this.#onTimeJump);
     this.#renewalTimer?.cancel();
     this.#expiryTimer?.cancel();
   }

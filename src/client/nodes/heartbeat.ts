@@ -41,7 +41,7 @@ export class PipeHeartbeat {
     const nowMs = this.clock.monotonicMs();
     this.#pauseAwareClock.tick(nowMs);
     const awakeMs = this.#pauseAwareClock.at(nowMs);
-    for (const pipe of [...this.pipes()]) pipe.beat(awakeMs);
+    for (const pipe of this.pipes()) pipe.beat(awakeMs);
     this.start();
   };
 }

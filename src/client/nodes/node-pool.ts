@@ -65,7 +65,7 @@ export class NodePool implements NodeChannelOwner {
     this.#clusterClock = time;
     this.#balancer = new Balancer(options, deps.random, deps.linger);
     this.#initialConnection = new InitialConnection(deps.clock, () => this.#channels);
-    this.#heartbeat = new PipeHeartbeat(deps.clock, () => this.#channels);
+    this.#heartbeat = new PipeHeartbeat(deps.clock, () => [time, ...this.#channels]);
     for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });
   }
 
@@ -221,6 +221,7 @@ export class NodePool implements NodeChannelOwner {
 
   failed(pipe: NodeChannel, wasOpen: boolean): void {
     this.#emitConnection(pipe, false);
+    if (wasOpen && pipe.id !== undefined) this.#clusterClock.forget(pipe.id);
     // Reconnect to the other nodes now. In a rolling restart, one node stops only after the previous one is running
     // again.
     if (wasOpen && pipe.isReconnecting)

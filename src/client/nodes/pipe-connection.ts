@@ -4,16 +4,13 @@ import { LARGE_VALUE_BYTES, LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_A
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
-import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
+import { PING, type Hello, type Pipe, type PipeEvents, type PipeReply, type PipeTransport } from '../../ports/pipe.js';
 import type { CallAttempt, AttemptListener } from '../call.js';
 import type { ProcessLoad } from '../process-load.js';
 import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
 import { setConnectTimer } from './connect-timer.js';
 import { LivenessTracker, StaleConnectionDetector } from './heartbeat.js';
 import type { FrameBatcher } from './frame-batcher.js';
-
-/** The heartbeat ping: the smallest possible echo request. */
-const PING = [{ id: 0, key: '', value: new Uint8Array(0) }];
 
 /** The minimum ping timeout after a long pause of this process. Twice the handshake time is used if that is longer. */
 const STALE_TIMEOUT_MIN_MS = 2 * PIPE_HEARTBEAT_MS;
@@ -40,7 +37,7 @@ export interface ConnectionOwner {
   responsiveAgain(): void;
   /** Called repeatedly while a slow frame is moving, in either direction. */
   progressed(): void;
-  /** Called with a sample of the node's clock, taken from a reply. */
+  /** Called with a sample of the node's clock, taken from a reply or a ping. */
   onRoundTrip(exchange: ClockRoundTrip): void;
   /** Called when the open stream should be replaced, because the server or a proxy is draining it. */
   draining(): void;
@@ -77,7 +74,8 @@ export class PipeConnection implements PipeEvents {
   #staleTimeoutMs = STALE_TIMEOUT_MIN_MS;
   /** When the last long pause of this process ended, on the heartbeat's clock. */
   #processResumedAtMs = 0;
-  #unansweredPings = 0;
+  /** When each unanswered ping was sent, oldest first. */
+  readonly #pingsSentMs: number[] = [];
   #timeoutMs = 0;
   #neededDnsLookup = false;
   #wantsDrain = false;
@@ -140,9 +138,9 @@ export class PipeConnection implements PipeEvents {
     if (this.#staleCheck!.isStale && quietMs >= this.#staleTimeoutMs)
       return this.close(new Error('the connection has not responded since a pause of this process'));
     if (liveness === 'silent' && !wasSilent) this.owner.silent();
-    if (!wasPaused && (liveness === 'heard' || this.#unansweredPings > 0)) return;
-    this.#unansweredPings += 1;
-    this.#pipe.echo(PING);
+    if (!wasPaused && (liveness === 'heard' || this.#pingsSentMs.length > 0)) return;
+    this.#pingsSentMs.push(this.deps.clock.monotonicMs());
+    this.#pipe.echo([PING]);
   }
 
   /** The number of attempts queued for the next frame. */
@@ -229,9 +227,11 @@ export class PipeConnection implements PipeEvents {
     this.owner.reported(report, lastReceivedId);
   }
 
-  echoed(): void {
-    this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
-    if (this.#unansweredPings === 0) this.#staleCheck?.confirm();
+  echoed(_ids?: readonly number[], clock?: Micros): void {
+    const sentMs = this.#pingsSentMs.shift();
+    if (this.#pingsSentMs.length === 0) this.#staleCheck?.confirm();
+    if (sentMs !== undefined && clock !== undefined && this.#phase === 'open')
+      this.owner.onRoundTrip(this.#measureRoundTrip(sentMs, clock));
     this.#recordActivity();
   }
 

@@ -83,7 +83,10 @@ export class SlotCall extends Call {
 
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { transaction, idempotencyKey, id, hasFirstReads } = this.asked;
-    const operation = (this.#operation ??= makeOperation(id ?? clock.mint(nowMs), 'consensus', transaction));
+    const operation = (this.#operation ??=
+      id === undefined
+        ? clock.newOperation(this.key, 'consensus', transaction, nowMs)
+        : makeOperation(id, 'consensus', transaction));
     const request = { kind: 'mutate', key: this.key, level: this.level, operation, idempotencyKey, timeoutMs } as const;
     return hasFirstReads === true ? { ...request, hasFirstReads } : request;
   }

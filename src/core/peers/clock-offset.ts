@@ -37,7 +37,7 @@ export function refineOffset(known: OffsetSample | undefined, exchange: ClockRou
   let high = clock - sentMs * MICROS_PER_MS;
   let kept: OffsetSample | undefined;
   if (known !== undefined) {
-    const drift = (takenMs - known.takenMs) * MAX_DRIFT_MICROS_PER_MS;
+    const drift = driftSince(known, takenMs);
     const hasJumped = !overlaps(known.low - drift, known.high + drift, low, high);
     if (!hasJumped) {
       low = clamp(known.low - drift, low, high);
@@ -51,11 +51,16 @@ export function refineOffset(known: OffsetSample | undefined, exchange: ClockRou
   return { offset: clamp(guess, low, high), low, high, takenMs, narrowest: kept?.narrowest ?? high - low };
 }
 
+/** Returns how far the two clocks may have drifted apart since the sample was taken. */
+export function driftSince({ takenMs }: OffsetSample, nowMs: number): Micros {
+  return (nowMs - takenMs) * MAX_DRIFT_MICROS_PER_MS;
+}
+
 /** Returns whether two intervals overlap, allowing a millisecond for cached and rounded clock readings. */
 function overlaps(from: number, to: number, low: number, high: number): boolean {
   return from <= high + MICROS_PER_MS && to >= low - MICROS_PER_MS;
 }
 
-function clamp(value: number, low: number, high: number): number {
+export function clamp(value: number, low: number, high: number): number {
   return Math.min(Math.max(value, low), high);
 }

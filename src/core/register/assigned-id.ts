@@ -2,7 +2,7 @@
  * Lets the coordinator choose a write's operation id (docs/protocol.md rule 25d). On a hot key, an id that is created
  * anywhere else can fall below the window's floor before it arrives.
  */
-import type { Operation } from './operation.js';
+import { isTentative, isTransactional, type Operation } from './operation.js';
 
 /**
  * The timestamp of a placeholder operation id. Placeholders are sent only after a TOO_OLD refusal, so an older node,
@@ -25,7 +25,9 @@ interface AttemptOperations {
  * sender's id, because older nodes cannot assign one.
  */
 export function operationsAfterRestarts(restarts: number, operation: Operation): AttemptOperations {
-  if (restarts === 0 || restarts % 2 === 1 || operation.form === 'lww') return { first: operation, later: operation };
+  const { form, mutation } = operation;
+  const isAssignable = form !== 'lww' && !isTransactional(mutation) && !isTentative(mutation);
+  if (restarts === 0 || restarts % 2 === 1 || !isAssignable) return { first: operation, later: operation };
   return {
     first: withPlaceholder(operation, UNASSIGNED_ID_MARKER),
     later: withPlaceholder(operation, UNTRACEABLE_ID_MARKER),

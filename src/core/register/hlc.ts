@@ -36,7 +36,8 @@ interface UsedTimeRange {
   last: Micros;
 }
 
-const PRUNE_THRESHOLD_KEYS = 1024;
+/** The most keys for which future times are remembered. A new incarnation then makes all times unused. */
+const FUTURE_KEYS_MAX = 1024;
 
 /** Generates globally unique ballots, even if the wall clock jumps. */
 export class BallotGenerator {
@@ -63,6 +64,7 @@ export class BallotGenerator {
    */
   mint(key: string, physical: Micros, above: Micros = 0): Ballot {
     const clock = this.#tick(physical);
+    if (this.#usedFutureTimes.size >= FUTURE_KEYS_MAX) this.#renewIncarnation();
     const lowest = Math.max(clock, above + 1);
     let time = this.#firstUnusedTime(key, lowest);
     if (time > lowest + BALLOT_STEP_MAX_MICROS) {
@@ -108,10 +110,6 @@ export class BallotGenerator {
    * between distant ones stay available.
    */
   #recordFutureTime(key: string, time: Micros, clock: Micros): void {
-    if (this.#usedFutureTimes.size >= PRUNE_THRESHOLD_KEYS) {
-      for (const [name, ranges] of this.#usedFutureTimes)
-        if (ranges.every(({ last }) => last < clock)) this.#usedFutureTimes.delete(name);
-    }
     const left = (this.#usedFutureTimes.get(key) ?? []).filter(({ last }) => last >= clock);
     const near = left.find(
       ({ first, last }) => time >= first - this.#maxClockSkew && time <= last + this.#maxClockSkew,

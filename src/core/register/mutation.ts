@@ -1,4 +1,5 @@
 /** Pure functions that apply operations to a key's state (docs/protocol.md rules 6b, 7b, 7c and 13). */
+import { CLOCK_BOUND_MS } from '../defaults.js';
 import type { Ballot, Micros, ProcessId } from './ballot.js';
 import { expiryOf, isOutcomeLookup, isTentative, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
 import { State, type StateFields } from './state.js';
@@ -97,12 +98,6 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     const op = operations[index]!;
     const known = outcomeWithoutChange(draft, op, context.now);
     changed ||= known === undefined;
-    if (known === undefined && op.prefersNewId === true && op.id.time > (draft.retained?.floor ?? Infinity)) {
-      // Raising the floor keeps every other attempt from applying this id, so that the id can be replaced (rule 20k).
-      draft.windowFloor = op.id.time;
-      outcomes[index] = outcomeBeforeWindow(draft, op);
-      continue;
-    }
     // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
     // through consensus.
     const version = op.form === 'lww' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
@@ -135,7 +130,7 @@ export function lwwState(op: Operation): State {
     version,
     value: op.mutation.kind === 'put' ? op.mutation.value : null,
     encoding: op.mutation.kind === 'put' ? op.mutation.encoding : 'bytes',
-    expiresAt: expiryOf(op),
+    expiresAt: expiryOf(op, op.id.time),
     owner: null,
     blind: true,
     lww: true,
@@ -167,24 +162,32 @@ function outcomeWithoutChange(draft: StateDraft, op: Operation, now: Micros): Ou
   if (mutation.kind === 'release') return undefined;
   if (mutation.kind === 'lock')
     return intent === null || sameAttempt(intent.attempt, mutation.attempt) ? undefined : { kind: 'blocked', intent };
-  const known = recordedOutcome(draft, op) ?? supersededOutcome(draft, op, now);
+  const known = recordedOutcome(draft, op, now) ?? supersededOutcome(draft, op, now);
   if (known !== undefined) return known;
   if (intent !== null) return { kind: 'blocked', intent };
   return isTentative(mutation) && !conditionHolds(draft, mutation) ? { kind: 'conflict' } : undefined;
 }
 
-function recordedOutcome(draft: StateDraft, op: Operation): Outcome | undefined {
+function recordedOutcome(draft: StateDraft, op: Operation, now: Micros): Outcome | undefined {
   const entry = draft.window.find(op.id);
   if (entry !== undefined)
     return replayOf(op, entry, op.mutation.kind === 'put' ? undefined : draft.window.counterOf(entry));
-  return op.id.time <= draft.windowFloor ? outcomeBeforeWindow(draft, op) : undefined;
+  return op.id.time <= draft.windowFloor ? outcomeBeforeWindow(draft, op, floorForNewId(draft, now)) : undefined;
+}
+
+/**
+ * Returns the time that a new operation ID must exceed. If the floor is ahead of the clocks, that is the time of the
+ * newest operation, because an ID just above the floor would be the next to leave the window (rule 30f).
+ */
+export function floorForNewId({ window, windowFloor }: Pick<State, 'window' | 'windowFloor'>, now: Micros): Micros {
+  return windowFloor > now + CLOCK_BOUND_MS * 1_000 ? Math.max(windowFloor, window.latest) : windowFloor;
 }
 
 /**
  * Returns the outcome of an operation that is older than the deduplication window: its retained outcome if there is
  * one, otherwise `too-old` (rule 20g).
  */
-function outcomeBeforeWindow({ retained, windowFloor: floor }: StateDraft, op: Operation): Outcome {
+function outcomeBeforeWindow({ retained }: StateDraft, op: Operation, floor: Micros): Outcome {
   if (retained === null || op.retention === undefined) return { kind: 'too-old', floor };
   const kept = retained.find(op.id);
   if (kept !== undefined) return replayOf(op, kept, kept.counter);

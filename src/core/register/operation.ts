@@ -16,9 +16,7 @@ export type Mutation =
       readonly kind: 'put';
       readonly value: Uint8Array;
       readonly encoding: ValueEncoding;
-      /**
-       * 0 for no expiry, or {@link KEEP_EXPIRY}. Counted from the operation's timestamp, not the coordinator's clock.
-       */
+      /** 0 for no expiry, or {@link KEEP_EXPIRY}. See {@link expiryOf}. */
       readonly ttlMs: number;
       readonly expect: Expectation | null;
       /** Set on a write to a transaction slot: a failed condition is not recorded (rule T4). */
@@ -101,8 +99,8 @@ export interface Operation {
   readonly fingerprint: number;
   /** Set by the node that runs a write with an idempotency key (rule 20f). Requests do not transmit it. */
   readonly retention?: Retention | undefined;
-  /** Set by that node if the write should get a newer id, unless it has been applied (rule 20k). */
-  readonly prefersNewId?: boolean | undefined;
+  /** Set by the coordinator if a TTL must not count from the id's time (rule 30g). Requests do not transmit it. */
+  readonly ttlStart?: Micros | undefined;
 }
 
 /**
@@ -120,12 +118,10 @@ export function makeOperation(id: Ballot, form: ReplicationForm, mutation: Mutat
   return { id, form, mutation, fingerprint: fingerprintOf(mutation) };
 }
 
-/** Returns the expiry time, or 0 for none. It depends only on the operation, so every retry writes the same state. */
-export function expiryOf(op: Operation): Micros {
-  const { mutation } = op;
-  return (mutation.kind === 'put' || mutation.kind === 'increment') && mutation.ttlMs > 0
-    ? op.id.time + mutation.ttlMs * 1_000
-    : 0;
+/** Returns the expiry time, or 0 for none. */
+export function expiryOf({ mutation, id, ttlStart }: Operation, start = ttlStart ?? id.time): Micros {
+  const expires = (mutation.kind === 'put' || mutation.kind === 'increment') && mutation.ttlMs > 0;
+  return expires ? start + mutation.ttlMs * 1_000 : 0;
 }
 
 export function fingerprintOf(mutation: Mutation): number {

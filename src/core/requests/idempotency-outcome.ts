@@ -38,7 +38,7 @@ export function isConflict(reply: Reply): boolean {
   return reply.kind === 'error' && (reply.error.code === 'CONDITION_FAILED' || reply.error.code === 'OUTCOME_UNKNOWN');
 }
 
-/** Whether the key refused the operation's ID, as too old or because the write needs a new one (rules 20g and 20k). */
+/** Whether the key refused the operation's ID as too old (rule 20g). */
 export function needsNewOperationId(reply: Reply): boolean {
   return reply.kind === 'error' && (reply.error.code === 'TOO_OLD' || reply.renewAbove !== undefined);
 }

@@ -66,6 +66,7 @@ class Connection {
 class ClientRequest implements Work {
   isWaiting = false;
   concurrency = 0;
+  waitedMs = 0;
   readonly cost: number;
   readonly flow: Flow<ClientRequest>;
   readonly latestStartMs: number;
@@ -94,7 +95,7 @@ interface ClientQueueDeps {
   readonly hasRestarted: boolean;
   /** The node's memory budget, against which waiting requests count. */
   readonly admission: Admission;
-  readonly execute: (request: Request, done: Done, source: RequestSource) => void;
+  readonly execute: (request: Request, done: Done, source: RequestSource, waitedMs: number) => void;
   readonly refuse: (request: Request, reply: ErrorReply, source: RequestSource, done: Done) => void;
 }
 
@@ -167,11 +168,12 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     }
     item.request = { ...item.request, timeoutMs: Math.ceil(leftMs) };
     item.sinceMs = nowMs;
+    item.waitedMs = waitedMs;
     return true;
   }
 
   start(item: ClientRequest): void {
-    this.deps.execute(item.request, (reply) => this.#finish(item, reply), item.source);
+    this.deps.execute(item.request, (reply) => this.#finish(item, reply), item.source, item.waitedMs);
   }
 
   isOverdue({ sinceMs, request }: ClientRequest, nowMs: number): boolean {

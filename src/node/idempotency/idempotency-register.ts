@@ -1,15 +1,15 @@
 /** Reads one idempotency record, and changes it by compare-and-set on the version that it saw last. */
-import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import {
   idempotencyRecordKey,
   idempotencyRecordPut,
   decodeIdempotencyRecord,
   type IdempotencyRecord,
 } from '../../core/idempotency/idempotency-record.js';
-import { makeOperation, type Expectation } from '../../core/register/operation.js';
+import type { Expectation } from '../../core/register/operation.js';
 import { isConflict } from '../../core/requests/idempotency-outcome.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
+import { executeInternalWrite } from '../requests/internal-write.js';
 import type { IdempotencyContext } from './context.js';
 
 export class IdempotencyRegister {
@@ -40,21 +40,15 @@ export class IdempotencyRegister {
   }
 
   write(record: IdempotencyRecord, done: (reply: Reply) => void): void {
-    const { mint, clock } = this.context;
-    // The record expires 24 hours after this ID. The node that received the write may know the time better (rule 30c).
-    const id = mint.mint(this.#key, clock.physicalMicros(), record.operation.time - CLOCK_BOUND_MS * 1_000);
-    const operation = makeOperation(id, 'consensus', idempotencyRecordPut(record, this.#expectedVersion));
-    const timeoutMs = Math.max(0, this.deadlineMs - clock.monotonicMs());
-    this.execute(
-      { kind: 'mutate', key: this.#key, level: 'QUORUM', operation, idempotencyKey: null, above: undefined, timeoutMs },
-      (reply) => {
-        if (reply.kind === 'mutated') {
-          this.#expectedVersion = reply.version;
-          this.#lastSeenRecord = record;
-        }
-        done(reply);
-      },
-    );
+    const mutation = idempotencyRecordPut(record, this.#expectedVersion);
+    const timeoutMs = Math.max(0, this.deadlineMs - this.context.clock.monotonicMs());
+    executeInternalWrite(this.context, this.execute, { key: this.#key, mutation, timeoutMs }, (reply) => {
+      if (reply.kind === 'mutated') {
+        this.#expectedVersion = reply.version;
+        this.#lastSeenRecord = record;
+      }
+      done(reply);
+    });
   }
 
   /**

@@ -96,13 +96,13 @@ export class IdempotentCall implements TickListener {
     }
   }
 
-  #execute({ operationId: id, prefersNewId }: Extract<Step, { do: 'execute' }>): void {
+  #execute({ operationId: id }: Extract<Step, { do: 'execute' }>): void {
     const { context, deferred, execute } = this.deps;
     const { request } = this.pending;
     const { mutation, fingerprint } = request.operation;
     const recording = context.retention.begin(id.time);
     const retention = { idempotencyKey: this.idempotencyKey, recorder: recording.recorder };
-    const operation = { id, form: 'consensus', mutation, fingerprint, retention, prefersNewId } as const;
+    const operation = { id, form: 'consensus', mutation, fingerprint, retention } as const;
     deferred.flush();
     execute({ ...request, operation, timeoutMs: this.#timeLeftMs }, (reply) => {
       const step = this.#write.onExecuted(reply, this.#nowMs);

@@ -6,7 +6,7 @@
 import { areOfDifferentUsers, isSameOperation, OTHER_USER_REPLY } from '../../core/access/operation-user.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
-import { hasTtl, isOutcomeLookup } from '../../core/register/operation.js';
+import { isOutcomeLookup } from '../../core/register/operation.js';
 import { NO_VERSION } from '../../core/register/version.js';
 import {
   isConflict,
@@ -56,7 +56,7 @@ export type Step =
   /** Replace the version of the record that was seen last. Then call `onWritten`. */
   | { readonly do: 'write'; readonly record: IdempotencyRecord }
   /** Run the write under `operationId`, after `delayMs` if it is set. Then call `onExecuted`. */
-  | { readonly do: 'execute'; readonly operationId: Ballot; readonly prefersNewId: boolean; readonly delayMs?: number }
+  | { readonly do: 'execute'; readonly operationId: Ballot; readonly delayMs?: number }
   /** Apply `change` to the record unless it has an outcome, then send `reply`, even if the change failed. */
   | { readonly do: 'report'; readonly reply: Reply; readonly change: (record: IdempotencyRecord) => IdempotencyRecord }
   /** Reply with an outcome that no execution of this attempt produced. `stored` is the record, if there is one. */
@@ -222,7 +222,7 @@ export class IdempotentWrite {
 
   /** Whether to wait for an attempt that is probably in flight. Half of the timeout is kept for running the write. */
   #isOtherAttemptInFlight({ operation }: IdempotencyRecord, nowMs: number): boolean {
-    const isRecent = this.sources.clusterTime() - operation.time < IN_FLIGHT_MS * 1_000;
+    const isRecent = Math.abs(this.sources.clusterTime() - operation.time) < IN_FLIGHT_MS * 1_000;
     return isRecent && this.#timeLeftMs(nowMs) > this.request.timeoutMs / 2;
   }
 
@@ -294,10 +294,7 @@ export class IdempotentWrite {
 
   #execute(record: IdempotencyRecord, delayMs?: number): Step {
     this.#phase = { is: 'executing', record };
-    const { id, mutation } = this.request.operation;
-    // A TTL counts from the operation ID, which an earlier call has created (rule 20k).
-    const prefersNewId = hasTtl(mutation) && record.operation.time < id.time - IN_FLIGHT_MS * 1_000;
-    return { do: 'execute', operationId: record.operation, prefersNewId, delayMs };
+    return { do: 'execute', operationId: record.operation, delayMs };
   }
 
   #end(step: Extract<Step, { do: 'report' | 'replay' | 'finish' }>): Step {

@@ -5,10 +5,10 @@ import type { OnFatal } from '../../core/invariants.js';
 import { assertConfigChange } from '../../core/members/config-invariants.js';
 import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { MembershipConfig } from '../../core/members/membership-config.js';
-import { makeOperation, type Expectation } from '../../core/register/operation.js';
-import type { Micros } from '../../core/register/ballot.js';
+import type { Expectation } from '../../core/register/operation.js';
 import type { GetRequest } from '../../core/requests/request.js';
 import type { Kv } from '../../ports/kv.js';
+import { executeInternalWrite } from '../requests/internal-write.js';
 import type { MembershipContext } from './context.js';
 
 type ConfigChangeCallback = (config: MembershipConfig | undefined, error?: ErrorDetails) => void;
@@ -72,24 +72,12 @@ export class MembershipRegister {
     });
   }
 
-  /**
-   * Writes the membership configuration. If the write's timestamp is rejected as TOO_OLD (an earlier writer's clock was
-   * ahead), retries once with a timestamp later than `above`.
-   */
-  #write(config: MembershipConfig, expect: Expectation, done: ConfigChangeCallback, above?: Micros): void {
-    const { mint, clock } = this.#context;
+  #write(config: MembershipConfig, expect: Expectation, done: ConfigChangeCallback): void {
     const value = new TextEncoder().encode(JSON.stringify(config));
     const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
-    const operation = makeOperation(mint.mint(MEMBERSHIP_KEY, clock.physicalMicros(), above), 'consensus', mutation);
-    const { key, level, timeoutMs } = READ_CONFIG_REQUEST;
-    this.#execute(
-      { kind: 'mutate', key, level, operation, idempotencyKey: null, above: undefined, timeoutMs },
-      (reply) => {
-        const error = reply.kind === 'error' ? reply.error : undefined;
-        const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
-        if (floor !== undefined && above === undefined) this.#write(config, expect, done, floor);
-        else done(reply.kind === 'mutated' ? config : undefined, error);
-      },
+    const { key, timeoutMs } = READ_CONFIG_REQUEST;
+    executeInternalWrite(this.#context, this.#execute, { key, mutation, timeoutMs }, (reply) =>
+      done(reply.kind === 'mutated' ? config : undefined, reply.kind === 'error' ? reply.error : undefined),
     );
   }
 }

@@ -5,15 +5,17 @@
 import { defaultLevel, type PolicyState } from '../../core/policy.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import { sizeOf, type GetRequest, type ValueReply } from '../../core/requests/request.js';
+import type { Micros } from '../../core/register/ballot.js';
 import type { Caller } from '../../ports/kv.js';
 import type { Admission } from '../admission/load-shedding.js';
-import { refusalOf, type NodeClock } from '../requests/request-check.js';
+import { refusalOf } from '../requests/request-check.js';
 import { unreachableMaskOf } from '../requests/key-replicas.js';
 import type { ReadContext } from './context.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 
 /** The node's clock and request statistics. */
-interface FastPathNode extends NodeClock {
+interface FastPathNode {
+  readonly now: () => Micros;
   readonly live: { readLocally(key: string, replicas: readonly string[], reply: ValueReply): void };
 }
 

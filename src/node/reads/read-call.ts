@@ -167,7 +167,7 @@ export class ReadCall implements ReplySink, TickListener {
     const state = this.#chosenExpired ?? this.#read.result.state;
     if (state === null || !this.#isExpired(state)) return [];
     const { clock, mint } = this.#context;
-    const id = mint.mint(this.#pending.key, clock.physicalMicros());
+    const id = mint.mint(this.#pending.key, clock.physicalMicros(), state.windowFloor);
     return [makeOperation(id, 'consensus', { kind: 'delete', expect: state.version })];
   }
 

@@ -4,7 +4,6 @@
  * Any replica also recovers the old intents that it holds (docs/protocol.md rule T9).
  */
 import { SWEEP_BATCH, SWEEP_BUSY_PAUSE_MS, SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import { makeOperation } from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { Reply } from '../../core/requests/request.js';
 import type { Ring } from '../../core/placement/ring.js';
@@ -13,6 +12,7 @@ import type { Kv } from '../../ports/kv.js';
 import type { Expiry, Store } from '../../ports/store.js';
 import type { RepairContext } from './context.js';
 import type { RecordStep } from '../replica/record-watcher.js';
+import { executeInternalWrite } from '../requests/internal-write.js';
 import { IndexPasses, type IndexPass } from './index-passes.js';
 import { PeriodicTask } from './periodic-task.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
@@ -93,12 +93,8 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
 
   #sweep(key: string, version: Version, done: () => void): void {
     const { context, execute } = this.deps;
-    const operation = makeOperation(context.mint.mint(key, context.links.now()), 'consensus', {
-      kind: 'delete',
-      expect: version,
-    });
-    const timeoutMs = TOTAL_TIMEOUT_MS;
-    execute({ kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, timeoutMs }, (reply) => {
+    const mutation = { kind: 'delete', expect: version } as const;
+    executeInternalWrite(context, execute, { key, mutation, timeoutMs: TOTAL_TIMEOUT_MS }, (reply) => {
       if (isGone(reply)) this.swept += 1;
       done();
     });

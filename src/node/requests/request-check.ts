@@ -1,7 +1,6 @@
 /** Validates an untrusted request before it runs. Its key and value were already checked during decoding. */
-import { isWellFormedBallot, type Micros } from '../../core/register/ballot.js';
+import { isWellFormedBallot } from '../../core/register/ballot.js';
 import { isReservedKey, idempotencyKeyProblem } from '../../core/idempotency/idempotency-record.js';
-import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { isTtl } from '../../core/limits/key-value-limits.js';
 import {
   isLockOrRelease,
@@ -13,9 +12,6 @@ import {
 } from '../../core/register/operation.js';
 import { isTransaction, type GetRequest, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import * as refusals from '../../core/requests/refusals.js';
-import { lagOfWrite } from '../../core/peers/time-rules.js';
-import type { MajorityTime } from '../../core/peers/majority-clock.js';
-import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import { incrementProblem } from '../../core/register/counter.js';
 import { slotNumber } from '../../core/transaction/slot.js';
 import { transactionProblem } from '../../core/requests/transaction-limits.js';
@@ -23,13 +19,6 @@ import type { Caller } from '../../ports/kv.js';
 
 /** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';
-
-/** A node's ID and what it knows about the time. */
-export interface NodeClock {
-  readonly id: string;
-  readonly now: () => Micros;
-  readonly time: () => MajorityTime;
-}
 
 export interface RequestSource {
   readonly origin: Origin;
@@ -70,20 +59,6 @@ function operationProblem({ idempotencyKey, operation }: MutateRequest): Reply |
     (idempotencyKey === null ? undefined : idempotencyKeyProblem(idempotencyKey)) ?? mutationProblem(mutation, form);
   if (problem !== undefined) return refusals.invalid(problem);
   return isWellFormedBallot(id) && id.sub === 0 ? undefined : refusals.invalid('the operation id is malformed');
-}
-
-/** Returns an error reply for a valid write whose operation time is wrong, or cannot be checked (docs/protocol.md rule 30c). */
-export function clockRefusalOf(request: MutateRequest, source: RequestSource, clock: NodeClock): Reply | undefined {
-  if (source.origin === 'self') return undefined;
-  const { id } = request.operation;
-  const time = clock.time();
-  const ahead = id.time - (time.latest ?? time.now);
-  if (ahead > CLOCK_BOUND_MS * 1_000) return refusals.clockSkew(id.node, { replica: clock.id, ahead });
-  // The node that forwards a write has checked the operation's time, unless this node is to choose it.
-  if (source.origin === 'peer' && !hasUnassignedId(request.operation)) return undefined;
-  const lag = lagOfWrite(request, time, source.keepsOperationIds !== true);
-  if (lag === undefined) return undefined;
-  return lag === 'unknown' ? refusals.unconfirmedClock(clock.id) : refusals.slowClock(clock.id, lag);
 }
 
 function mutationProblem(mutation: Mutation, form: ReplicationForm): string | undefined {

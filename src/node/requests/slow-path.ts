@@ -12,11 +12,12 @@ import {
   SLOW_PATH_BACKOFF_MIN_MS,
 } from '../../core/defaults.js';
 import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
-import { isNoBallot, type Ballot } from '../../core/register/ballot.js';
+import { isNoBallot, type Ballot, type Micros } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { PeerMessage, PrepareMessage } from '../../core/register/peer-message.js';
-import { skewEvidenceOf, type SkewEvidence, type ReplicaRecord } from '../../core/register/register.js';
+import { hasFutureFloor } from '../../core/peers/time-rules.js';
+import { raiseToFloor, skewEvidenceOf, type SkewEvidence, type ReplicaRecord } from '../../core/register/register.js';
 import { Proposer, type ProposerOptions, type Step } from '../../core/register/proposer.js';
 import { BackdatedTimes, expectsWrite } from '../../core/register/write-order.js';
 import type { Timer } from '../../ports/clock.js';
@@ -50,6 +51,8 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   readonly #onEnd: (proposer: Proposer | undefined) => void;
   #isAtQueueHead = false;
   #operations: readonly Operation[] = [];
+  /** The operation time that the ballot must exceed. */
+  #opTime: Micros = 0;
   #attemptEndsMs = Infinity;
   #failures = 0;
   #wasSkewed = false;
@@ -102,7 +105,12 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     calls.begins(this);
     replica.newest(key, (record) => {
       if (proposer.isFinished) return;
-      proposer.observe(record, links.now());
+      const now = links.now();
+      proposer.observe(record, now);
+      // Replicas would refuse a ballot above an ID that follows a future floor (rule 30f).
+      const isAhead = hasFutureFloor(raiseToFloor(record, replica.floor), now);
+      for (const { id, form } of this.#operations)
+        if (!isAhead || form !== 'consensus') this.#opTime = Math.max(this.#opTime, id.time);
       if (this.#shouldBackdate(record)) this.#backdated = new BackdatedTimes(record, this.#operations, seed);
       if (record.state === null && this.#needsMajorityOnly) this.#quorum = this.#context.prepareQuorums.of(replicas);
       this.#prepare();
@@ -242,7 +250,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
 
   #prepare(): void {
     const { clock, mint } = this.#context;
-    const opTime = this.#operations.reduce((time, op) => Math.max(time, op.id.time), 0);
     const { skew, above } = this.proposer;
     if (skew !== undefined && this.#wasSkewed) {
       this.#perform(this.proposer.giveUpSkewed());
@@ -252,7 +259,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     const past = this.#backdated?.next(above.time, clock.physicalMicros());
     if (past !== undefined && !this.proposer.writesValue)
       return this.#perform(this.proposer.prepare(mint.backdated(past), true));
-    const ballot = mint.mint(this.#plan.key, clock.physicalMicros(), Math.max(above.time, opTime));
+    const ballot = mint.mint(this.#plan.key, clock.physicalMicros(), Math.max(above.time, this.#opTime));
     this.#perform(this.proposer.prepare(ballot));
   }
 

@@ -131,7 +131,7 @@ export class CommitCall extends TransactionCallBase {
     if (this.#isDecidedByRecord) {
       const key = idempotencyRecordKey(idempotencyKey!);
       const create = idempotencyRecordPut(recordOf(operation, outcome), 'absent');
-      return calls.write(key, makeOperation(calls.newId(key), 'consensus', create), deadlineMs, (reply) => {
+      return calls.writeNew(key, makeOperation(calls.newId(key), 'consensus', create), deadlineMs, (reply) => {
         if (reply.kind === 'mutated') this.#answer(outcome, reply.receipt, earlier, false);
         else if (isMismatch(reply)) this.#replayRecord();
         else retry(reply);
@@ -187,7 +187,7 @@ export class CommitCall extends TransactionCallBase {
 /** The idempotency record comes first, because reserved keys sort before all others. */
 function lockItemsOf({ operation, idempotencyKey }: MutateRequest, { action, items }: Transaction): LockItem[] {
   const expiry = (ttlMs: number): number =>
-    ttlMs === 0 || ttlMs === KEEP_EXPIRY ? ttlMs : operation.id.time + ttlMs * 1_000;
+    ttlMs === 0 || ttlMs === KEEP_EXPIRY ? ttlMs : (operation.ttlStart ?? operation.id.time) + ttlMs * 1_000;
   const locks = items.map(({ key, expect, write }): LockItem => ({
     key,
     expect,

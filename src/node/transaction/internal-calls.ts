@@ -6,6 +6,7 @@ import type { Operation } from '../../core/register/operation.js';
 import type { ErrorReply, GetRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type { Lock, Release } from '../../core/register/intent.js';
 import type { Kv } from '../../ports/kv.js';
+import { executeInternalWrite, internalWriteRequest } from '../requests/internal-write.js';
 import type { TransactionContext } from './context.js';
 
 const BACKOFF_MIN_MS = 5;
@@ -49,11 +50,13 @@ export class InternalCalls {
   }
 
   write(key: string, operation: Operation, deadlineMs: number, done: (reply: Reply) => void): void {
-    const timeoutMs = this.timeLeft(deadlineMs);
-    this.execute(
-      { kind: 'mutate', key, level: 'QUORUM', operation, idempotencyKey: null, above: undefined, timeoutMs },
-      done,
-    );
+    this.execute(internalWriteRequest(key, operation, this.timeLeft(deadlineMs)), done);
+  }
+
+  /** Like {@link write}, but replaces an operation ID that is too old. No attempt with that ID may be unresolved. */
+  writeNew(key: string, operation: Operation, deadlineMs: number, done: (reply: Reply, used: Operation) => void): void {
+    const write = { key, operation, mutation: operation.mutation, timeoutMs: this.timeLeft(deadlineMs) };
+    executeInternalWrite(this.context, this.execute, write, done);
   }
 
   step(key: string, mutation: Lock | Release, deadlineMs: number, done: (reply: Reply) => void): void {

@@ -7,6 +7,7 @@ import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/
 import type { ErrorReply, Reply } from '../../core/requests/request.js';
 import { decodeSlot, encodeSlot } from '../../core/transaction/slot-codec.js';
 import { EMPTY_SLOT, slotKey, type Slot } from '../../core/transaction/slot.js';
+import { isBlocked } from '../../core/transaction/transaction-replies.js';
 import type { TransactionContext } from './context.js';
 import type { InternalCalls } from './internal-calls.js';
 
@@ -24,8 +25,10 @@ export interface SlotView {
 
 /** The operation under which a write to a slot is deduplicated. */
 export interface SlotOperation {
-  readonly id: Ballot;
+  id: Ballot;
   readonly fingerprint: number;
+  /** Whether this node has created the ID and may still replace it, because no attempt can have applied it. */
+  isNew?: boolean;
 }
 
 type Done = (reply: Reply) => void;
@@ -57,7 +60,7 @@ export class SlotStore {
   }
 
   newDecision(number: number): SlotOperation {
-    return { id: this.calls.newId(slotKey(number)), fingerprint: 0 };
+    return { id: this.calls.newId(slotKey(number)), fingerprint: 0, isNew: true };
   }
 
   /** Replaces the viewed value. A conflict records nothing, so the same decision can be tried on a newer value. */
@@ -99,8 +102,14 @@ export class SlotStore {
     this.#write(number, OUTCOME_LOOKUP, decision, deadlineMs, done);
   }
 
-  #write(number: number, mutation: Mutation, { id, fingerprint }: SlotOperation, deadlineMs: number, done: Done): void {
-    this.calls.write(slotKey(number), { id, form: 'consensus', mutation, fingerprint }, deadlineMs, done);
+  #write(number: number, mutation: Mutation, decision: SlotOperation, deadlineMs: number, done: Done): void {
+    const operation = { id: decision.id, form: 'consensus', mutation, fingerprint: decision.fingerprint } as const;
+    if (decision.isNew !== true) return this.calls.write(slotKey(number), operation, deadlineMs, done);
+    this.calls.writeNew(slotKey(number), operation, deadlineMs, (reply, { id }) => {
+      decision.id = id;
+      decision.isNew = isBlocked(reply);
+      done(reply);
+    });
   }
 }
 

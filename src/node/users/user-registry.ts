@@ -19,9 +19,10 @@ import {
   type UserSnapshot,
 } from '../../core/access/permissions.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
-import type { Ballot } from '../../core/register/ballot.js';
+import { executeNewWrite, type MintId } from '../../core/requests/new-write.js';
+import { internalWriteRequest } from '../requests/internal-write.js';
 import { NO_VERSION, sameVersion, type Version } from '../../core/register/version.js';
-import type { GetRequest, MutateRequest, Reply, ValueReply } from '../../core/requests/request.js';
+import type { GetRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type {
   Access,
   Identity,
@@ -51,7 +52,7 @@ const TRIES_MAX = 5;
 export interface UserRegistryDeps {
   /** Executes internal requests, which may access reserved keys. */
   readonly own: Kv;
-  readonly mint: (key: string) => Ballot;
+  readonly mint: MintId;
   readonly tokens: Tokens;
   /** Hash of the built-in root user's token. */
   readonly root: string;
@@ -244,16 +245,9 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     const expect: Expectation = sameVersion(this.#version, NO_VERSION) ? 'absent' : this.#version;
     const value = new TextEncoder().encode(formatUserSnapshot(snapshot));
     const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
-    const operation = makeOperation(this.#deps.mint(USERS_KEY), 'consensus', put);
-    const base = {
-      kind: 'mutate',
-      key: USERS_KEY,
-      level: 'QUORUM',
-      idempotencyKey: null,
-      timeoutMs: TIMEOUT_MS,
-    } as const;
-    const request: MutateRequest = { ...base, operation };
-    this.#deps.own.execute(request, done);
+    const { own, mint, clock } = this.#deps;
+    const request = internalWriteRequest(USERS_KEY, makeOperation(mint(USERS_KEY), 'consensus', put), TIMEOUT_MS);
+    executeNewWrite({ execute: (attempt, then) => own.execute(attempt, then), mint, clock }, request, done);
   }
 }
 

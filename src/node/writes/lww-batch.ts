@@ -29,6 +29,7 @@ export class LwwBatch extends RequestBatch<BatchedLwwWrite, WriteContext> {
   take(pending: PendingRequest<MutateRequest>): boolean {
     const { replica, sampleWrite } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
+    if (request.operation.ttlStart !== undefined) return false;
     const base = replica.applyLwwWrite(key, request.operation);
     if (base === undefined) return false;
     const required = requiredReplicas(level, replicas.length);

@@ -75,10 +75,14 @@ export class LwwCall implements ReplySink, TickListener {
     this.#context.replica.newest(key, ({ accepted: base }) => {
       if (this.#pending.isAnswered) return;
       const ballot = operation.id;
+      // Only consensus can count a TTL from another time than the ID's (rule 30g). A write that has lost needs no TTL.
+      const needsTtlStart = operation.ttlStart !== undefined && base.time < ballot.time;
+      if ((needsTtlStart || this.#isFutureDated(base)) && reachesMajority(this.#context, replicas))
+        return this.#runWithConsensus(false);
       const sink = this.#startLatencySample()?.around(this, 0, ballot) ?? this;
       sendToReplicas(this.#context, replicas, { kind: 'accept', key, ballot, state, base }, sink, 0);
+      if (this.#plan.degraded) this.#sendHints(state);
     });
-    if (this.#plan.degraded) this.#sendHints(state);
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {
@@ -88,20 +92,14 @@ export class LwwCall implements ReplySink, TickListener {
       const { id } = this.#pending.request.operation;
       this.#refusal = refusals.describeClockSkew(id.node, { replica: from, ahead: id.time - reply.clock });
     }
-    this.#perform(this.#lostToFutureRecord(reply) ? { do: 'prepare' } : this.#write.onReply(from, reply));
+    const lostToFuture = reply.kind === 'nack' && this.#isFutureDated(reply.accepted);
+    if (lostToFuture && reachesMajority(this.#context, this.#pending.replicas)) this.#runWithConsensus();
+    else this.#perform(this.#write.onReply(from, reply));
   }
 
-  /**
-   * Whether the write lost to a future-dated record while a majority is reachable. Every last-writer-wins write would
-   * lose until the record's timestamp passes, so the caller retries with consensus, which orders the write after that
-   * record.
-   */
-  #lostToFutureRecord(reply: PeerAnswer): boolean {
-    return (
-      reply.kind === 'nack' &&
-      reply.accepted.time > this.#context.clock.physicalMicros() + CLOCK_BOUND_MS * 1_000 &&
-      reachesMajority(this.#context, this.#pending.replicas)
-    );
+  /** Every last-writer-wins write loses to such a record until its time has come, whereas consensus orders it later. */
+  #isFutureDated({ time }: Ballot): boolean {
+    return time > this.#context.clock.physicalMicros() + CLOCK_BOUND_MS * 1_000;
   }
 
   tick(nowMs: number): void {
@@ -119,7 +117,7 @@ export class LwwCall implements ReplySink, TickListener {
         return;
       case 'prepare':
         if (reachesMajority(this.#context, this.#pending.replicas)) {
-          this.#retryWithConsensus();
+          this.#runWithConsensus();
         } else
           this.#end(
             this.#shortfallError('an unfinished consensus round blocks the key and no majority can be reached'),
@@ -130,12 +128,11 @@ export class LwwCall implements ReplySink, TickListener {
     }
   }
 
-  /** Retries the write with two-phase consensus, which needs a majority of replicas. */
-  #retryWithConsensus(): void {
+  /** Runs the write with two-phase consensus, which needs a majority of replicas. */
+  #runWithConsensus(mayHaveApplied = this.#write.mayHaveApplied): void {
     this.#isOnSlowPath = true;
     this.#context.calls.ends(this);
-    const { mayHaveApplied } = this.#write;
-    new MutationCall(this.#context, { pending: this.#pending, degraded: false, mayHaveApplied }).start();
+    new MutationCall(this.#context, { pending: this.#pending, degraded: this.#plan.degraded, mayHaveApplied }).start();
   }
 
   #startLatencySample(): SampledWrite | undefined {

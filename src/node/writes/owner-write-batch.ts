@@ -12,6 +12,7 @@ import {
   type OwnerWriteMessage,
   type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
+import { floorForNewId } from '../../core/register/mutation.js';
 import { isOutcomeLookup, isLockOrRelease, readsState } from '../../core/register/operation.js';
 import { skewEvidenceOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
@@ -60,6 +61,8 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     if (feature !== undefined && links.hasOlderPeer(replicas, feature)) return false;
     // Replicas expire values by the time in the frame (rule 30b).
     if (!this.#isTimeSupported) return false;
+    // Replicas count a TTL from the operation ID (rule 30g).
+    if (operation.ttlStart !== undefined) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
     const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
     const write = replica.ownerPath.own(key, terms, this.#context);
@@ -97,7 +100,7 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     if (id.time > windowFloor || window.find(id) !== undefined) return false;
     // This floor may not be chosen yet, and an older replica needs a chosen floor to refuse a placeholder id.
     if (this.context.links.hasOlderPeer(pending.replicas, 'writeForwarding')) return false;
-    pending.answer(refusals.tooOld(windowFloor));
+    pending.answer(refusals.tooOld(floorForNewId(record.state, this.#context.now)));
     return true;
   }
 

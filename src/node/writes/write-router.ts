@@ -3,6 +3,7 @@
  */
 import { ATTEMPT_TIMEOUT_MS } from '../../core/defaults.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
+import { withTtlStart } from '../../core/peers/time-rules.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { hasPlaceholderId, hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -117,7 +118,7 @@ export class WriteRouter implements ForwardingNode {
     const { mint, links, clock } = this.context;
     const { request, key, deadlineMs } = pending;
     const operation = { ...request.operation, id: mint.mint(key, links.now(), floor) };
-    const attempt = pending.attempt({ ...request, operation }, (reply) => {
+    const attempt = pending.attempt(withTtlStart({ ...request, operation }, links.clocks.read()), (reply) => {
       const newFloor = reply.kind === 'error' && reply.error.code === 'TOO_OLD' ? reply.error.floor : undefined;
       if (newFloor === undefined || clock.monotonicMs() >= deadlineMs) pending.answer(reply);
       else this.#assignId(pending, newFloor);

@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { unpackMultiple } from 'msgpackr';
+import { PING } from '../../../src/ports/pipe.js';
 import { decodeLinkRequest, encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame, splitReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import {
@@ -7,6 +8,7 @@ import {
   decodeNodeFrame,
   encodeClientHello,
   encodeEcho,
+  encodeEchoReply,
   encodeNodeHello,
   encodeReplies,
   encodeRequests,
@@ -54,6 +56,13 @@ test('replies to clients are decoded as they were encoded', (t) => {
       same(t, decodeNodeFrame(encodeReplies(replies, 17)), { kind: 'replies', clock: 17, replies });
     }),
   );
+});
+
+test("the answer to a ping carries the node's time, unless an older node only echoes it", (t) => {
+  const clock = 1_800_000_000_000_123;
+  t.like(decodeNodeFrame(encodeEchoReply([PING], () => clock)), { kind: 'echo', ids: [PING.id], clock });
+  t.like(decodeNodeFrame(encodeEcho([PING])), { kind: 'echo', ids: [PING.id], clock: undefined });
+  t.deepEqual(decodeNodeFrame(encodeEchoReply([{ ...PING, id: 0 }], () => clock)), { kind: 'echo', ids: [0] });
 });
 
 test('echo (health probe) frames round-trip in both directions', (t) => {

@@ -1,4 +1,4 @@
-/** Planted bugs in the use of time (docs/protocol.md rules 30 and 20k), each with the scenario that catches it. */
+/** Planted bugs in the use of time (docs/protocol.md rule 30), each with the scenario that catches it. */
 import type { Mutant } from './mutant.js';
 
 export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] = [
@@ -20,22 +20,43 @@ export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] =
     name: "an LWW write with a slow clock's time",
     scenario: 'D36',
     file: 'core/peers/time-rules',
-    find: "operation.form !== 'consensus' &&",
-    by: 'false &&',
+    find: "|| operation.form !== 'consensus'",
+    by: '',
   },
   {
-    name: "a peer's slow clock forgotten",
+    name: "a TTL counted from a slow clock's time",
     scenario: 'D36 seconds',
-    file: 'core/peers/majority-clock',
-    find: 'offsets[0] ?? own',
-    by: 'own',
+    file: 'core/register/operation',
+    find: 'ttlStart ?? id.time',
+    by: 'id.time',
+  },
+  {
+    name: "an LWW write whose TTL counts from a slow clock's time",
+    scenario: 'D36 seconds',
+    file: 'node/writes/lww-call',
+    find: 'needsTtlStart ||',
+    by: '',
+  },
+  {
+    name: 'replicas that count a TTL from another time than its owner',
+    scenario: 'D36 seconds',
+    file: 'node/writes/owner-write-batch',
+    find: 'operation.ttlStart !== undefined',
+    by: 'false',
+  },
+  {
+    name: 'a late retry refused as the write of a slow clock',
+    scenario: 'D36 retry',
+    file: 'core/peers/time-rules',
+    find: 'Math.max(time, now)',
+    by: 'time',
   },
   {
     name: "an expiry dated by a client's old time",
     scenario: 'D36 client',
     file: 'core/peers/time-rules',
-    find: 'isTooOld ||',
-    by: '',
+    find: '(createsExpiry ||',
+    by: '(',
   },
   {
     name: 'an expiry dated by the earlier of two clocks',
@@ -75,9 +96,9 @@ export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] =
   {
     name: "an expiry dated by a minority's time",
     scenario: 'D38',
-    file: 'core/peers/time-rules',
-    find: "return 'unknown';",
-    by: 'return undefined;',
+    file: 'node/requests/write-time-check',
+    find: 'time.latest === undefined &&',
+    by: 'false &&',
   },
   {
     name: 'a tombstone of a slow clock purged at once',
@@ -89,8 +110,50 @@ export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] =
   {
     name: 'a TTL counted from an interrupted attempt',
     scenario: 'a TTL counts from the repeat that applies the put',
-    file: 'core/register/mutation',
-    find: 'op.prefersNewId === true',
-    by: 'false',
+    file: 'node/requests/write-time-check',
+    find: "=== 'self')\n        return done(dated)",
+    by: "=== 'self') return done(request)",
+  },
+  {
+    name: 'a TTL refused by a lone node under PA',
+    scenario: 'D38 alone',
+    file: 'core/peers/time-rules',
+    find: '!servesWithoutMajority(policy)',
+    by: 'true',
+  },
+  {
+    name: 'a key with a future floor that refuses every write',
+    scenario: 'D41',
+    file: 'core/peers/time-rules',
+    find: '> now + MAX_SKEW',
+    by: '> Infinity',
+  },
+  {
+    name: "an operation ID far beyond a key's newest",
+    scenario: 'D41',
+    file: 'core/peers/time-rules',
+    find: 'time <= maxOpTime + BALLOT_STEP_MAX_MICROS',
+    by: 'true',
+  },
+  {
+    name: 'a future operation ID on any key',
+    scenario: 'D41 floor',
+    file: 'core/peers/time-rules',
+    find: '> now + MAX_SKEW',
+    by: '> -1',
+  },
+  {
+    name: 'a ballot above a future operation ID',
+    scenario: 'D41',
+    file: 'node/requests/slow-path',
+    find: '!isAhead ||',
+    by: 'true ||',
+  },
+  {
+    name: 'an LWW write sent to a future-dated key',
+    scenario: 'D41',
+    file: 'node/writes/lww-call',
+    find: '|| this.#isFutureDated(base)',
+    by: '',
   },
 ];

@@ -31,12 +31,32 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D36 seconds',
-    title: 'a clock that is a few seconds behind dates no expiry, at any node',
+    title: 'a TTL counts from the arrival of a write that a slow clock has dated, on every path',
     text: `
-      clock n1 -5s
-      run 1s
-      a: put x 1 ttl 3s minted -5s via n2   => CLOCK_SKEW
-      b: put x 2 minted -5s via n2          => ok linearizable
+      a: put x 1 via n1                     => ok linearizable # n1 now owns x
+      run 6s
+      b: put x 2 ttl 4s minted -5s via n1   => ok linearizable
+      q: get x at ONE via n2                => 2 eventual
+      r: get x via n2                       => 2 linearizable
+      run 6s
+      c: put x 3 ttl 4s at ONE minted -5s via n2 => ok quorum
+      s: get x via n3                       => 3 linearizable
+      run 6s
+      t: get x via n3                       => absent linearizable
+    `,
+  },
+  {
+    name: 'D36 retry',
+    title: 'a late retry is applied although a clock was slow by as much',
+    text: `
+      clock n3 -1200ms
+      run 2s
+      clock n3 +1200ms
+      run 2s
+      a: put x 1 ttl 600s minted -1300ms via n2 => ok linearizable
+      b: put x 2 op-id b minted -1200ms via n2 => ok linearizable
+      run 2s
+      c: put x 3 at ONE minted -1200ms via n2 => ok eventual
     `,
   },
   {
@@ -92,7 +112,7 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
       r: get x via n1                       => 1 linearizable
       b: put x 2 if absent via n1           => CONDITION_FAILED
       c: put x 2 if absent via n1           => CONDITION_FAILED # n1 now owns x
-      d: put x 3 ttl 600s via n1            => CLOCK_SKEW
+      d: put x 3 ttl 600s minted +3600s via n1 => CLOCK_SKEW
       start n3 n4 n5
       run 3s
       s: get x via n3                       => 1 linearizable
@@ -100,15 +120,49 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D38 alone',
-    title: 'a node that starts without its peers dates no expiry, and reports a missing majority first',
+    title: 'under PA, a node that starts without its peers accepts a TTL, unless the write needs a majority',
     text: `
       policy PA/EC
       crash n1 n2 n3
       start n1
       run 5s
-      a: put x 1 ttl 600s at ONE via n1     => CLOCK_SKEW
+      a: put x 1 ttl 600s at ONE via n1     => ok eventual
       b: put x 1 if absent ttl 600s via n1  => UNAVAILABLE
       c: put x 1 at ONE via n1              => ok eventual
+    `,
+  },
+  {
+    name: 'D41',
+    title: "after all clocks are set back, a write may follow the key's newest operation, and applies once",
+    text: `
+      clock n1 +3600s
+      clock n2 +3600s
+      clock n3 +3600s
+      run 2s
+      a: increment x 1 minted +3600s via n1 => 1 linearizable
+      run 31s
+      b: increment x 1 minted +3600s via n1 => 2 linearizable  # a leaves the window, which raises the floor
+      clock n1 -3600s
+      clock n2 -3600s
+      clock n3 -3600s
+      run 2s
+      c: increment x 1 via n2               => TOO_OLD
+      d: put x 9 at ONE via n2              => TOO_OLD         # neither lost to b, nor unknown
+      e: increment x 1 minted +3700s via n2 => CLOCK_SKEW      # far beyond b
+      f: increment x 1 minted +3590s via n2 => 3 linearizable
+      f again via n3                        => 3 linearizable replayed
+      g: put x 4 if f ttl 2s minted +3590s via n1 => ok linearizable
+      run 3s
+      r: get x via n2                       => absent linearizable
+    `,
+  },
+  {
+    name: 'D41 floor',
+    title: 'a write may not be ahead of the clocks if its key accepts the present time',
+    text: `
+      a: put x 1 if absent minted +499ms via n1 => ok linearizable
+      b: put x 2 if absent minted +3600s via n1 => CLOCK_SKEW
+      c: put y 2 if absent minted +3600s via n1 => CLOCK_SKEW
     `,
   },
   {

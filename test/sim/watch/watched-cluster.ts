@@ -7,9 +7,12 @@ import { WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
 import { Client } from '../../../src/client/client.js';
+import type { Reply } from '../../../src/core/requests/request.js';
 import type { ChangeTransport } from '../../../src/ports/changes.js';
 import type { Hello, PipeTransport } from '../../../src/ports/pipe.js';
-import { clockOf, MachineClock } from '../cluster/sim-clock.js';
+import type { Policy } from '../../../src/core/policy.js';
+import { ClientMachine } from '../cluster/client-machine.js';
+import type { Host } from '../cluster/scheduler.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { Prng } from '../plan/prng.js';
@@ -19,13 +22,12 @@ import { NULL_OBSERVER } from '../checkers/observer.js';
 export const NODES = ['n1', 'n2', 'n3'];
 const STEP_MS = 20;
 const WAIT_MS = 60_000;
-const ignore = (): void => undefined;
 
 interface Link {
   readonly node: SimNode;
   readonly isBroken: () => boolean;
-  /** Runs `arrive` after the network delay, unless the link is gone by then. */
-  readonly send: (arrive: () => void) => void;
+  /** Runs `arrive` after the network delay and any pause of the receiver, unless the link is gone by then. */
+  readonly send: (arrive: () => void, to?: Host) => void;
   readonly close: () => void;
 }
 
@@ -40,28 +42,34 @@ export class WatchedCluster {
   codec = new MsgpackValueCodec();
   /** The wire version that the nodes announce to clients. Without one, the SDK merges the pages of a scan itself. */
   wireVersion: number | undefined;
+  /** Whether nodes answer a ping with their time, as they do from release 0.6.0. */
+  pingsCarryTime = true;
+  /** Returns true if the reply is to be lost. */
+  losesReply = (_reply: Reply): boolean => false;
   readonly #links = new Set<Link>();
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    readonly policy: Policy = 'PC/EC',
+  ) {
     this.random = new Prng(seed, 'watch');
-    this.sim = new SimCluster({ ...planOfScenario('PC/EC', NODES, 3), seed, graceMs: 4 * 3_600_000 }, NULL_OBSERVER);
+    this.sim = new SimCluster({ ...planOfScenario(policy, NODES, 3), seed, graceMs: 4 * 3_600_000 }, NULL_OBSERVER);
     this.heal();
     this.sim.run(WAIT_MS, () => this.sim.allReachEachOther());
   }
 
-  /** @param blocked - nodes that this client cannot reach; the caller may change the set later */
+  /**
+   * @param blocked - nodes that this client cannot reach; the caller may change the set later
+   * @param machine - the client's machine, or the error of its wall clock in milliseconds
+   */
   connect(
     blocked: ReadonlySet<string> = new Set(),
     options: ClientOptions = {},
     seed = 'n1',
-    clockOffsetMs = 0,
+    machine: ClientMachine | number = 0,
   ): Promise<Client> {
-    const clock = clockOf(new MachineClock(this.sim.scheduler, clockOffsetMs), {
-      dead: false,
-      paused: false,
-      keep: ignore,
-    });
-    const transports = { transport: this.#pipes(blocked), changes: this.wrapChanges(this.#changes(blocked)) };
+    const clock = typeof machine === 'number' ? new ClientMachine(this.sim.scheduler, machine) : machine;
+    const transports = { transport: this.#pipes(blocked, clock), changes: this.wrapChanges(this.#changes(blocked)) };
     const deps = { ...transports, clock, random: this.random, codec: this.codec, seal: hmacCursorSigner };
     const warn = (code: string, message: string): void => void this.warnings.push(`${code}: ${message}`);
     return this.settle(Client.open(settingsOf(options, [{ address: `${seed}:1` }]), { ...deps, warn }));
@@ -102,8 +110,8 @@ export class WatchedCluster {
     const link: Link = {
       node,
       isBroken: () => host === undefined || host.dead || blocked.has(node.name),
-      send: (arrive) =>
-        void this.sim.scheduler.after(1, undefined, () => {
+      send: (arrive, to) =>
+        void this.sim.scheduler.after(1, to, () => {
           if (this.#links.has(link) && !link.isBroken()) arrive();
         }),
       close: () => {
@@ -114,23 +122,29 @@ export class WatchedCluster {
     return link;
   }
 
-  #pipes(blocked: ReadonlySet<string>): PipeTransport {
+  #pipes(blocked: ReadonlySet<string>, client: Host): PipeTransport {
     return {
       open: (address, _client, events) => {
         const { node, send, close } = this.#link(address, blocked, (reason) => events.closed(reason));
         const { wireVersion } = this;
-        send(() => events.opened({ ...helloOf(node), wireVersion }));
+        send(() => events.opened({ ...helloOf(node), policy: this.policy, wireVersion }), node.host);
+        const answer = (id: number, reply: Reply): void => {
+          const clock = node.now();
+          if (!this.losesReply(reply)) send(() => events.replied([{ id, reply }], clock), client);
+        };
+        const echo = (ids: number[]): void => {
+          const clock = this.pingsCarryTime ? node.now() : undefined;
+          send(() => events.echoed(ids, clock), client);
+        };
         return {
           queuedBytes: 0,
           send: (batch) => {
-            for (const { id, request } of batch)
-              send(() =>
-                node.execute(downgradeRequest(wireVersion ?? WIRE_VERSION_MIN, request), (reply) =>
-                  send(() => events.replied([{ id, reply }], node.now())),
-                ),
-              );
+            for (const { id, request } of batch) {
+              const sent = downgradeRequest(wireVersion ?? WIRE_VERSION_MIN, request);
+              send(() => node.execute(sent, (reply) => answer(id, reply)), node.host);
+            }
           },
-          echo: (batch) => send(() => events.echoed(batch.map(({ id }) => id))),
+          echo: (batch) => send(() => echo(batch.map(({ id }) => id)), node.host),
           close,
         };
       },

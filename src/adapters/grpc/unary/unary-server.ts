@@ -1,6 +1,5 @@
 /** Serves the unary calls of proto/kv.proto, which offer the SDK's operations one request at a time. */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
-import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, replicationFormOf, type Policy } from '../../../core/policy.js';
@@ -43,7 +42,8 @@ import {
 } from './unary-messages.js';
 import { withPacedRefusals } from './paced-refusals.js';
 import { executeHidingLockQueues } from './unary-lock-queues.js';
-import { executeNewWrite } from './unary-write-retry.js';
+import { executeNewWrite, type MintId, type NewWriteDeps } from '../../../core/requests/new-write.js';
+import { formatOperationId } from '../../../core/register/operation-id.js';
 import { interpretLookupReply, toResolveLookup, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, toScanRequest, type UnaryScan } from './unary-scan.js';
 import { callerError } from '../../../core/requests/refusals.js';
@@ -78,7 +78,7 @@ interface UnaryServerOptions {
   readonly kv: Kv;
   readonly clock: Clock;
   readonly policy: () => Policy;
-  readonly mint: (key: string) => Ballot;
+  readonly mint: MintId;
   readonly chooseSlot: ChooseSlot;
   readonly turns: FairScheduler;
   readonly unread: UnreadReplies;
@@ -88,11 +88,13 @@ interface UnaryServerOptions {
 export class UnaryServer {
   readonly #kv: Pick<Kv, 'execute'>;
   readonly #operationDefaults: OperationDefaults;
+  readonly #newWriteDeps: Omit<NewWriteDeps, 'execute'>;
   readonly #scheduler: FairScheduler;
   readonly #unreadReplies: UnreadReplies;
   readonly #guard: AuthGuard;
 
   constructor({ kv, clock, policy, mint, chooseSlot, turns, unread, guard }: UnaryServerOptions) {
+    this.#newWriteDeps = { mint, clock };
     this.#guard = guard;
     this.#kv = withPacedRefusals(kv, clock);
     this.#scheduler = turns;
@@ -153,7 +155,7 @@ export class UnaryServer {
       }),
       (commit, caller, answer) => {
         const execute: Kv['execute'] = (request, done) => this.#kv.execute(request, done, caller);
-        executeCommit({ execute, mint: (key) => this.#operationDefaults.mint(key) }, commit, answer);
+        executeCommit({ ...this.#newWriteDeps, execute }, commit, answer);
       },
       keyUsesOfCommit,
     );
@@ -252,7 +254,9 @@ export class UnaryServer {
     };
     const execute: Kv['execute'] = (attempt, then) => executeHidingLockQueues(this.#kv, attempt, then, caller);
     if (isNew && request.kind === 'mutate' && request.idempotencyKey === null)
-      executeNewWrite({ execute, mint: (key) => this.#operationDefaults.mint(key) }, request, done);
+      executeNewWrite({ ...this.#newWriteDeps, execute }, request, (reply, operation) =>
+        done(reply, formatOperationId(operation)),
+      );
     else execute(request, done);
   }
 

@@ -1,10 +1,9 @@
 /** Converts the messages of the unary Commit, Snapshot and ResolveTransaction calls. */
 import { DecodeBudget } from '../../../core/values/decode-budget.js';
-import { WRITE_RESTARTS_MAX } from '../../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { utf8Length } from '../../../core/limits/key-value-limits.js';
 import { isAddition, makeIncrement } from '../../../core/register/counter.js';
-import { makeOperation } from '../../../core/register/operation.js';
+import { makeOperation, type Operation } from '../../../core/register/operation.js';
 import { formatVersion, NO_VERSION } from '../../../core/register/version.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply, SnapshotReply } from '../../../core/requests/request.js';
 import { transactionItemUse, type KeyUse } from '../../../core/access/required-rights.js';
@@ -31,7 +30,7 @@ import {
   type OperationDefaults,
   type UnaryPut,
 } from './unary-messages.js';
-import type { NewWriteDeps } from './unary-write-retry.js';
+import { executeNewWrite, type NewWriteDeps } from '../../../core/requests/new-write.js';
 import { callerError, timeout } from '../../../core/requests/refusals.js';
 
 interface UnaryItem extends Pick<UnaryPut, 'key' | 'ifAbsent' | 'ifVersion' | 'encoding' | 'ttlMs' | 'keepExpiry'> {
@@ -84,26 +83,22 @@ export function toResolveRequest(message: UnaryTransaction, minter: OperationDef
  * can be retried under a new ID after TOO_OLD.
  */
 export function executeCommit(
-  { execute, mint }: NewWriteDeps,
+  deps: NewWriteDeps,
   { request, isNew }: { readonly request: MutateRequest; readonly isNew: boolean },
   answer: (error: CallStatus | null, message?: object) => void,
 ): void {
   const transaction = request.operation.mutation as Transaction;
-  const deadlineMs = performance.now() + request.timeoutMs;
-  const attempt = (restarts: number, id = mint(request.key)): void => {
-    const timeoutMs = Math.ceil(deadlineMs - performance.now());
-    execute({ ...request, operation: { ...request.operation, id }, timeoutMs }, (reply: Reply) => {
-      // The slot does not record a commit with an idempotency key under this id, so a look-up by id would miss it.
-      const operationId =
-        request.idempotencyKey === null ? formatTransactionHandle({ slot: slotNumber(request.key)!, id }) : '';
-      if (reply.kind !== 'error')
-        return answer(null, { ...commitReplyMessage(transaction, reply as MutateReply), operationId });
-      if (isNew && reply.error.code === 'TOO_OLD' && restarts < WRITE_RESTARTS_MAX) return attempt(restarts + 1);
-      const key = failedKeyOf(transaction, reply);
-      answer(statusOf({ ...reply, error: { ...callerError(reply), key } }, operationId));
-    });
+  const done = (reply: Reply, { id }: Operation = request.operation): void => {
+    // The slot does not record a commit with an idempotency key under this id, so a look-up by id would miss it.
+    const operationId =
+      request.idempotencyKey === null ? formatTransactionHandle({ slot: slotNumber(request.key)!, id }) : '';
+    if (reply.kind !== 'error')
+      return answer(null, { ...commitReplyMessage(transaction, reply as MutateReply), operationId });
+    const key = failedKeyOf(transaction, reply);
+    answer(statusOf({ ...reply, error: { ...callerError(reply), key } }, operationId));
   };
-  attempt(0, request.operation.id);
+  if (isNew) executeNewWrite(deps, request, done);
+  else deps.execute(request, done);
 }
 
 function commitReplyMessage({ items }: Transaction, reply: MutateReply): object {

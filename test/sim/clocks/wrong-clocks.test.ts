@@ -1,11 +1,11 @@
 /** Runs real SDK clients with TTLs, locks and watches while one node's clock is hours off and steps. */
 import test from 'ava';
-import type { Client } from '../../src/client/client.js';
-import type { Lease } from '../../src/client/lock/lease.js';
-import { FulcrumError } from '../../src/core/errors.js';
-import { drawClockPlan } from './plan/draw-plan.js';
-import { runPlan } from './run-plan.js';
-import { NODES, WatchedCluster } from './watch/watched-cluster.js';
+import type { Client } from '../../../src/client/client.js';
+import type { Lease } from '../../../src/client/lock/lease.js';
+import { FulcrumError } from '../../../src/core/errors.js';
+import { drawClockPlan } from '../plan/draw-plan.js';
+import { runPlan } from '../run-plan.js';
+import { NODES, WatchedCluster } from '../watch/watched-cluster.js';
 
 const HOUR_MS = 3_600_000;
 const LONG_TTL_MS = 600_000;
