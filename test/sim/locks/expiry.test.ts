@@ -7,6 +7,7 @@ import { ClientHost, LockSimulation } from './lock-simulation.js';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const GRACE_MS = 60_000;
+const SEEDS = Number(process.env['LOCK_SEEDS'] ?? 2);
 
 function simulate(
   title: string,
@@ -111,3 +112,40 @@ simulate('a lock whose token is ahead of the clocks does not expire', async (t, 
   await shiftClocks(world, 2 * DAY_MS);
   t.true((await takeTurn(db)) > ahead);
 });
+
+for (const [state, isPurged] of [
+  ['has expired', false],
+  ['has expired and its tombstone is purged', true],
+] as const)
+  simulate(`tokens grow if the clocks are set back after a lock ${state}`, async (t, world, db) => {
+    // The second turn could continue the ballot of the first.
+    await takeTurn(db);
+    await shiftClocks(world, HOUR_MS);
+    const token = await takeTurn(db);
+    await shiftClocks(world, DAY_MS + HOUR_MS);
+    t.false(await isStored(db));
+    for (let seconds = 0; isPurged && (await db.get('job')).version !== undefined; seconds += 5) {
+      if (seconds > 600) return t.fail('the tombstone was not purged');
+      await world.sleep(5_000);
+    }
+    await shiftClocks(world, -2 * DAY_MS);
+    t.true((await takeTurn(await world.connect())) > token);
+  });
+
+for (let seed = 1; seed <= SEEDS; seed += 1)
+  simulate(
+    `tokens grow through expiries, dead holders and clock changes (seed ${seed})`,
+    async (t, world, db) => {
+      let last = 0;
+      for (let turn = 0; turn < 12; turn += 1) {
+        const token = await (world.random.chance(0.2) ? dieHolding(world) : takeTurn(await world.connect()));
+        t.true(token > last, `turn ${turn}`);
+        last = token;
+        for (let jumps = world.random.below(3); jumps > 0; jumps -= 1) {
+          await shiftClocks(world, world.random.pick([-50, -25, -1, 1, 25, 50, 100]) * HOUR_MS);
+          await isStored(db);
+        }
+      }
+    },
+    seed,
+  );
