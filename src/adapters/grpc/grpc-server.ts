@@ -21,7 +21,7 @@ import { ADMIN_SERVICE, CHAOS_SERVICE, KV_SERVICE, KV_SERVICE_NAME, PEER_SERVICE
 import type { DuplexFrameStream } from './frame-stream.js';
 import { AuthGuard, UNRESTRICTED_ACCESS } from './auth-guard.js';
 import { PipeServer } from './pipe-server.js';
-import { Health, HEALTH_REQUEST_LIMITS } from './unary/health.js';
+import { Health, HEALTH_REQUEST_LIMITS, nodeServiceName } from './unary/health.js';
 import { addReflection, REFLECTION_REQUEST_LIMITS } from './unary/reflection.js';
 import { serverCredentialsWith } from './server-credentials.js';
 import { FairScheduler } from './fair-scheduler.js';
@@ -89,7 +89,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 class RunningServer implements GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #server: Server;
-  readonly #health = new Health(['', KV_SERVICE_NAME]);
+  readonly #health = new Health(['', KV_SERVICE_NAME], () => {
+    const { cluster, process } = this.#options.hello();
+    return nodeServiceName(cluster, process.node);
+  });
   readonly #pipes: PipeServer;
   readonly #guard: AuthGuard;
   #address: string;

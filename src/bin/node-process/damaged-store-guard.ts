@@ -13,7 +13,7 @@ import type { Topology } from '../../core/cluster-file/topology.js';
 import { permanentRefusal } from '../../core/errors.js';
 import type { Layout } from '../../core/members/rebalance-plan.js';
 import { Ring, type Membership } from '../../core/placement/ring.js';
-import type { Credentials } from '../../ports/tls.js';
+import type { Tls } from '../../ports/tls.js';
 import { membershipIn } from '../salvage/replica-vote.js';
 import { surveySource } from '../salvage/source-survey.js';
 import type { MemberDirectory } from './member-directory.js';
@@ -32,7 +32,7 @@ interface DamagedStoreOptions extends OutageOptions {
   /** Returns the current contents of the cluster file. */
   readonly present: () => Topology;
   readonly directory: Pick<MemberDirectory, 'candidates' | 'layout'>;
-  readonly credentials: Credentials;
+  readonly tls?: Tls | undefined;
 }
 
 type OpenStore<Store> = (options: { readonly allowsUnreadableValues: boolean }) => Promise<Store>;
@@ -94,7 +94,7 @@ async function openOrFindDamage<Store>(open: OpenStore<Store>, options: OutageOp
  * nodes can never be such a majority.
  */
 async function majorityCheck(damage: Error, options: DamagedStoreOptions): Promise<() => Promise<string | undefined>> {
-  const { cluster, node, directory, credentials } = options;
+  const { cluster, node, directory, tls } = options;
   const membership = await membershipOf(options);
   const ring = new Ring(membership);
   const peers = ring.othersThan(node);
@@ -102,7 +102,7 @@ async function majorityCheck(damage: Error, options: DamagedStoreOptions): Promi
   if (!ring.hasMajorities(node, peers))
     throw permanentRefusal('UNAVAILABLE', `${damage.message} ${noMajorityAdvice(ring, node, salvage)}`, damage);
   const isReady = (peer: string): Promise<boolean> =>
-    isPeerReady({ cluster, node: peer }, directory.candidates(peer, membership.addresses?.[peer]), credentials);
+    isPeerReady({ cluster, node: peer }, directory.candidates(peer, membership.addresses?.[peer]), tls);
   return async () => {
     const answers = await Promise.all(peers.map(isReady));
     const ready = peers.filter((_, index) => answers[index]);

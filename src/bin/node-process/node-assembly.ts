@@ -4,7 +4,6 @@ import { runningNode, writeRunFile } from '../../../cluster/processes/run-file.j
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiries } from '../../adapters/cluster-file/certificate-files.js';
-import { rootToken } from '../../adapters/cluster-file/cluster-secret.js';
 import { readDamageMarker, openDataFolder, quarantineDamagedData } from '../../adapters/disk/data-folder.js';
 import { isDeviceError } from '../../adapters/disk/disk-errors.js';
 import { waitOutDiskErrors, type OutageOptions } from '../../adapters/disk/disk-outage.js';
@@ -243,7 +242,7 @@ export class NodeAssembly {
   }
 
   async #openStore(): Promise<LoggedStore> {
-    const { self, topology, folder, tls, secret, log, knownDamage } = this.#options;
+    const { self, topology, folder, log, knownDamage } = this.#options;
     const owner = { folder, cluster: topology.name, node: self.node };
     const dataFolder = await this.#onDisk(() => this.#disk.withSpace(() => openDataFolder(owner)));
     const { onWait, signal } = this.#outageOptions;
@@ -267,8 +266,7 @@ export class NodeAssembly {
     const open = (more?: Partial<NodeStoreOptions>): Promise<WalStore> =>
       this.#disk.withSpace(() => openNodeStore({ ...options, ...more }));
     const openUnmarked = damage === undefined ? open : () => Promise.reject(damage);
-    const credentials = { tls, token: rootToken(secret) };
-    const lastCopy = { ...this.#options, ...this.#outageOptions, ...owner, directory, credentials };
+    const lastCopy = { ...this.#options, ...this.#outageOptions, ...owner, directory };
     const real = await wrapDataFolderErrors(
       openStoreOrAwaitPeers(openUnmarked, lastCopy).then((found) =>
         found instanceof DamagedStore ? this.#replaceCorruptStore(open, found) : found,

@@ -1,8 +1,10 @@
-/** Asks whether a peer is ready, for a node that has no links because its store is not open. */
-import type { NodeReport } from '../../../ports/admin.js';
-import type { Credentials } from '../../../ports/tls.js';
-import { ADMIN_SERVICE } from '../grpc-services.js';
+/**
+ * Asks whether a peer is ready, for a node that has no links because its store is not open. It uses the health service,
+ * which needs no token, because any machine may have taken over a peer's former address.
+ */
+import type { Tls } from '../../../ports/tls.js';
 import { createDialer } from '../tls.js';
+import { nodeServiceName } from '../unary/health.js';
 import { AdminConnection } from './admin-connection.js';
 import { runAfterDnsLookup } from './channel-target.js';
 
@@ -10,44 +12,33 @@ const TIMEOUT_MS = 2_000;
 const HEALTH_CHECK_PATH = '/grpc.health.v1.Health/Check';
 /** The encoding of a HealthCheckResponse whose status is SERVING. */
 const SERVING = Buffer.from([0x08, 0x01]);
+const SERVICE_FIELD_TAG = 0x0a;
 
-/**
- * Whether the peer is ready at any of its addresses, of which the first is the most recent. Another node may have taken
- * over an address, so an answer must name the peer.
- */
+/** Whether the peer is ready at any of its addresses, of which the first is the most recent. */
 export async function isPeerReady(
-  peer: Pick<NodeReport, 'cluster' | 'node'>,
+  { cluster, node }: { readonly cluster: string; readonly node: string },
   addresses: readonly string[],
-  credentials: Credentials,
+  tls: Tls | undefined,
 ): Promise<boolean> {
-  const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Status']!;
-  const isReadyAt = async (address: string, index: number): Promise<boolean> => {
-    const report = await ask<NodeReport>(address, credentials, path, requestSerialize({}), responseDeserialize);
-    if (report !== undefined) return report.ready && report.cluster === peer.cluster && report.node === peer.node;
-    // With TLS, nodes need not share a secret, so the peer may refuse the token. The health service needs none, but
-    // does not name the node.
-    const isServing = (reply: Buffer): boolean => reply.equals(SERVING);
-    const { tls } = credentials;
-    return index === 0 && (await ask(address, { tls }, HEALTH_CHECK_PATH, Buffer.alloc(0), isServing)) === true;
-  };
+  const isReadyAt = async (address: string, index: number): Promise<boolean | undefined> =>
+    (await isServing(address, tls, nodeServiceName(cluster, node))) ??
+    // A node before 0.6.0 cannot confirm its name, so only the most recent address counts.
+    (index === 0 && (await isServing(address, tls, '')));
   return (await Promise.all(addresses.map(isReadyAt))).includes(true);
 }
 
-/** Returns undefined for any failure. */
-async function ask<Reply>(
-  address: string,
-  credentials: Credentials,
-  path: string,
-  request: Buffer,
-  decode: (reply: Buffer) => Reply,
-): Promise<Reply | undefined> {
-  const connection = new AdminConnection(address, createDialer(credentials)(address));
-  let reply: Reply | undefined;
+/** Returns undefined if the check fails, as it does for an unknown service. */
+async function isServing(address: string, tls: Tls | undefined, service: string): Promise<boolean | undefined> {
+  const name = Buffer.from(service);
+  // A varint of two bytes holds any length that the server allows.
+  const request = Buffer.from([SERVICE_FIELD_TAG, 0x80 | (name.length & 0x7f), name.length >> 7, ...name]);
+  const connection = new AdminConnection(address, createDialer({ tls })(address));
+  let serves: boolean | undefined;
   try {
     await runAfterDnsLookup(address, () =>
-      connection.call(path, request, TIMEOUT_MS, (bytes) => (reply = decode(bytes))),
+      connection.call(HEALTH_CHECK_PATH, request, TIMEOUT_MS, (reply) => (serves = reply.equals(SERVING))),
     );
-    return reply;
+    return serves;
   } catch {
     return undefined;
   } finally {

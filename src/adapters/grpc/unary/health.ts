@@ -15,6 +15,13 @@ const METHODS = ['Check', 'Watch', 'List'] as const;
 const REQUEST_BYTES_MAX = 1_024;
 export const HEALTH_REQUEST_LIMITS = METHODS.map((name) => [`/${SERVICE}/${name}`, REQUEST_BYTES_MAX] as const);
 
+const NODE_SERVICE_PREFIX = 'fulcrum.node/';
+
+/** Returns the service name that only this node reports as serving. It is not listed, so a caller must know the node. */
+export function nodeServiceName(cluster: string, node: string): string {
+  return `${NODE_SERVICE_PREFIX}${cluster}/${node}`;
+}
+
 /** The service definition and handlers captured from the health library. Handler names are lowercase. */
 interface LoadedHealth {
   readonly health: HealthImplementation;
@@ -34,8 +41,14 @@ export class Health {
   #serviceLoading: Promise<LoadedHealth> | undefined;
   #loadedService: LoadedHealth | undefined;
 
-  /** @param services - the service names to report on; '' means the whole server */
-  constructor(private readonly services: readonly string[]) {}
+  /**
+   * @param services - the service names to report on; '' means the whole server
+   * @param ownName - returns this node's {@link nodeServiceName}
+   */
+  constructor(
+    private readonly services: readonly string[],
+    private readonly ownName: () => string,
+  ) {}
 
   setServing(isServing: boolean): void {
     this.#isServing = isServing;
@@ -66,7 +79,9 @@ export class Health {
       try {
         const { service, handlers } = await (this.#serviceLoading ??= this.#loadService());
         call.request = service[name]!.requestDeserialize(call.request as Buffer);
-        handlers[name.toLowerCase()]!(call, answer);
+        const asked = (call.request as { service?: string }).service ?? '';
+        if (name !== 'Check' || !asked.startsWith(NODE_SERVICE_PREFIX)) handlers[name.toLowerCase()]!(call, answer);
+        else answer!(null, { status: this.#isServing && asked === this.ownName() ? 'SERVING' : 'NOT_SERVING' });
       } catch (error) {
         // Loading can fail for lack of file descriptors, so the next request tries again.
         if (this.#loadedService === undefined) this.#serviceLoading = undefined;
