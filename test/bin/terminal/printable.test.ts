@@ -46,7 +46,8 @@ test('tables and truncated lines are measured after escaping, and a cell stays o
 
 test('only the commands that pipe stored data write to a standard stream directly', (t) => {
   const sources = readSources(fileURLToPath(new URL('../../../../', import.meta.url)), ['src/bin']);
-  const direct = /process\.std(out|err)\.write\(|pipeline\(.*process\.std(out|err)|^\s*console\.\w+\(/m;
+  const direct =
+    /process\.std(out|err)\.write\(|pipeline\(.*process\.std(out|err)|import .*writeToStandardOutput|^\s*console\.\w+\(/m;
   const files = [...sources].filter(([, text]) => direct.test(text)).map(([path]) => path);
   t.deepEqual(
     files.toSorted(),

@@ -165,7 +165,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'LWW write retried at or below its ballot',
     file: 'node/requests/slow-path',
-    find: 'Math.max(above.time, opTime)',
+    find: 'Math.max(above.time, this.#opTime)',
     by: 'above.time',
   },
   {

@@ -33,16 +33,17 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D36 seconds',
     title: 'a TTL counts from the arrival of a write that a slow clock has dated, on every path',
     text: `
+      segments large
       a: put x 1 via n1                     => ok linearizable # n1 now owns x
       run 6s
       b: put x 2 ttl 4s minted -5s via n1   => ok linearizable
-      q: get x at ONE via n2                => 2 eventual
+      crash n1 n2 n3
+      start n1 n2 n3                                           # the WAL must yield the same expiry
       r: get x via n2                       => 2 linearizable
+      c: put y 3 ttl 4s at ONE minted -5s via n2 => ok quorum
+      s: get y via n3                       => 3 linearizable
       run 6s
-      c: put x 3 ttl 4s at ONE minted -5s via n2 => ok quorum
-      s: get x via n3                       => 3 linearizable
-      run 6s
-      t: get x via n3                       => absent linearizable
+      t: get y via n3                       => absent linearizable
     `,
   },
   {
