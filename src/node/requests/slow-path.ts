@@ -105,10 +105,10 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     calls.begins(this);
     replica.newest(key, (record) => {
       if (proposer.isFinished) return;
-      const now = links.now();
+      const { now, latest = now } = links.clocks.read();
       proposer.observe(record, now);
       // Replicas would refuse a ballot above an ID that follows a future floor (rule 30f).
-      const isAhead = hasFutureFloor(raiseToFloor(record, replica.floor), now);
+      const isAhead = hasFutureFloor(raiseToFloor(record, replica.floor), latest);
       for (const { id, form } of this.#operations)
         if (!isAhead || form !== 'consensus') this.#opTime = Math.max(this.#opTime, id.time);
       if (this.#shouldBackdate(record)) this.#backdated = new BackdatedTimes(record, this.#operations, seed);
