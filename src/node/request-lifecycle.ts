@@ -20,7 +20,7 @@ import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebala
 import type { LiveStatsCollector } from './live/live-stats.js';
 import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
 import { isExemptFromShedding, refusalOf, type RequestSource } from './requests/request-check.js';
-import { checkWriteTime } from './requests/write-time-check.js';
+import { checkWriteTime } from './writes/write-time-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { MemberLifecycle } from './members/member-lifecycle.js';
 import type { Shutdown } from './shutdown.js';

@@ -96,7 +96,7 @@ export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] =
   {
     name: "an expiry dated by a minority's time",
     scenario: 'D38',
-    file: 'node/requests/write-time-check',
+    file: 'node/writes/write-time-check',
     find: 'time.latest === undefined &&',
     by: 'false &&',
   },
@@ -110,7 +110,7 @@ export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] =
   {
     name: 'a TTL counted from an interrupted attempt',
     scenario: 'a TTL counts from the repeat that applies the put',
-    file: 'node/requests/write-time-check',
+    file: 'node/writes/write-time-check',
     find: "=== 'self')\n        return done(dated)",
     by: "=== 'self') return done(request)",
   },

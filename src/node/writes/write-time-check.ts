@@ -14,10 +14,10 @@ import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import { raiseToFloor } from '../../core/register/register.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply, MutateRequest } from '../../core/requests/request.js';
-import { shortfallOf } from '../writes/consensus-reply.js';
-import type { CoordinatorContext } from './coordinator-context.js';
-import { reachesMajority } from './key-replicas.js';
-import type { RequestSource } from './request-check.js';
+import { shortfallOf } from './consensus-reply.js';
+import type { WriteContext } from './context.js';
+import { reachesMajority } from '../requests/key-replicas.js';
+import type { RequestSource } from '../requests/request-check.js';
 
 interface WriteTerms {
   readonly source: RequestSource;
@@ -29,7 +29,7 @@ interface WriteTerms {
 
 /** Calls `done` with the request to run, or with its refusal. */
 export function checkWriteTime(
-  context: CoordinatorContext,
+  context: WriteContext,
   request: MutateRequest,
   terms: WriteTerms,
   done: (checked: MutateRequest | ErrorReply) => void,
@@ -73,7 +73,7 @@ function lateRefusalOf(
 
 /** A write that also lacks the majority that it needs gets that error, which tells the client to use another node. */
 function orNoMajority(
-  context: CoordinatorContext,
+  context: WriteContext,
   { key, operation }: MutateRequest,
   { level, policy }: WriteTerms,
   refusal: ErrorReply,
