@@ -25,7 +25,8 @@ test.serial('a failover succeeds while a clock is off by 0.2 to 3 s, and after i
     const cluster = clusterOf(seed);
     const { random, sim } = cluster;
     const [db, { clock }] = [await cluster.connect(), sim.node(random.pick(NODES))];
-    const errorMs = (seed % 3 === 0 ? 1 : -1) * random.between(200, 3_000);
+    // Every other clock is slow by about the age of a retry.
+    const errorMs = seed % 2 === 1 ? -random.between(1_100, 1_400) : random.pick([-1, 1]) * random.between(200, 3_000);
     await writeAll(cluster, db, 1);
     let number = 1;
     for (const offsetMs of [errorMs, 0]) {
