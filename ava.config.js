@@ -11,8 +11,8 @@ const isSlow = (file) => /[\\/]test[\\/](chaos|console|costs|docs|integration|sc
  * @param {string} file
  */
 function sortKey(file) {
-  // By far the longest file, and one that needs little CPU time.
-  if (file.endsWith('start-errors.test.js')) return '0';
+  // A long file that needs little CPU time.
+  if (file.endsWith('start-errors.release.test.js')) return '0';
   // Batches are long, so they start among the first half of the slow files, or right after the slow files.
   const batch = /batch-(\w+)\.test\.js$/.exec(file)?.[1];
   if (batch !== undefined && isSlow(file)) return `1${Number.parseInt(batch, 16) % 8}${batch}`;
