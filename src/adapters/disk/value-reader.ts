@@ -39,7 +39,7 @@ type Entries = (Buffer | undefined)[];
 export class ValueReader {
   /**
    * If true, an unreadable sector fails the call. Set during startup, because a logged write that is replayed on a
-   * damaged record loses its value for good.
+   * damaged record loses its value permanently.
    */
   isStrict = false;
   readonly #slowReads = new SlowReads();
