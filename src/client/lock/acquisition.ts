@@ -130,8 +130,8 @@ export class Acquisition {
   async #claim(read: GetResult, previous: LockRecord | undefined): Promise<Lease | number> {
     const { calls, clock, clusterClock } = this.context;
     const { key, ttlMs, signal } = this.request;
-    // The lock's key was deleted or has expired, so its last time-based fencing token is unknown. Wait out the maximum clock skew to
-    // make sure that the new token is higher.
+    // The lock's key was deleted or has expired, so its last time-based fencing token is unknown. Wait out the
+    // maximum clock skew to make sure that the new token is higher.
     if (!read.found && read.version !== undefined)
       await pause(clock, Math.max(0, this.#observedVersion!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
     signal?.throwIfAborted();
