@@ -7,6 +7,8 @@ import type { Upload, UploadBudget } from '../core/limits/upload-budget.js';
 
 /** The memory of one request's body. Call `release` once the request has been handled. */
 export class RequestBody {
+  /** The authenticated user, whose share of the budget the body uses. Set it before `read`. */
+  user: string | undefined;
   /** Only a large body has one. */
   #upload: Upload | undefined;
   /** The read in progress. */
@@ -32,9 +34,10 @@ export class RequestBody {
       const take = (part: Buffer): void => {
         if (length + part.length > largeBytes) return stop(() => resolve(undefined));
         if (length + part.length > buffer.length) {
-          if (!this.#reserve(largeBytes)) return source.pause().unshift(part);
+          const capacity = Math.min(largeBytes, 2 * (length + part.length));
+          if (!this.#reserve(capacity, largeBytes)) return source.pause().unshift(part);
           const start = buffer;
-          start.copy((buffer = Buffer.allocUnsafe(largeBytes)), 0, 0, length);
+          start.copy((buffer = Buffer.allocUnsafe(capacity)), 0, 0, length);
         }
         length += part.copy(buffer, length);
         this.#upload?.received(part.length);
@@ -56,12 +59,13 @@ export class RequestBody {
     this.#upload?.release();
   }
 
-  #reserve(bytes: number): boolean {
+  #reserve(bytes: number, sizeBytes: number): boolean {
     this.#upload ??= this.uploads.open(`${this.socket.remoteAddress}:${this.socket.remotePort}`, {
+      user: () => this.user,
       granted: () => this.#reading?.source.resume(),
       refused: (error) => this.#reading?.fail(new FulcrumError(error)),
     });
-    return this.#upload.reserve(bytes);
+    return this.#upload.reserve(bytes, sizeBytes);
   }
 
   #trim(buffer: Buffer, length: number): Buffer {

@@ -3,8 +3,6 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import type { ExecutionContext } from 'ava';
 
-const FIRST_BYTES = 20_000;
-
 interface StalledUpload {
   readonly response: Promise<IncomingMessage>;
   readonly finish: () => void;
@@ -18,11 +16,12 @@ export function startUpload(
   bytes: number,
   headers: Readonly<Record<string, string>> = {},
 ): StalledUpload {
+  const firstBytes = Math.ceil(0.75 * bytes);
   const sent = request(url, { method, agent: false, headers: { 'content-length': bytes, ...headers } });
   const response = once(sent, 'response').then(([answer]) => (answer as IncomingMessage).resume());
   response.catch(() => undefined);
-  sent.on('error', () => undefined).write(Buffer.alloc(FIRST_BYTES));
+  sent.on('error', () => undefined).write(Buffer.alloc(firstBytes));
   const abort = (): void => void sent.destroy();
   t.teardown(abort);
-  return { response, abort, finish: () => void sent.end(Buffer.alloc(bytes - FIRST_BYTES)) };
+  return { response, abort, finish: () => void sent.end(Buffer.alloc(bytes - firstBytes)) };
 }

@@ -25,6 +25,11 @@ export const UNRESTRICTED_ACCESS: Access = {
   refusal: () => undefined,
 };
 
+/** Returns the caller's name if it is authenticated. */
+export function userOf(who: Identity | CallStatus | undefined): string | undefined {
+  return who === undefined || 'details' in who || who.isUnverified === true || who.name === '' ? undefined : who.name;
+}
+
 export class AuthGuard {
   /** Maps each open stream to the callback that closes it if its user has lost access. */
   readonly #rechecksByStream = new Map<object, () => void>();

@@ -13,7 +13,7 @@ import { FLOW_CONTROL_WINDOW_BYTES, MESSAGE_BYTES_MAX } from './grpc-options.js'
 import { MessageReader, writeMessage } from './message-framing.js';
 import { GrpcJsMessageIo } from './grpc-js-message-io.js';
 
-/** A message up to HTTP/2's default window needs no reservation, because a paused stream would buffer it anyway. */
+/** A buffer up to HTTP/2's default window needs no reservation, because a paused stream would buffer it anyway. */
 const UNRESERVED_BYTES_MAX = 64 * 1024;
 
 const widenedSessions = new WeakSet<object>();
@@ -25,7 +25,7 @@ const widenedSessions = new WeakSet<object>();
 export function createCallMessageIo(
   call: DuplexFrameStream,
   events: CallMessageEvents,
-  uploads?: UploadBudget,
+  uploads?: Pick<UploadBudget, 'open'>,
 ): CallMessageIo {
   const stream = takeHttp2Stream(Reflect.get(call, 'call'));
   return stream === undefined ? new GrpcJsMessageIo(call, events) : new Http2MessageIo(call, stream, events, uploads);
@@ -43,7 +43,12 @@ class Http2MessageIo implements CallMessageIo {
   /** Whether the reservation is for a message that has arrived. It lasts while the receiver keeps the stream paused. */
   #hasArrived = false;
 
-  constructor(call: DuplexFrameStream, stream: ServerHttp2Stream, events: CallMessageEvents, uploads?: UploadBudget) {
+  constructor(
+    call: DuplexFrameStream,
+    stream: ServerHttp2Stream,
+    events: CallMessageEvents,
+    uploads?: Pick<UploadBudget, 'open'>,
+  ) {
     this.#call = call;
     this.#stream = stream;
     const fail = (error: unknown): void => {
@@ -60,7 +65,8 @@ class Http2MessageIo implements CallMessageIo {
       if (this.#isPaused || this.#bufferedEvents.length > 0) this.#bufferedEvents.push(() => events.received(message));
       else events.received(message);
     };
-    this.#reader = new MessageReader(MESSAGE_BYTES_MAX, { received, progressed: () => events.progressed() });
+    const progressed = (): void => events.progressed();
+    this.#reader = new MessageReader(MESSAGE_BYTES_MAX, { received, progressed }, uploads !== undefined);
     this.#stream.on('data', (chunk: Buffer) => {
       try {
         this.#reader?.take(chunk);
@@ -120,8 +126,8 @@ class Http2MessageIo implements CallMessageIo {
   #reserve(): boolean {
     if (this.#hasArrived) this.#upload?.release();
     this.#hasArrived = false;
-    const bytes = this.#reader?.incompleteBytes ?? 0;
-    return bytes <= UNRESERVED_BYTES_MAX || (this.#upload?.reserve(bytes) ?? true);
+    const bytes = this.#reader?.bufferBytes ?? 0;
+    return bytes <= UNRESERVED_BYTES_MAX || (this.#upload?.reserve(bytes, this.#reader?.incompleteBytes) ?? true);
   }
 }
 

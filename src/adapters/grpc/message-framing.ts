@@ -65,14 +65,21 @@ export class MessageReader {
   /** When progress is next reported. Undefined if the last chunk ended with a complete message. */
   #progressDueMs: number | undefined;
 
+  /** @param isBudgeted - grows a message's buffer as its bytes arrive, which costs one more copy */
   constructor(
     public maxBytes: number,
     private readonly events: MessageEvents,
+    private readonly isBudgeted = false,
   ) {}
 
-  /** The declared length of the message that is arriving, or 0. Only the next `take` allocates that much. */
+  /** The declared length of the message that is arriving, or 0. */
   get incompleteBytes(): number {
     return this.#length ?? 0;
+  }
+
+  /** The most that a budgeted reader allocates in the next `take`, unless the chunk itself needs more. */
+  get bufferBytes(): number {
+    return Math.min(this.incompleteBytes, 2 * this.#partialBytes);
   }
 
   take(chunk: Buffer): void {
@@ -93,7 +100,9 @@ export class MessageReader {
     const start = this.#partial;
     if (start === undefined) this.#partial = part;
     else {
-      if (start.length < neededBytes) start.copy((this.#partial = Buffer.allocUnsafe(neededBytes)));
+      const filledBytes = this.#partialBytes + part.length;
+      const capacity = this.isBudgeted ? Math.max(this.bufferBytes, filledBytes) : neededBytes;
+      if (start.length < filledBytes) start.copy((this.#partial = Buffer.allocUnsafe(capacity)));
       part.copy(this.#partial!, this.#partialBytes);
     }
     this.#partialBytes += part.length;

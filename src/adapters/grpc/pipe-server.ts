@@ -15,7 +15,7 @@ import { callerOf } from './client-identity.js';
 import { CodecError } from '../wire/codec-error.js';
 import { negotiateWireVersion, type DuplexFrameStream } from './frame-stream.js';
 import { refusal } from './grpc-errors.js';
-import { ACCESS_REVOKED_MESSAGE, type AuthGuard } from './auth-guard.js';
+import { ACCESS_REVOKED_MESSAGE, userOf, type AuthGuard } from './auth-guard.js';
 import {
   decodeClientFrame,
   encodeEcho,
@@ -52,7 +52,7 @@ export class PipeServer {
 
   accept(call: DuplexFrameStream): void {
     let session: PipeSession | undefined;
-    const { log, turns, guard } = this.options;
+    const { log, turns, guard, uploads } = this.options;
     const who = guard.identify(call);
     const events: ServerStreamEvents = {
       received: (bytes, sinceMs) => {
@@ -74,7 +74,8 @@ export class PipeServer {
         if (this.#calls.size === 0) this.#onEmpty?.();
       },
     };
-    const served: ServerStream = new ServerStream(call, log, events, turns, this.options.uploads);
+    const open: UploadBudget['open'] = (connection, on) => uploads.open(connection, { ...on, user: () => userOf(who) });
+    const served: ServerStream = new ServerStream(call, log, events, turns, { open });
     turns.countCall(served.remote);
     this.#calls.add(served);
     if ('details' in who) return served.refuse(who);

@@ -14,7 +14,7 @@ import {
 } from '@grpc/grpc-js';
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Upload, UploadBudget } from '../../core/limits/upload-budget.js';
-import type { AuthGuard } from './auth-guard.js';
+import { userOf, type AuthGuard } from './auth-guard.js';
 import { takeHttp2Stream } from './call-message-io.js';
 import { LINK_PATH, PIPE_PATH } from './frame-stream.js';
 import { failure, frameRefusal, type CallStatus } from './grpc-errors.js';
@@ -58,6 +58,7 @@ class GuardedCall extends ServerInterceptingCall {
   #messages: Message[] = [];
   /** Only a large or compressed request has one. It lasts until the response starts, to cover the wait for a turn. */
   #upload: Upload | undefined;
+  #user: string | undefined;
   #isReadPending = false;
   #hasInputEnded = false;
 
@@ -68,10 +69,9 @@ class GuardedCall extends ServerInterceptingCall {
     this.#deps = deps;
     this.#bytesMax = deps.publicMethods.get(method.path) ?? MESSAGE_BYTES_MAX;
     this.#stream = takeHttp2Stream(call)?.on('data', (chunk: Buffer) => this.#take(chunk));
-    this.#reader = new MessageReader(this.#bytesMax, {
-      received: (bytes) => this.#enqueue(bytes, false),
-      receivedCompressed: (bytes) => this.#enqueue(bytes, true),
-    });
+    const received = (bytes: Buffer): void => this.#enqueue(bytes, false);
+    const receivedCompressed = (bytes: Buffer): void => this.#enqueue(bytes, true);
+    this.#reader = new MessageReader(this.#bytesMax, { received, receivedCompressed }, true);
   }
 
   override start(listener: Listener): void {
@@ -82,6 +82,7 @@ class GuardedCall extends ServerInterceptingCall {
         const who = publicMethods.has(this.#method.path)
           ? undefined
           : guard.identify({ metadata, getAuthContext: () => this.getAuthContext() });
+        this.#user = userOf(who);
         if (who !== undefined && 'details' in who) this.sendStatus(who);
         else listener.onReceiveMetadata(metadata);
       },
@@ -130,8 +131,9 @@ class GuardedCall extends ServerInterceptingCall {
     }
     if (this.#messages.length + Math.sign(reader.incompleteBytes) > 1)
       return this.sendStatus(plainStatus(status.UNIMPLEMENTED, 'this method takes only one request message'));
-    const bytes = this.#messages[0]?.bytes.length ?? reader.incompleteBytes;
-    if (bytes > LARGE_VALUE_BYTES && !this.#reserve(bytes)) this.#stream?.pause();
+    const bytes = this.#messages[0]?.bytes.length ?? reader.bufferBytes;
+    if (bytes > LARGE_VALUE_BYTES && !this.#reserve(bytes, Math.max(bytes, reader.incompleteBytes)))
+      this.#stream?.pause();
     this.#upload?.received(chunk.length);
   }
 
@@ -140,15 +142,16 @@ class GuardedCall extends ServerInterceptingCall {
     this.#messages.push({ bytes: bytes.length > LARGE_VALUE_BYTES ? bytes : Buffer.from(bytes), isCompressed });
   }
 
-  #reserve(bytes: number): boolean {
+  #reserve(bytes: number, sizeBytes = bytes): boolean {
     this.#upload ??= this.#deps.uploads.open(this.getPeer(), {
+      user: () => this.#user,
       granted: () => {
         this.#stream?.resume();
         this.#deliver();
       },
       refused: (error) => this.sendStatus(failure(error)),
     });
-    return this.#upload.reserve(bytes);
+    return this.#upload.reserve(bytes, sizeBytes);
   }
 
   /** Passes the next message, or the end of the input, to the handler. A single request waits for that end. */

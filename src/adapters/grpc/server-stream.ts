@@ -56,7 +56,7 @@ export class ServerStream {
     log: RateLimitedLog,
     events: ServerStreamEvents,
     turns = IMMEDIATE_SCHEDULER,
-    uploads?: UploadBudget,
+    uploads?: Pick<UploadBudget, 'open'>,
   ) {
     this.remote = call.getPeer();
     this.#call = call;

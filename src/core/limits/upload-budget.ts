@@ -1,6 +1,7 @@
 /**
- * Bounds the memory of requests that are still arriving at a server. A large request reserves its size before the
- * server reads it. A request that does not fit waits, and flow control keeps its bytes at the sender.
+ * Bounds the memory of requests that are still arriving at a server, and shares it between senders. A large request
+ * reserves memory as its bytes arrive, so announcing a size takes nothing from others. A request that does not fit
+ * waits, and flow control keeps its bytes at the sender.
  */
 import { definiteError, explain, type ErrorDetails, type Explanation } from '../errors.js';
 import { mayTakeMore } from './fair-share.js';
@@ -13,7 +14,7 @@ const WAITING_BYTES = 128 * 1024;
 const WAITERS_PER_CONNECTION_MIN = 2;
 /** How often the progress of uploads is checked while others wait. */
 const CHECK_INTERVAL_MS = 2_000;
-/** An upload is slow if it would need more intervals than this. A connection without a reservation waits as long. */
+/** An upload is slow if it would need more intervals than this. */
 const INTERVALS_MAX = 5;
 
 const BUDGET_FULL = overloaded(
@@ -38,6 +39,8 @@ interface Timers {
 }
 
 interface UploadEvents {
+  /** Returns the authenticated user who is sending. Without one, the uploads of a host have one share. */
+  user?(): string | undefined;
   /** Called when a reservation that had to wait is granted. */
   granted(): void;
   /** Called when the upload has lost its reservation or its place in the queue. The caller must drop its bytes. */
@@ -47,10 +50,10 @@ interface UploadEvents {
 /** The reservation of one request, or of a stream's current request. */
 export interface Upload {
   /**
-   * Sets the reservation to `bytes`. If this returns false, the caller must stop reading until one of the
-   * {@link UploadEvents}, which are never called from within this method.
+   * Reserves at least `bytes` for a request that needs at most `sizeBytes` (default: `bytes`). If this returns false,
+   * the caller must stop reading until `granted` or `refused`, which are never called from within this method.
    */
-  reserve(bytes: number): boolean;
+  reserve(bytes: number, sizeBytes?: number): boolean;
   /** Records progress, which protects the upload from being cancelled as slow. */
   received(bytes: number): void;
   /** Marks the request as complete. It keeps its reservation, and can no longer be cancelled. */
@@ -62,13 +65,15 @@ export interface Upload {
 interface UploadState {
   readonly connection: string;
   readonly events: UploadEvents;
+  /** The user, or else the host. It is fixed while the upload holds or awaits a reservation. */
+  sender: string;
+  /** The most that the request will need. */
+  sizeBytes: number;
   reservedBytes: number;
   /** The size of the reservation that the upload waits for. */
   wantedBytes: number;
-  /** The bytes received since the last check. Infinity until a check has started a whole interval. */
+  /** The bytes received since the last check. Infinity until the upload has been read for a whole interval. */
   recentBytes: number;
-  /** The checks at which the upload was waiting while its connection had no other reservation. */
-  starvedChecks: number;
   isComplete: boolean;
 }
 
@@ -78,9 +83,12 @@ export class UploadBudget {
   /** The uploads with a reservation, and those that wait for one or for a larger one. Both are oldest first. */
   readonly #holders = new Set<UploadState>();
   readonly #waiters = new Set<UploadState>();
-  readonly #bytesByConnection = new Map<string, number>();
-  readonly #waitersByConnection = new Map<string, number>();
-  #reservedBytes = 0;
+  readonly #reserved = new Tally();
+  /** The reservations that are not waiting to grow. */
+  readonly #active = new Tally();
+  readonly #waiting = new Tally();
+  /** The one upload that may grow beyond the budget, so that incomplete uploads cannot deadlock. */
+  #exempt: UploadState | undefined;
   /** Set while uploads wait. */
   #checkTimer: { cancel(): void } | undefined;
 
@@ -90,87 +98,105 @@ export class UploadBudget {
   }
 
   get reservedBytes(): number {
-    return this.#reservedBytes;
+    return this.#reserved.total;
   }
 
   get waitingCount(): number {
     return this.#waiters.size;
   }
 
+  /** @param connection - the sender's host:port */
   open(connection: string, events: UploadEvents): Upload {
-    const counts = { reservedBytes: 0, wantedBytes: 0, recentBytes: Infinity, starvedChecks: 0 };
-    const upload: UploadState = { connection, events, isComplete: false, ...counts };
+    const counts = { sizeBytes: 0, reservedBytes: 0, wantedBytes: 0, recentBytes: Infinity };
+    const upload: UploadState = { connection, events, sender: '', isComplete: false, ...counts };
     return {
-      reserve: (bytes) => this.#reserve(upload, bytes),
+      reserve: (bytes, sizeBytes = bytes) => this.#reserve(upload, bytes, sizeBytes),
       received: (bytes) => void (upload.recentBytes += bytes),
       complete: () => void (upload.isComplete = true),
-      release: () => void this.#reserve(upload, 0),
+      release: () => void this.#reserve(upload, 0, 0),
     };
   }
 
-  #reserve(upload: UploadState, bytes: number): boolean {
-    if (bytes <= upload.reservedBytes) {
-      const isFreeing = bytes < upload.reservedBytes;
-      this.#setReserved(upload, bytes);
-      if (isFreeing) this.#grantWaiters();
+  #reserve(upload: UploadState, bytes: number, sizeBytes: number): boolean {
+    const { reservedBytes, wantedBytes, events, connection } = upload;
+    if (reservedBytes + wantedBytes === 0) {
+      if (bytes === 0) return true;
+      const user = events.user?.();
+      upload.sender = user === undefined ? `host ${connection.replace(/:\d+$/, '')}` : `user ${user}`;
+    }
+    if (bytes <= reservedBytes) {
+      this.#update(upload, { sizeBytes, reservedBytes: Math.min(reservedBytes, sizeBytes), wantedBytes: 0 });
+      if (sizeBytes < reservedBytes) this.#grantWaiters();
       return true;
     }
-    if (upload.wantedBytes === 0 && this.#mayGrow(upload)) {
-      this.#setReserved(upload, bytes);
-      return true;
-    }
-    if (upload.wantedBytes === 0) this.#enqueue(upload);
-    upload.wantedBytes = bytes;
-    return false;
+    const grantedBytes = wantedBytes === 0 ? this.#offer(upload, bytes, sizeBytes) : 0;
+    this.#update(
+      upload,
+      grantedBytes > 0 ? { sizeBytes, reservedBytes: grantedBytes } : { sizeBytes, wantedBytes: bytes },
+    );
+    if (grantedBytes === 0 && wantedBytes === 0) this.#enqueue(upload);
+    return grantedBytes > 0;
   }
 
   /**
-   * The answer does not depend on the size, so that smaller requests cannot starve larger ones. The oldest upload may
-   * always grow, so that uploads of unknown length cannot deadlock. Each rule can exceed the limit by one request.
+   * Returns the reservation that an upload may have now, or 0. Whether it gets one does not depend on the size, so that
+   * smaller requests cannot starve larger ones. The last request can therefore exceed the limit.
    */
-  #mayGrow(upload: UploadState): boolean {
-    const held = this.#bytesByConnection.get(upload.connection) ?? 0;
-    return mayTakeMore(held, this.#reservedBytes, this.#bytesMax) || upload === this.#holders.values().next().value;
+  #offer(upload: UploadState, bytes: number, sizeBytes: number): number {
+    // A connection's bytes count twice, so that it leaves a share for the other connections of its sender.
+    const held = this.#reserved.of(upload.sender) + this.#reserved.of(upload.connection);
+    const fits = mayTakeMore(held, this.reservedBytes - (this.#exempt?.reservedBytes ?? 0), this.#bytesMax);
+    if (!fits && upload.reservedBytes > 0) this.#exempt ??= upload;
+    if (!fits && upload !== this.#exempt) return 0;
+    // If partial reservations filled the budget, requests could only complete one at a time.
+    return this.reservedBytes < this.#bytesMax / 2 ? bytes : sizeBytes;
   }
 
-  #setReserved(upload: UploadState, bytes: number): void {
-    if (upload.wantedBytes > 0) this.#dequeue(upload);
-    if (bytes === upload.reservedBytes) return;
-    this.#reservedBytes += bytes - upload.reservedBytes;
-    addTo(this.#bytesByConnection, upload.connection, bytes - upload.reservedBytes);
-    upload.reservedBytes = bytes;
-    upload.recentBytes = Infinity;
-    upload.isComplete &&= bytes > 0;
-    if (bytes > 0) this.#holders.add(upload);
-    else this.#holders.delete(upload);
-  }
-
-  #enqueue(upload: UploadState): void {
-    const waiting = this.#waitersByConnection.get(upload.connection) ?? 0;
-    const mayWait =
-      waiting < WAITERS_PER_CONNECTION_MIN || mayTakeMore(waiting, this.#waiters.size, this.#bytesMax / WAITING_BYTES);
-    if (!mayWait)
-      return this.#timers.defer(() => {
-        if (upload.wantedBytes > 0 && !this.#waiters.has(upload)) this.#refuse(upload, BUDGET_FULL);
-      });
-    upload.starvedChecks = 0;
-    this.#waiters.add(upload);
-    addTo(this.#waitersByConnection, upload.connection, 1);
-    if (this.#checkTimer === undefined) this.#scheduleCheck();
-  }
-
-  #dequeue(upload: UploadState): void {
-    upload.wantedBytes = 0;
-    if (this.#waiters.delete(upload)) addTo(this.#waitersByConnection, upload.connection, -1);
+  #update(upload: UploadState, changes: Partial<UploadState>): void {
+    if (upload.reservedBytes === 0 || upload.wantedBytes > 0) upload.recentBytes = Infinity;
+    this.#count(upload, -upload.reservedBytes);
+    Object.assign(upload, changes);
+    this.#count(upload, upload.reservedBytes);
+    upload.isComplete &&= upload.reservedBytes > 0;
+    if (upload.reservedBytes > 0) this.#holders.add(upload);
+    else if (this.#holders.delete(upload) && upload === this.#exempt) this.#exempt = undefined;
+    if (upload.wantedBytes === 0 && this.#waiters.delete(upload)) this.#waiting.add(upload, -1);
     if (this.#waiters.size > 0) return;
     this.#checkTimer?.cancel();
     this.#checkTimer = undefined;
   }
 
-  #grantWaiters(): void {
+  #count(upload: UploadState, bytes: number): void {
+    this.#reserved.add(upload, bytes);
+    if (upload.wantedBytes === 0) this.#active.add(upload, bytes);
+  }
+
+  /** A full queue drops the newest upload of a sender with a longer queue, or else this one. */
+  #enqueue(upload: UploadState): void {
+    const waiting = this.#waiting.of(upload.connection);
+    const mayWait =
+      waiting < WAITERS_PER_CONNECTION_MIN || mayTakeMore(waiting, this.#waiters.size, this.#bytesMax / WAITING_BYTES);
+    this.#waiters.add(upload);
+    this.#waiting.add(upload, 1);
+    if (this.#checkTimer === undefined) this.#scheduleCheck();
+    if (mayWait) return;
+    const own = this.#waiting.of(upload.sender);
+    const rivals = 2 * own < this.#waiters.size ? [...this.#waiters] : [];
+    const dropped = rivals.findLast(({ sender }) => this.#waiting.of(sender) > own) ?? upload;
+    this.#waiters.delete(dropped);
+    this.#waiting.add(dropped, -1);
+    this.#timers.defer(() => {
+      if (dropped.wantedBytes > 0 && !this.#waiters.has(dropped)) this.#refuse(dropped, BUDGET_FULL);
+    });
+  }
+
+  #grantWaiters(
+    offer = (upload: UploadState): number => this.#offer(upload, upload.wantedBytes, upload.sizeBytes),
+  ): void {
     for (const upload of this.#waiters) {
-      if (!this.#mayGrow(upload)) continue;
-      this.#setReserved(upload, upload.wantedBytes);
+      const reservedBytes = offer(upload);
+      if (reservedBytes === 0) continue;
+      this.#update(upload, { reservedBytes, wantedBytes: 0 });
       this.#timers.defer(() => {
         if (upload.reservedBytes > 0 && upload.wantedBytes === 0) upload.events.granted();
       });
@@ -178,41 +204,54 @@ export class UploadBudget {
   }
 
   #refuse(upload: UploadState, error: ErrorDetails): void {
-    this.#reserve(upload, 0);
+    this.#update(upload, { reservedBytes: 0, wantedBytes: 0 });
+    // The waiting uploads may be stalled too, so they get no more than they have shown that they need.
+    this.#grantWaiters((waiter) => this.#offer(waiter, waiter.wantedBytes, waiter.wantedBytes));
     upload.events.refused(error);
   }
 
   #scheduleCheck(): void {
     for (const upload of this.#holders) upload.recentBytes = 0;
     this.#checkTimer = this.#timers.setTimer(CHECK_INTERVAL_MS, () => {
-      this.#cancelSlowUploads();
-      for (const upload of this.#starvedWaiters())
-        if ((upload.starvedChecks += 1) >= INTERVALS_MAX && upload.wantedBytes > 0) this.#refuse(upload, BUDGET_FULL);
+      const uploads = [...new Set([...this.#holders, ...this.#waiters])];
+      // Shares are no reason to cancel an upload while there is memory for all of them.
+      if (uploads.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > this.#bytesMax) this.#cancelSlowUploads();
+      else this.#grantWaiters(({ sizeBytes }) => sizeBytes);
       if (this.#waiters.size > 0) this.#scheduleCheck();
     });
   }
 
-  /** Cancels slow uploads, the slowest first, until each waiting connection has a reservation. */
+  /** Cancels the slow uploads that are in the way of waiting ones: the largest sender's first, and its slowest first. */
   #cancelSlowUploads(): void {
-    const intervalsOf = ({ reservedBytes, recentBytes }: UploadState): number => reservedBytes / (recentBytes + 1);
+    const intervalsOf = ({ sizeBytes, recentBytes }: UploadState): number => sizeBytes / (recentBytes + 1);
+    const heldBy = ({ sender }: UploadState): number => this.#reserved.of(sender);
     const slow = [...this.#holders]
       .filter((upload) => !upload.isComplete && upload.wantedBytes === 0 && intervalsOf(upload) > INTERVALS_MAX)
-      .sort((a, b) => intervalsOf(b) - intervalsOf(a));
-    for (const upload of slow) if (this.#starvedWaiters().length > 0) this.#refuse(upload, TOO_SLOW);
-  }
-
-  /** Returns the waiting uploads whose connection has no other reservation. */
-  #starvedWaiters(): UploadState[] {
-    return [...this.#waiters].filter(
-      ({ connection, reservedBytes }) => (this.#bytesByConnection.get(connection) ?? 0) === reservedBytes,
-    );
+      .sort((a, b) => heldBy(b) - heldBy(a) || intervalsOf(b) - intervalsOf(a));
+    for (const upload of slow) {
+      const isBlocked = (waiter: UploadState): boolean =>
+        this.#active.of(waiter.connection) === 0 &&
+        (heldBy(waiter) <= heldBy(upload) || (upload === this.#exempt && this.#active.of(waiter.sender) === 0));
+      if (upload.reservedBytes > 0 && [...this.#waiters].some(isBlocked)) this.#refuse(upload, TOO_SLOW);
+    }
   }
 }
 
-function addTo(counts: Map<string, number>, connection: string, amount: number): void {
-  const sum = (counts.get(connection) ?? 0) + amount;
-  if (sum === 0) counts.delete(connection);
-  else counts.set(connection, sum);
+/** A sum over uploads, in total and for each sender and connection. */
+class Tally {
+  total = 0;
+  readonly #sums = new Map<string, number>();
+
+  of(senderOrConnection: string): number {
+    return this.#sums.get(senderOrConnection) ?? 0;
+  }
+
+  add({ sender, connection }: UploadState, amount: number): void {
+    this.total += amount;
+    for (const key of [sender, connection])
+      if (this.of(key) + amount === 0) this.#sums.delete(key);
+      else this.#sums.set(key, this.of(key) + amount);
+  }
 }
 
 function overloaded(text: Explanation): ErrorDetails {

@@ -306,7 +306,7 @@ function toGatewayRequest(request: IncomingMessage, body: RequestBody, signal: A
     path: queryAt < 0 ? url : url.slice(0, queryAt),
     query: new URLSearchParams(queryAt < 0 ? '' : url.slice(queryAt)),
     headers,
-    body: () => readBody(body, request, headers),
+    body: (user) => readBody(Object.assign(body, { user }), request, headers),
     signal,
   };
 }

@@ -10,8 +10,9 @@ export interface GatewayRequest {
   readonly headers: IncomingHttpHeaders;
   /**
    * Reads and decompresses the body; call it only once. Rejects with {@link BodyTooLargeError} beyond the size limit.
+   * The body counts against the upload share of `user`.
    */
-  body(): Promise<Buffer>;
+  body(user?: string): Promise<Buffer>;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }

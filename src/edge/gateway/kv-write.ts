@@ -23,7 +23,7 @@ export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequ
   }
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
   const options = putOptionsOf(exchange);
-  const body = await exchange.body();
+  const body = await exchange.body(deps.user);
   const value = decodeBody(body, type);
   const result = await writeAsUser(deps, key, options.opId, (firstId) =>
     conditions === undefined
@@ -73,7 +73,7 @@ export async function createUnderPrefix(
   // Preconditions refer to the listing at this path, which always exists and has no validators.
   const failed = conditions && failedHeader(conditions, { exists: true }, nowMs);
   if (failed !== undefined) return preconditionFailed(failed);
-  const value = decodeBody(await exchange.body(), exchange.headers['content-type']);
+  const value = decodeBody(await exchange.body(deps.user), exchange.headers['content-type']);
   const keyOf = (opId: string | undefined): string =>
     prefix + (opId === undefined ? randomUUID() : deriveKeyName(prefix, opId));
   return writeAsUser(deps, keyOf(options.opId), options.opId, async (opId) => {

@@ -111,6 +111,7 @@ export class Connection {
     this.#flushQueue = outbox;
     session.push = (reply) => this.#push(reply);
     this.#upload = uploads.open(session.address, {
+      user: () => session.user,
       granted: () => this.#runBufferedCommands(),
       refused: (error) => this.#closeWithError(toErrorReply(new FulcrumError(error))),
     });

@@ -18,8 +18,10 @@ const MEBIBYTE = 1024 * 1024;
 const PUT = KV_SERVICE['Put']!;
 const REFLECTION = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 const LARGE_PUT = PUT.requestSerialize({ key: 'k', value: Buffer.alloc(1_000_000, 'v') });
-/** The start of a message of 4 MiB, which fills the budget of these tests. */
-const STALLED = withGrpcHeader(Buffer.alloc(4 * MEBIBYTE)).subarray(0, 100);
+const SMALL_PUT = withGrpcHeader(PUT.requestSerialize({ key: 'small', value: Buffer.alloc(8_192) }));
+/** Half of a message of 4 MiB, which fills the budget of these tests. */
+const STALLED = withGrpcHeader(Buffer.alloc(4 * MEBIBYTE)).subarray(0, 2 * MEBIBYTE);
+const ANNOUNCED = STALLED.subarray(0, 100);
 
 async function serve(t: ExecutionContext, options: Partial<GrpcServerOptions> = {}) {
   const clock = new FakeClock();
@@ -68,7 +70,7 @@ test('every method refuses an unknown caller before its message has arrived', as
   const served = await serve(t, { access: createRegistry({ known: known(ada) }) });
   const session = served.dial();
   for (const { path } of [KV_SERVICE, ADMIN_SERVICE, CHAOS_SERVICE].flatMap((service) => Object.values(service)))
-    t.like(await start(session, path, STALLED).ended, { code: status.UNAUTHENTICATED }, path);
+    t.like(await start(session, path, ANNOUNCED).ended, { code: status.UNAUTHENTICATED }, path);
   t.is(served.uploads.reservedBytes, 0);
 });
 
@@ -78,7 +80,7 @@ test('health, reflection and an unproven peer are refused at the declared length
   t.teardown(() => peer.stop());
   const session = dial(t, peer.server.address);
   for (const path of ['/grpc.health.v1.Health/Check', '/grpc.health.v1.Health/Watch', REFLECTION, LINK_PATH])
-    t.like(await start(session, path, STALLED).ended, { code: status.RESOURCE_EXHAUSTED }, path);
+    t.like(await start(session, path, ANNOUNCED).ended, { code: status.RESOURCE_EXHAUSTED }, path);
   const bomb = compressed(gzipSync(Buffer.alloc(100_000)));
   t.like(await call(session, REFLECTION, bomb, { 'grpc-encoding': 'gzip' }), { code: status.RESOURCE_EXHAUSTED });
 });
@@ -99,14 +101,21 @@ test('large calls beyond the budget wait, and those beyond the queue are refused
   const { uploads, kv } = served;
   const session = served.dial();
   const message = withGrpcHeader(LARGE_PUT);
-  const calls = Array.from({ length: 32 }, () => start(session, PUT.path, message.subarray(0, 100)));
-  for (const { ended } of calls.splice(30)) t.deepEqual(await ended, OVERLOADED);
-  t.deepEqual([uploads.reservedBytes, uploads.waitingCount], [4 * LARGE_PUT.length, 26]);
+  const sentBytes = 600_000;
+  const begin = () => start(session, PUT.path, message.subarray(0, sentBytes));
+  const calls: ReturnType<typeof begin>[] = [];
+  while (calls.length < 29) {
+    calls.push(begin());
+    const [reserved, waiting] = [Math.min(calls.length, 3), Math.max(calls.length - 3, 0)];
+    await until(() => uploads.reservedBytes === reserved * LARGE_PUT.length && uploads.waitingCount === waiting);
+  }
+  t.deepEqual(await begin().ended, OVERLOADED);
+  t.deepEqual([uploads.reservedBytes, uploads.waitingCount], [3 * LARGE_PUT.length, 26]);
   t.like(await call(served.dial(), PUT.path, message), { code: status.OK }, 'another connection has its share');
 
-  for (const { stream } of calls) stream.end(message.subarray(100));
+  for (const { stream } of calls) stream.end(message.subarray(sentBytes));
   for (const { ended } of calls) t.like(await ended, { code: status.OK });
-  t.deepEqual([kv.asked.length, uploads.reservedBytes, uploads.waitingCount], [31, 0, 0]);
+  t.deepEqual([kv.asked.length, uploads.reservedBytes, uploads.waitingCount], [30, 0, 0]);
 });
 
 for (const [name, path, bytes] of [
@@ -121,8 +130,7 @@ for (const [name, path, bytes] of [
     await until(() => uploads.reservedBytes === 4 * MEBIBYTE && stalled.stream.writableLength === 0);
     const large = call(served.dial(), PUT.path, withGrpcHeader(LARGE_PUT));
     await until(() => uploads.waitingCount === 1);
-    const small = withGrpcHeader(PUT.requestSerialize({ key: 'small', value: Buffer.alloc(8_192) }));
-    t.like(await call(served.dial(), PUT.path, small), { code: status.OK });
+    t.like(await call(served.dial(), PUT.path, SMALL_PUT), { code: status.OK });
 
     await clock.pass(4_000);
     t.deepEqual(await stalled.ended, OVERLOADED);
@@ -130,12 +138,40 @@ for (const [name, path, bytes] of [
     t.is(uploads.reservedBytes, 0);
   });
 
+for (const [name, path] of [
+  ['calls', PUT.path],
+  ['SDK streams', PIPE_PATH],
+] as const) {
+  test(`${name} that only announce a large message reserve nothing`, async (t) => {
+    const served = await serve(t);
+    const sessions = Array.from({ length: 20 }, served.dial);
+    for (const session of sessions) start(session, path, ANNOUNCED);
+    for (const session of sessions) await call(session, PUT.path, SMALL_PUT);
+    t.deepEqual([served.uploads.reservedBytes, served.uploads.waitingCount], [0, 0]);
+    t.like(await call(served.dial(), PUT.path, withGrpcHeader(LARGE_PUT)), { code: status.OK });
+  });
+
+  test(`stalled ${name} of one user on many connections leave memory for another user`, async (t) => {
+    const users = ['ada', 'bob'].map((user) => {
+      return { name: user, read: [''], write: [''], admin: [], token: hash(`${user}:secret`) };
+    });
+    const served = await serve(t, { access: createRegistry({ known: known(...users) }) });
+    const [ada, bob] = users.map((user) => ({ authorization: `Bearer ${user.name}:secret` }));
+    const almostAll = withGrpcHeader(Buffer.alloc(256 * 1024)).subarray(0, -1);
+    for (let count = 0; count < 30; count += 1) start(served.dial(), path, almostAll, ada);
+    await until(() => served.uploads.waitingCount >= 10);
+    const put = call(served.dial(), PUT.path, withGrpcHeader(LARGE_PUT), bob);
+    await until(() => served.kv.asked.length === 1);
+    t.like(await put, { code: status.OK });
+  });
+}
+
 test('a large frame of the SDK waits for memory, which a cancelled or expired call frees', async (t) => {
   const served = await serve(t);
   const { uploads } = served;
   const stalled = start(served.dial(), PUT.path, STALLED);
-  await until(() => uploads.reservedBytes > 0);
-  const expiring = start(served.dial(), PUT.path, STALLED, { 'grpc-timeout': '20m' });
+  await until(() => uploads.reservedBytes === 4 * MEBIBYTE);
+  const expiring = start(served.dial(), PUT.path, STALLED.subarray(0, 20_000), { 'grpc-timeout': '20m' });
   t.like(await expiring.ended, { code: status.DEADLINE_EXCEEDED });
   const sdk = new TestPipe(served.address);
   t.teardown(() => sdk.pipe.close());
@@ -157,7 +193,7 @@ test('a compressed request is decompressed only within the budget and the size l
   const send = (encoding: string, message: Buffer) =>
     call(session, PUT.path, compressed(message), { 'grpc-encoding': encoding });
   const stalled = start(served.dial(), PUT.path, STALLED);
-  await until(() => uploads.reservedBytes > 0);
+  await until(() => uploads.reservedBytes === 4 * MEBIBYTE);
   const puts = [send('gzip', gzipSync(LARGE_PUT)), send('deflate', deflateSync(LARGE_PUT))];
   await until(() => uploads.waitingCount === 2);
   stalled.stream.destroy();
@@ -173,7 +209,7 @@ test('a compressed request is decompressed only within the budget and the size l
 test('a unary call with two messages or none is refused', async (t) => {
   const served = await serve(t);
   const first = withGrpcHeader(PUT.requestSerialize({ key: 'k', value: Buffer.from('v') }));
-  t.like(await start(served.dial(), PUT.path, Buffer.concat([first, STALLED])).ended, { code: status.UNIMPLEMENTED });
-  t.like(await call(served.dial(), PUT.path, STALLED), { code: status.UNIMPLEMENTED });
+  t.like(await start(served.dial(), PUT.path, Buffer.concat([first, ANNOUNCED])).ended, { code: status.UNIMPLEMENTED });
+  t.like(await call(served.dial(), PUT.path, ANNOUNCED), { code: status.UNIMPLEMENTED });
   t.deepEqual([served.kv.asked, served.uploads.reservedBytes], [[], 0]);
 });

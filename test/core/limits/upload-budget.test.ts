@@ -8,9 +8,10 @@ const MEBIBYTE = 1024 * 1024;
 function createBudget() {
   const clock = new FakeClock();
   const budget = new UploadBudget(clock, 1 / 4);
-  const start = (connection: string, mebibytes: number) => {
+  const start = (connection: string, mebibytes: number, user?: string) => {
     const events: string[] = [];
     const upload = budget.open(connection, {
+      user: () => user,
       granted: () => events.push('granted'),
       refused: ({ code, definite }) => events.push(definite ? code : 'indefinite'),
     });
@@ -19,13 +20,31 @@ function createBudget() {
   return { clock, budget, start };
 }
 
-test('one connection gets four fifths of the reservations and of the queue, and the rest is refused', async (t) => {
+test('one connection gets two thirds of the budget and four fifths of the queue, and the rest is refused', async (t) => {
   const { clock, budget, start } = createBudget();
   const flood = Array.from({ length: 300 }, () => start('flood', 1));
   await clock.turn();
-  t.deepEqual([budget.reservedBytes / MEBIBYTE, budget.waitingCount], [26, 205]);
-  t.is(flood.filter(({ events }) => events[0] === 'OVERLOADED').length, 300 - 26 - 205);
+  t.deepEqual([budget.reservedBytes / MEBIBYTE, budget.waitingCount], [22, 205]);
+  t.is(flood.filter(({ events }) => events[0] === 'OVERLOADED').length, 300 - 22 - 205);
   t.true(start('other', 4).isGranted);
+});
+
+test('a user gets four fifths of the budget on any number of connections, and so does a host', (t) => {
+  for (const user of ['ada', undefined]) {
+    const { budget, start } = createBudget();
+    for (let port = 0; port < 100; port += 1) start(`${user === undefined ? 'flood' : port}:${port}`, 1, user);
+    t.is(budget.reservedBytes / MEBIBYTE, 26);
+    t.true(start('other:1', 4).isGranted);
+  }
+});
+
+test('a full queue drops the uploads of the user with the longest queue', async (t) => {
+  const { clock, budget, start } = createBudget();
+  const flood = Array.from({ length: 300 }, (_, port) => start(`host:${port}`, 1, 'ada'));
+  const burst = Array.from({ length: 20 }, () => start('host:1000', 1, 'bob'));
+  await clock.turn();
+  t.deepEqual(new Set(burst.flatMap(({ events }) => events)), new Set());
+  t.deepEqual([flood.at(-1)!.events, budget.waitingCount], [['OVERLOADED'], 300 - 26 + 2]);
 });
 
 test('waiting uploads are granted in order, except those that gave up', async (t) => {
@@ -59,7 +78,7 @@ test('the slowest upload is cancelled first, and no more than necessary', async 
   t.deepEqual([slow.events, trickling.events, waiting.events], [[], ['OVERLOADED'], ['granted']]);
 });
 
-test('fast and complete uploads are never cancelled, so a waiting one is refused after 10 s', async (t) => {
+test('fast and complete uploads are never cancelled, and a waiting one keeps its place', async (t) => {
   const { clock, start } = createBudget();
   const [fast, complete, waiting] = [start('a', 16), start('b', 16), start('c', 1)];
   complete.complete();
@@ -68,13 +87,16 @@ test('fast and complete uploads are never cancelled, so a waiting one is refused
     fast.received(2 * MEBIBYTE);
     await clock.pass(1_000);
   }
-  t.deepEqual([fast.events, complete.events, waiting.events], [[], [], ['OVERLOADED']]);
+  t.deepEqual([fast.events, complete.events, waiting.events], [[], [], []]);
+  fast.release();
+  await clock.turn();
+  t.deepEqual(waiting.events, ['granted']);
 });
 
-test('uploads that grow do not deadlock, because the oldest may exceed the budget', async (t) => {
+test('uploads that grow do not deadlock, because one may exceed the budget', async (t) => {
   const { clock, start } = createBudget();
-  const [older, newer] = [start('a', 16), start('b', 16)];
-  t.deepEqual([newer.reserve(20 * MEBIBYTE), older.reserve(20 * MEBIBYTE)], [false, true]);
+  const [older, newer] = [start('a', 1), start('b', 31)];
+  t.deepEqual([older.reserve(20 * MEBIBYTE), newer.reserve(40 * MEBIBYTE)], [true, false]);
   older.release();
   await clock.turn();
   t.deepEqual(newer.events, ['granted']);

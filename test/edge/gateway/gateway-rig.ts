@@ -4,6 +4,7 @@ import type { ExecutionContext } from 'ava';
 import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
 import type { FreshnessOptions } from '../../../src/edge/gateway/cache-directives.js';
 import { startGateway, type Gateway } from '../../../src/edge/gateway/gateway.js';
+import { UserClients } from '../../../src/edge/gateway/user-clients.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { MetricFamily } from '../../../src/ports/metrics.js';
 import { connected, type Connected } from '../../client/client-fixture.js';
@@ -29,6 +30,7 @@ export async function served(
   t: ExecutionContext,
   given: Partial<FreshnessOptions> = {},
   allowedOrigins: readonly string[] = [],
+  hasUsers = false,
 ): Promise<Served> {
   const ages = { ...AGES, ...given };
   const nearCache = {
@@ -44,6 +46,7 @@ export async function served(
   const gateway = await startGateway({
     ...ages,
     client: here.client,
+    ...(hasUsers && { users: new UserClients(() => Promise.resolve(here.client)) }),
     host: '127.0.0.1',
     port: 0,
     allowedOrigins,

@@ -35,14 +35,16 @@ test('a compressed body counts with its decompressed size', async (t) => {
 test('stalled uploads delay no small write, and lose their memory to a large one', async (t) => {
   const here = await served(t);
   const { uploads, url, clock } = here;
-  const stalled = ['a', 'b'].map((key) => startUpload(t, `${url}/kv/${key}`, 'PUT', 2 * MEBIBYTE));
+  const stalled = [startUpload(t, `${url}/kv/a`, 'PUT', 2 * MEBIBYTE)];
+  await until(() => uploads.reservedBytes > MEBIBYTE);
+  stalled.push(startUpload(t, `${url}/kv/b`, 'PUT', 2 * MEBIBYTE));
   await until(() => uploads.reservedBytes === 4 * MEBIBYTE);
   t.is((await here.ask('/kv/small', { method: 'PUT', body: 'v' })).status, 200);
 
   const large = startUpload(t, `${url}/kv/large`, 'PUT', MEBIBYTE);
   large.finish();
   await until(() => uploads.waitingCount === 1);
-  await clock.pass(2_000);
+  await clock.pass(4_000);
   const refused = await Promise.race(stalled.map(({ response }) => response));
   t.deepEqual([refused.statusCode, refused.headers['retry-after']], [503, '1']);
   t.is((await pumped(here, large.response)).statusCode, 200);
@@ -50,4 +52,19 @@ test('stalled uploads delay no small write, and lose their memory to a large one
   t.is(uploads.reservedBytes, 2 * MEBIBYTE);
   for (const { abort } of stalled) abort();
   await until(() => uploads.reservedBytes === 0);
+});
+
+test('stalled uploads of one user on many connections leave memory for another user', async (t) => {
+  const here = await served(t, {}, [], true);
+  const { uploads, url, ask } = here;
+  const stalled = Array.from({ length: 30 }, () =>
+    startUpload(t, `${url}/kv/stalled`, 'PUT', MEBIBYTE / 4, { authorization: 'Bearer ada:secret' }),
+  );
+  await until(() => uploads.waitingCount >= 10);
+  const headers = { authorization: 'Bearer bob:secret' };
+  t.is((await ask('/kv/large', { method: 'PUT', headers, body: Buffer.alloc(200_000) })).status, 200);
+
+  for (const { abort } of stalled) abort();
+  const released = until(() => uploads.reservedBytes === 0);
+  await pumped(here, released);
 });

@@ -28,6 +28,19 @@ test('a stalled command delays no small command, and loses its memory to a large
   t.is(uploads.reservedBytes, 0);
 });
 
+test('stalled commands of one user on many connections leave memory for others', async (t) => {
+  const clock = new FakeClock();
+  const uploads = new UploadBudget({ setTimer: (ms, run) => clock.setTimer(ms, run), defer: setImmediate }, 1 / 32);
+  const { redis, another } = await startTestEndpoint(t, { uploads });
+  for (let count = 0; count < 20; count += 1) {
+    const stalled = await another();
+    t.is(await stalled.say('AUTH ada:lovelace'), 'OK');
+    stalled.socket.write(encoded(['SET', 'stalled', VALUE]).subarray(0, 200_000));
+  }
+  await until(() => uploads.waitingCount >= 5);
+  t.is(await redis.ask('SET', 'large', VALUE.subarray(0, 300_000)), 'OK');
+});
+
 test('pipelines of commands that exceed the upload budget all complete', async (t) => {
   const clock = new FakeClock();
   const uploads = new UploadBudget({ setTimer: (ms, run) => clock.setTimer(ms, run), defer: setImmediate }, SCALE);
