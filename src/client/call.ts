@@ -40,6 +40,8 @@ export interface Waiter<R> {
   readonly continuesBatch?: boolean;
   /** True if a slow transfer may extend the call's deadline. */
   readonly isExtendable?: boolean;
+  /** Receives the call just before it starts. */
+  readonly started?: (call: Call) => void;
   /** The queue in which the call waits. Default: `application`. */
   readonly traffic?: TrafficClass;
 }
@@ -117,7 +119,7 @@ export abstract class Call extends ListEntry implements Work {
    * flagged as a retry.
    */
   hasCountedError = false;
-  /** How far a slow transfer may extend the deadline. 0 if the deadline is fixed. */
+  /** How far a slow transfer or the progress of a batch may extend the deadline. 0 if the deadline is fixed. */
   deadlineMaxMs = 0;
   /** The timeout that starts when a wait for a rate limit ends. 0 if such a wait counts against the deadline. */
   restartedTimeoutMs = 0;

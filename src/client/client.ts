@@ -346,7 +346,8 @@ export class Client {
 
   /**
    * Reads several keys and returns one entry per key, in order. A failed read has `ok: false` and an `error`, and does
-   * not affect the others. `timeoutMs` covers the whole batch. The default timeout restarts while data moves slowly.
+   * not affect the others. A `timeoutMs` of the call or the client covers the whole batch. Without one, the batch
+   * runs until it is done or has made no progress for 5 seconds.
    *
    * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
    * @example
@@ -373,7 +374,7 @@ export class Client {
 
   /**
    * Writes several keys independently and in no particular order; this is not a transaction. Returns one entry per key,
-   * like {@link getMany}. An entry may have its own `ttlMs`, `opId`, `expect` and `keepExpiry`.
+   * and times out, like {@link getMany}. An entry may have its own `ttlMs`, `opId`, `expect` and `keepExpiry`.
    *
    * @throws INVALID_ARGUMENT if `entries` is not an array or the options are invalid.
    * @example
@@ -389,7 +390,7 @@ export class Client {
 
   /**
    * Deletes several keys independently and in no particular order; this is not a transaction. Returns one entry per
-   * key, like {@link getMany}. Deleting a key that has no value succeeds.
+   * key, and times out, like {@link getMany}. Deleting a key that has no value succeeds.
    *
    * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
    * @example

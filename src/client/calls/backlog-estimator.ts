@@ -15,6 +15,9 @@ export class BacklogEstimator {
   #fastestMs = 0;
   #samples = 0;
 
+  /** @param isExtendable - whether each answer moves the deadline */
+  constructor(private readonly isExtendable: boolean) {}
+
   /** Records a call that took `latencyMs` as one of `concurrency` calls in flight. */
   record(latencyMs: number, concurrency: number): void {
     this.#samples += 1;
@@ -28,11 +31,10 @@ export class BacklogEstimator {
    * queue can finish in that time. An idle client always sends, so that a pessimistic estimate gets corrected.
    */
   maySend(leftMs: number, inFlight: number, queued: number): boolean {
-    return inFlight === 0 || this.canFinish(Math.min((inFlight + 1) * SAFETY_FACTOR, inFlight + queued), leftMs);
-  }
-
-  /** Whether this many calls finish within `leftMs` at the measured throughput. */
-  canFinish(calls: number, leftMs: number): boolean {
+    if (inFlight === 0) return true;
+    // Calls that hardly delay each other would not finish sooner if there were fewer, so a long batch would only crawl.
+    const factor = this.isExtendable && inFlight * this.#msPerCall < 2 * this.#fastestMs ? 1 : SAFETY_FACTOR;
+    const calls = Math.min((inFlight + 1) * factor, inFlight + queued);
     return leftMs >= Math.max(this.#fastestMs, calls * this.#msPerCall);
   }
 }

@@ -1,5 +1,6 @@
 /** Implements `getMany`, `putMany` and `deleteMany`. Each entry succeeds or fails independently. */
 import { BacklogEstimator } from './backlog-estimator.js';
+import { BatchDeadline, type EntryWaiter } from './batch-deadline.js';
 import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import {
@@ -11,12 +12,11 @@ import {
   type PutManyOptions,
 } from './options.js';
 import { refuse } from './settings.js';
-import type { Waiter } from '../call.js';
 import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
-import type { SlowTransfers } from './slow-transfers.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
+import { isFinalErrorCode } from '../failures.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { IdempotentEntries } from './idempotent-entries.js';
 import { PutEntries, type EntryWrite, type PutRow } from './put-entry.js';
@@ -29,79 +29,129 @@ export type Entry<R> =
 /** The concurrency limit of one batch: enough to keep a connection busy without starving other calls. */
 const ENTRIES_IN_FLIGHT_MAX = 256;
 
-/** Starts the call for entry `index`. Throws a FulcrumError if the entry is invalid. */
-type StartEntry<R> = (index: number, waiter: Waiter<R>) => void;
+/** Starts an entry's call. Throws a FulcrumError if the entry is invalid. */
+type Send<R> = (waiter: EntryWaiter<R>) => void;
+/** Called once for each entry, when its turn comes. */
+type SenderOf<R> = (index: number) => Send<R>;
 
-/** The deadline that all entries of a batch share, and the monotonic clock it refers to. */
-interface BatchDeadline {
-  readonly deadlineMs: number;
-  readonly now: () => number;
-  /** Adapts the deadline and the concurrency to a slow link. Undefined if the deadline is fixed. */
-  readonly transfers?: SlowTransfers | undefined;
+/** An entry that failed without effect, as after a pause. It goes last, so that bad keys cannot block the others. */
+interface Repeat<R> {
+  readonly index: number;
+  readonly send: Send<R>;
+  /** Progress must move the deadline past this: any progress for the first repeat, and new progress for each other. */
+  readonly staleDeadlineMs: number;
 }
-
-const NO_DEADLINE: BatchDeadline = { deadlineMs: Infinity, now: () => 0 };
 
 /**
  * Resolves with one entry per key, in order, once all have ended; never rejects. Entries that would not finish before
- * the deadline are held back until it has passed, and the engine then fails them without sending them.
+ * the deadline are held back until it moves. If it passes instead, the engine fails them without sending them.
  */
 export function runBatch<R>(
   keys: readonly string[],
-  start: StartEntry<R>,
-  { deadlineMs, now, transfers }: BatchDeadline = NO_DEADLINE,
+  senderOf: SenderOf<R>,
+  deadline?: BatchDeadline,
 ): Promise<Entry<R>[]> {
-  const entries = new Array<Entry<R>>(keys.length);
-  const estimator = new BacklogEstimator();
-  let [started, ended, isFilling, continuesBatch] = [0, 0, false, false];
-  let limit = ENTRIES_IN_FLIGHT_MAX;
-  const leftMs = (): number => (transfers?.extended(deadlineMs) ?? deadlineMs) - now();
-  return new Promise((resolve) => {
-    const startNext = (index: number): void => {
-      const key = keys[index]!;
-      const startedMs = now();
-      const limitAtStart = limit;
-      const concurrency = started - ended;
-      // Once part of the batch has been sent, the remaining entries wait for an open circuit breaker instead of failing
-      // fast.
-      continuesBatch ||= concurrency > 1;
-      const end = (entry: Entry<R>): void => {
-        // An entry that is refused while it is being started says nothing about the cluster's speed.
-        if (!isFilling) estimator.record(now() - startedMs, Math.max(concurrency, started - ended));
-        if (entry.ok && transfers !== undefined)
-          limit = transfers.nextSize(limitAtStart, startedMs, now(), ENTRIES_IN_FLIGHT_MAX);
-        entries[index] = entry;
-        ended += 1;
-        fill();
-      };
-      const reject = (error: FulcrumError): void => end({ key, ok: false, result: undefined, error });
-      const answer = (result: R): void => end({ key, ok: true, result, error: undefined });
-      try {
-        start(index, {
-          resolve: answer,
-          reject,
-          continuesBatch,
-          isExtendable: transfers !== undefined,
-          traffic: 'batch',
-        });
-      } catch (error) {
-        if (!(error instanceof FulcrumError)) throw error;
-        reject(error);
-      }
+  // Encoding the values of a large batch can take longer than the default timeout.
+  deadline?.restart();
+  return new Promise((resolve) => new BatchRun(keys, senderOf, deadline, resolve).fill());
+}
+
+class BatchRun<R> {
+  readonly #entries: Entry<R>[];
+  readonly #repeats: Repeat<R>[] = [];
+  readonly #estimator: BacklogEstimator;
+  readonly #firstDeadlineMs: number;
+  #started = 0;
+  #inFlight = 0;
+  #limit = ENTRIES_IN_FLIGHT_MAX;
+  #isFilling = false;
+  /** Once part of the batch has been sent, the other entries wait for an open circuit breaker instead of failing. */
+  #continuesBatch = false;
+
+  constructor(
+    private readonly keys: readonly string[],
+    private readonly senderOf: SenderOf<R>,
+    private readonly deadline: BatchDeadline | undefined,
+    private readonly resolve: (entries: Entry<R>[]) => void,
+  ) {
+    this.#entries = new Array<Entry<R>>(keys.length);
+    this.#estimator = new BacklogEstimator(deadline?.isExtendable === true);
+    this.#firstDeadlineMs = this.#deadlineMs();
+  }
+
+  /** Starts as many entries as allowed. Guards against recursion, because entries can fail synchronously. */
+  fill(): void {
+    if (this.#isFilling) return;
+    this.#isFilling = true;
+    while (this.#mayStart()) this.#start(this.#started++);
+    this.#isFilling = false;
+    this.#continuesBatch = true;
+    if (this.#inFlight === 0) this.resolve(this.#entries);
+  }
+
+  #mayStart(): boolean {
+    const queued = this.keys.length + this.#repeats.length - this.#started;
+    if (queued === 0 || this.#inFlight >= this.#limit) return false;
+    const leftMs = this.#deadlineMs() - this.#now();
+    const repeat = this.#repeatAt(this.#started);
+    if (repeat !== undefined && (leftMs <= 0 || this.#deadlineMs() <= repeat.staleDeadlineMs)) return false;
+    return this.#estimator.maySend(leftMs, this.#inFlight, queued);
+  }
+
+  #start(position: number): void {
+    const { deadline } = this;
+    const isExtendable = deadline?.isExtendable === true;
+    const repeat = this.#repeatAt(position);
+    const { index, send } = repeat ?? { index: position, send: this.senderOf(position) };
+    const staleDeadlineMs = repeat === undefined ? this.#firstDeadlineMs : this.#deadlineMs();
+    const key = this.keys[index]!;
+    const [startedMs, limit, concurrency] = [this.#now(), this.#limit, ++this.#inFlight];
+    this.#continuesBatch ||= concurrency > 1;
+    const progressed = (): void => deadline?.progressed(position);
+    const end = (entry: Entry<R>): void => {
+      const { error } = entry;
+      const isAnswered = error === undefined || isFinalErrorCode(error.code);
+      if (isAnswered) progressed();
+      else if (isExtendable && error.definite && error.retryable && !this.#isFilling)
+        this.#repeats.push({ index, send, staleDeadlineMs });
+      deadline?.ended(position);
+      // An entry that is refused as it starts, or fails while later ones succeed, does not show the cluster's speed.
+      if (!this.#isFilling && (isAnswered || deadline?.wasOvertaken(position) !== true))
+        this.#estimator.record(this.#now() - startedMs, Math.max(concurrency, this.#inFlight));
+      if (entry.ok && isExtendable)
+        this.#limit = deadline.dispatch.transfers.nextSize(limit, startedMs, this.#now(), ENTRIES_IN_FLIGHT_MAX);
+      this.#entries[index] = entry;
+      this.#inFlight -= 1;
+      this.fill();
     };
-    const mayStart = (inFlight: number, queued: number): boolean =>
-      queued > 0 && inFlight < limit && estimator.maySend(leftMs(), inFlight, queued);
-    /** Starts as many entries as allowed. Guards against recursion, because entries can fail synchronously. */
-    const fill = (): void => {
-      if (isFilling) return;
-      isFilling = true;
-      while (mayStart(started - ended, keys.length - started)) startNext(started++);
-      isFilling = false;
-      if (ended === keys.length) resolve(entries);
-    };
-    fill();
-    continuesBatch = true;
-  });
+    const reject = (error: FulcrumError): void => end({ key, ok: false, result: undefined, error });
+    try {
+      send({
+        resolve: (result) => end({ key, ok: true, result, error: undefined }),
+        reject,
+        progressed,
+        started: (call) => deadline?.started(position, call),
+        continuesBatch: this.#continuesBatch,
+        isExtendable,
+        traffic: 'batch',
+      });
+    } catch (error) {
+      if (!(error instanceof FulcrumError)) throw error;
+      reject(error);
+    }
+  }
+
+  #repeatAt(position: number): Repeat<R> | undefined {
+    return position < this.keys.length ? undefined : this.#repeats[position - this.keys.length];
+  }
+
+  #deadlineMs(): number {
+    return this.deadline?.atMs ?? Infinity;
+  }
+
+  #now(): number {
+    return this.deadline?.dispatch.now() ?? 0;
+  }
 }
 
 export function getMany(dispatch: Dispatch, keys: readonly string[], options: GetOptions): Promise<Entry<GetResult>[]> {
@@ -114,7 +164,7 @@ export function getMany(dispatch: Dispatch, keys: readonly string[], options: Ge
     dispatch,
     'getMany',
     ownKeys,
-    (index, waiter) => dispatch.get(ownKeys[index]!, captured, deadline.deadlineMs, waiter),
+    (index) => (waiter) => dispatch.get(ownKeys[index]!, captured, deadline.atMs, waiter),
     deadline,
   );
 }
@@ -136,19 +186,20 @@ export function putMany(
     tryBuildWrite(dispatch, entry, batch),
   );
   const idempotent = new IdempotentEntries(seal);
-  const start: StartEntry<MutateResult> = (index, waiter) => {
+  const senderOf: SenderOf<MutateResult> = (index) => {
     const write = writes[index]!;
     // Drop the reference, so that the encoded value can be garbage collected as soon as its write has ended.
     writes[index] = undefined;
-    if (write instanceof FulcrumError) throw write;
+    if (write instanceof FulcrumError) return (waiter) => waiter.reject(write);
     const { mutation, opId } = write;
     const key = keys[index]!;
-    if (opId === undefined) return dispatch.mutate(key, mutation, captured, deadline.deadlineMs, waiter);
-    idempotent.write(key, opId, waiter, (idempotencyKey, own) =>
-      dispatch.mutate(key, mutation, { ...captured, opId: idempotencyKey }, deadline.deadlineMs, own),
-    );
+    if (opId === undefined) return (waiter) => dispatch.mutate(key, mutation, captured, deadline.atMs, waiter);
+    return (waiter) =>
+      idempotent.write(key, opId, waiter, (idempotencyKey, own) =>
+        dispatch.mutate(key, mutation, { ...captured, opId: idempotencyKey }, deadline.atMs, own),
+      );
   };
-  return runPublicBatch(dispatch, 'putMany', keys, start, deadline);
+  return runPublicBatch(dispatch, 'putMany', keys, senderOf, deadline);
 }
 
 export function deleteMany(
@@ -161,9 +212,9 @@ export function deleteMany(
   const captured = captureOptions(options, CALL_OPTION_NAMES);
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
-  const start: StartEntry<MutateResult> = (index, waiter) =>
-    dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.deadlineMs, waiter);
-  return runPublicBatch(dispatch, 'deleteMany', ownKeys, start, deadline);
+  const senderOf: SenderOf<MutateResult> = (index) => (waiter) =>
+    dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.atMs, waiter);
+  return runPublicBatch(dispatch, 'deleteMany', ownKeys, senderOf, deadline);
 }
 
 /** A closed client fails each entry, not the batch. */
@@ -171,13 +222,13 @@ function runPublicBatch<R>(
   { gate }: Dispatch,
   title: string,
   keys: readonly string[],
-  start: StartEntry<R>,
+  senderOf: SenderOf<R>,
   deadline: BatchDeadline,
 ): Promise<Entry<R>[]> {
   return gate.run(
     title,
-    () => runBatch(keys, start, deadline),
-    (error) => runBatch(keys, (_, waiter) => waiter.reject(error)),
+    () => runBatch(keys, senderOf, deadline),
+    (error) => runBatch(keys, () => (waiter) => waiter.reject(error)),
   );
 }
 
@@ -198,6 +249,5 @@ export function isList(value: unknown): boolean {
 /** Validates the shared options and returns the deadline. Invalid options fail the whole batch. */
 function validatedBatchDeadline(dispatch: Dispatch, options: CallOptions): BatchDeadline {
   dispatch.level(options);
-  const transfers = dispatch.hasDefaultTimeout(options) ? dispatch.transfers : undefined;
-  return { deadlineMs: dispatch.deadline(options), now: () => dispatch.now(), transfers };
+  return new BatchDeadline(dispatch, options);
 }

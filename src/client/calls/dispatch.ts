@@ -1,4 +1,5 @@
 /** Validates the arguments of reads and writes, applies defaults, and starts the calls on the engine. */
+import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import type { Reply } from '../../core/requests/request.js';
 import { RESERVATION_MS, type Reservation } from '../../core/requests/reservation.js';
 import type { Ballot } from '../../core/register/ballot.js';
@@ -181,6 +182,15 @@ export class Dispatch {
     return timeoutMs === undefined && this.settings.hasDefaultTimeout;
   }
 
+  /** Moves the deadline of an extendable call forward, at most to the end of the call's lifetime. */
+  extend(call: Call, deadlineMs: number): void {
+    call.deadlineMs = Math.max(call.deadlineMs, Math.min(deadlineMs, call.deadlineMaxMs));
+    // The last attempt has all of the call's remaining time.
+    if (call.tries >= RETRY_ATTEMPTS && call.last !== null) call.last.waitLimitMs = call.deadlineMs - call.last.sentMs;
+    // Only the timer of a queued call fails it without reading the deadline again.
+    if (call.phase === 'queued') this.engine.wait(call);
+  }
+
   get gate(): CallGate {
     return this.engine.gate;
   }
@@ -201,11 +211,12 @@ export class Dispatch {
 
   #start(
     call: Call,
-    { continuesBatch = false, isExtendable, traffic = 'application' }: Waiter<never>,
+    { continuesBatch = false, isExtendable, traffic = 'application', started }: Waiter<never>,
     signal: AbortSignal | undefined,
   ): void {
     call.continuesBatch = continuesBatch;
     call.traffic = traffic;
+    started?.(call);
     this.engine.start(call, signal, isExtendable);
   }
 

@@ -126,13 +126,10 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#clusterClock.advancePast(time, this.now());
   }
 
-  /** @param isExtendable - whether the call is a bulk call with the default timeout, which a slow transfer extends */
+  /** @param isExtendable - whether the call is a bulk call with the default timeout, which progress extends */
   start(call: Call, signal?: AbortSignal, isExtendable = false): void {
     const now = this.now();
-    if (isExtendable) {
-      call.deadlineMs = this.transfers.extended(call.deadlineMs);
-      call.deadlineMaxMs = now + OPERATION_LIFETIME_MS;
-    }
+    if (isExtendable) call.deadlineMaxMs = now + OPERATION_LIFETIME_MS;
     this.pacing.started(call, isExtendable, now);
     this.#observers.started(call, now);
     if (signal !== undefined) {

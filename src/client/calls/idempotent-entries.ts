@@ -10,6 +10,7 @@ import { FulcrumError, refusalReason } from '../../core/errors.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Waiter } from '../call.js';
 import type { MutateResult } from '../results.js';
+import type { EntryWaiter } from './batch-deadline.js';
 import { checkKey } from './settings.js';
 
 /** Starts an entry's write. Throws a FulcrumError if the write is invalid. */
@@ -29,7 +30,7 @@ export class IdempotentEntries {
   constructor(private readonly seal: CursorSigner) {}
 
   /** Writes one entry. Throws INVALID_ARGUMENT if its key is invalid. */
-  write(key: string, opId: string, waiter: Waiter<MutateResult>, send: Send): void {
+  write(key: string, opId: string, waiter: EntryWaiter<MutateResult>, send: Send): void {
     checkKey(key);
     const earlier = this.#uses.get(opId);
     const use = earlier ?? { key: undefined, waiting: [] };
@@ -47,12 +48,16 @@ export class IdempotentEntries {
       trySend(send, opId, {
         ...waiter,
         resolve: (result, reply) => {
+          waiter.progressed();
           onReply(true);
           waiter.resolve(result, reply);
         },
         reject: (error) => {
-          onReply(error.code === 'CONDITION_FAILED');
-          if (refusalReason(error) === 'op-of-other-key') sendDerived();
+          const isTied = error.code === 'CONDITION_FAILED';
+          const isTiedToOther = refusalReason(error) === 'op-of-other-key';
+          if (isTied || isTiedToOther) waiter.progressed();
+          onReply(isTied);
+          if (isTiedToOther) sendDerived();
           else waiter.reject(error);
         },
       });

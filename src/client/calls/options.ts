@@ -14,7 +14,10 @@ export interface ClientOptions {
    * favors latency (EL).
    */
   readonly level?: Level | undefined;
-  /** The total timeout of a call including retries, in milliseconds. Default: 5000. Maximum: 30000. */
+  /**
+   * The total timeout of a call including retries, in milliseconds. Default: 5000, which for a batch restarts whenever
+   * it makes progress. Maximum: 30000.
+   */
   readonly timeoutMs?: number | undefined;
   /**
    * How long to wait for a node that shows no sign of work before trying another, in milliseconds. Default: 1000. A

@@ -36,9 +36,10 @@ export class Pacing {
   started(call: Call, isExtendable: boolean, nowMs: number): void {
     const { timeoutMs, waitForRateLimit } = this.options;
     if (!isExtendable && (!waitForRateLimit || call.traffic === 'lease' || call.traffic === 'lock')) return;
-    // The calls of a batch or page share a deadline, which the waits of earlier calls may have used up.
+    // The calls of a batch or page share a deadline, which the waits of earlier calls may have used up. The
+    // owner of an extendable call has already allowed for them.
     const isShared = call.traffic === 'batch' || call.traffic === 'scan';
-    if (isShared) call.deadlineMs = this.waits.extended(call.deadlineMs);
+    if (isShared && !isExtendable) call.deadlineMs = this.waits.extended(call.deadlineMs);
     call.restartedTimeoutMs = isShared ? timeoutMs : Math.min(call.deadlineMs - nowMs, OPERATION_LIFETIME_MS);
   }
 

@@ -28,7 +28,7 @@ export class SlowTransfers {
     this.#lastProgressAtMs = Math.max(this.#lastProgressAtMs, this.#channelProgressAtMs(channel));
   }
 
-  /** Extends a deadline to one default timeout after the latest progress of a slow or rate-limited transfer. */
+  /** Extends a page's deadline to one default timeout after the latest progress of a slow or rate-limited transfer. */
   extended(deadlineMs: number): number {
     return Math.max(this.waits.extended(deadlineMs), this.#lastProgressAtMs + TOTAL_TIMEOUT_MS);
   }

@@ -8,6 +8,7 @@ import { utf8Length } from '../../core/limits/key-value-limits.js';
 import type { Candidate } from '../../core/scan/scan-merge.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import { runBatch } from '../calls/batch.js';
+import { startPageCall } from './request-page.js';
 import { GetCall } from '../calls/get-call.js';
 import { KeyListing } from './key-listing.js';
 import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
@@ -127,13 +128,13 @@ class PageReader {
     const { level, deadlineMs, isExtendable, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
     const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
-    const entries = await runBatch<ValueReply>(keys, (index, waiter) => {
+    const entries = await runBatch<ValueReply>(keys, (index) => (waiter) => {
       const call = new GetCall(keys[index]!, deadlineMs, read, withoutDecoding(codec), {
         resolve: (_, reply) => waiter.resolve(reply as ValueReply, reply),
         reject: (error) => waiter.reject(error),
       });
       call.traffic = 'batch';
-      engine.start(call, signal, isExtendable);
+      startPageCall(engine, call, signal, isExtendable);
     });
     return entries.map((entry) => {
       if (!entry.ok) throw entry.error;

@@ -3,6 +3,7 @@ import type { StoredValueReader } from '../../core/requests/lock-queue.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import { GetCall } from '../calls/get-call.js';
 import type { PageDeps } from './page-plan.js';
+import { startPageCall } from './request-page.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 
 interface RawReadOptions {
@@ -26,7 +27,7 @@ export function createRawValueReader(
         reject,
       });
       call.traffic = 'scan';
-      engine.start(call, signal, isExtendable);
+      startPageCall(engine, call, signal, isExtendable);
     });
 }
 

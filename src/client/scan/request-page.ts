@@ -2,6 +2,7 @@
 import { refusalReason, type FulcrumError } from '../../core/errors.js';
 import type { PageReply } from '../../core/requests/request.js';
 import { ScanCall, type ScanQuery } from './scan-call.js';
+import type { Call } from '../call.js';
 import type { Engine } from '../calls/engine.js';
 
 export interface PageRequestOptions {
@@ -24,6 +25,12 @@ export function requestPage(
   return new Promise((resolve, fail) => {
     const reject = (error: FulcrumError): void =>
       refusalReason(error) === 'scan-unsupported' ? resolve(undefined) : fail(error);
-    engine.start(new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal, isExtendable);
+    startPageCall(engine, new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal, isExtendable);
   });
+}
+
+/** Starts one of the calls that share a page's deadline, which the slow transfers of earlier ones may have used up. */
+export function startPageCall(engine: Engine, call: Call, signal?: AbortSignal, isExtendable = false): void {
+  if (isExtendable) call.deadlineMs = engine.transfers.extended(call.deadlineMs);
+  engine.start(call, signal, isExtendable);
 }
