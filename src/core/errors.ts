@@ -114,17 +114,21 @@ export interface ErrorDetails {
   readonly issues?: readonly ValueIssue[] | undefined;
 }
 
-/** The internal fields are not properties of the errors that applications see. */
-const internalFields = new WeakMap<ErrorDetails, Pick<ErrorDetails, 'reason' | 'causeText'>>();
+/** A hidden property of errors. A WeakMap would slow down garbage collection when overload creates many of them. */
+const INTERNAL_FIELDS = Symbol('internal fields');
+
+function internalFieldsOf(error: ErrorDetails): Pick<ErrorDetails, 'reason' | 'causeText'> | undefined {
+  return (error as { [INTERNAL_FIELDS]?: ErrorDetails })[INTERNAL_FIELDS];
+}
 
 /** Returns the `reason` of the details from which the error was created. */
 export function refusalReason(error: FulcrumError): RefusalReason | undefined {
-  return internalFields.get(error)?.reason;
+  return internalFieldsOf(error)?.reason;
 }
 
 /** Returns the `causeText` of plain details, or of the details from which a FulcrumError was created. */
 export function causeTextOf(error: ErrorDetails): string | undefined {
-  return error.causeText ?? internalFields.get(error)?.causeText;
+  return error.causeText ?? internalFieldsOf(error)?.causeText;
 }
 
 /** An error's message, and the cause that it states. */
@@ -188,7 +192,8 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.issues = details.issues;
     const { reason } = details;
     const causeText = causeTextOf(details);
-    if (reason !== undefined || causeText !== undefined) internalFields.set(this, { reason, causeText });
+    if (reason !== undefined || causeText !== undefined)
+      Object.defineProperty(this, INTERNAL_FIELDS, { value: { reason, causeText } });
   }
 
   toJSON(): ErrorDetails {
