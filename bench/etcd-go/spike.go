@@ -49,7 +49,7 @@ func runSpike(load *workloads, name string, plan spikePlan) spikeCounts {
 		}
 		if err != nil {
 			counts.Errors[errorCode(err)]++
-			if endMs > spikeEndMs+recoveryMs {
+			if dueMs > spikeEndMs+recoveryMs {
 				counts.FailedAfter++
 			}
 			return

@@ -34,7 +34,7 @@ export function overloadLines({ machine, seconds, etcdVersion, rows, failures: m
     '',
     `- Each overload lasted ${seconds} s. Offered and Goodput are multiples of the capacity.`,
     "- Loop is the event loop utilization of the busiest generator. Near 1, the generator limits the row's figures.",
-    '- Failed after counts the calls that failed later than one second after the overload ended.',
+    '- Failed after counts the failed calls that were due later than one second after the overload ended.',
     ...(etcdVersion === undefined ? [] : [`- etcd is version ${etcdVersion}, with its Go client.`]),
     ...missing.map((reason) => `- FAILED: ${reason}`),
   ];

@@ -5,7 +5,7 @@ import { runOpenLoop, type LoopClock } from './open-loop.js';
 
 /** The callers of the closed loop that measures capacity. */
 export const CAPACITY_CALLERS = 256;
-/** The time after the end of a spike from which no call may fail. */
+/** The time after the end of a spike from which no new call may fail. */
 export const RECOVERY_MS = 1_000;
 /** The load before and after a spike, as a share of the capacity. */
 const BASE_SHARE = 0.25;
@@ -27,7 +27,7 @@ export interface SpikeCounts {
   offered: number;
   /** The calls that succeeded in the second half of the spike, when the queues have filled. */
   served: number;
-  /** The calls that failed later than {@link RECOVERY_MS} after the spike, whenever they started. */
+  /** The failed calls that were due later than {@link RECOVERY_MS} after the spike. */
   failedAfter: number;
   /** The latency of each call that was due during the spike, and succeeded. */
   readonly latenciesMs: number[];
@@ -80,7 +80,7 @@ export async function runSpike(
       if (isInSpike(endMs) && endMs >= beforeMs + spikeMs / 2) counts.served += 1;
     } else {
       counts.errors[errorCode] = (counts.errors[errorCode] ?? 0) + 1;
-      if (endMs > spikeEndMs + RECOVERY_MS) counts.failedAfter += 1;
+      if (dueMs > spikeEndMs + RECOVERY_MS) counts.failedAfter += 1;
     }
   };
   await runOpenLoop(operations, steps, { started, ended }, clock);

@@ -56,7 +56,7 @@ export function judgeSpike(
     ...[...INDEFINITE_CODES, 'CIRCUIT_OPEN'].map(
       (code) => [measured.errors[code], `Calls that failed with ${code}`] as const,
     ),
-    [measured.failedAfter, 'Calls that failed later than one second after the spike'],
+    [measured.failedAfter, 'Failed calls that started later than one second after the spike'],
   ];
   const problems = [
     ...forbidden.flatMap(([count = 0, what]) => (count > 0 ? `${what}: ${count}.` : [])),

@@ -27,9 +27,10 @@ test('a server that refuses the excess at once keeps its goodput and has no late
   t.is(p99Ms, 110);
 });
 
-test('a call of the spike that fails later than one second after it counts as a late failure', async (t) => {
-  // The refusals of the last second of the spike arrive too late.
-  t.is((await spikeOnQueue(100, 2_000)).failedAfter, 100);
+test('a call counts as a late failure if it was due over a second after the spike', async (t) => {
+  t.is((await spikeOnQueue(100, 2_000)).failedAfter, 0, 'the calls of the spike may fail after it');
+  // A quarter of the capacity for 2 s, without the call that is due at exactly one second.
+  t.is((await spikeOnQueue(-Infinity, 0)).failedAfter, 49);
 });
 
 test('the counts of several generators are added, and their latencies are merged', (t) => {
