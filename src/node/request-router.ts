@@ -115,9 +115,7 @@ export class RequestRouter {
     const { request, source } = pending;
     const { context, coordinator, onRead } = this.deps;
     if (request.reservation === undefined) {
-      // Forward the read if new writes skip this replica because its disk is full, since its data grows increasingly
-      // stale.
-      if (source.origin === 'client' && context.space.isBypassed(request.key)) return this.#forward(pending);
+      if (source.origin === 'client' && this.#isBetterReadElsewhere(pending)) return this.#forward(pending);
       onRead(pending);
       return coordinator.get(pending);
     }
@@ -126,6 +124,12 @@ export class RequestRouter {
       onRead(pending);
       if (after === undefined || !readFromWrite(context, pending, after)) coordinator.get(pending);
     });
+  }
+
+  /** New writes skip a replica whose disk is full, so its data grows stale. A stalled disk would delay the read. */
+  #isBetterReadElsewhere({ key, replicas }: PendingRequest): boolean {
+    const { space, replica, links } = this.deps.context;
+    return space.isBypassed(key) || (replica.awaitsStalledDisk(key) && replicas.some((id) => links.reachable(id)));
   }
 
   #forward(pending: PendingRequest): void {

@@ -3,6 +3,7 @@
  * that changes several times in a batch is written once.
  */
 import type { Clock } from '../../ports/clock.js';
+import { READ_REPAIR_WAIT_MS } from '../../core/defaults.js';
 import { failInvariant } from '../../core/invariants.js';
 import { buildsOn, compareBallots, isNoBallot, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -82,6 +83,7 @@ export class GroupCommit {
   #beforeWriteCallbacks: (() => void)[] = [];
   #nextCommitWaiters: (() => void)[] = [];
   #writing = false;
+  #writeStartedAtMs = 0;
   #isWriteScheduled = false;
   #failed = false;
   #idleWaiters: (() => void)[] = [];
@@ -164,6 +166,11 @@ export class GroupCommit {
     else this.#idleWaiters.push(run);
   }
 
+  /** Whether the disk has been busy with one commit for so long that another replica would answer a read sooner. */
+  get isStalled(): boolean {
+    return this.#writing && this.options.clock.monotonicMs() - this.#writeStartedAtMs > READ_REPAIR_WAIT_MS;
+  }
+
   get #hasChanges(): boolean {
     return this.#entries.size + this.#framedRecordCount + this.#metadata.length > 0 || this.#copiedPages !== undefined;
   }
@@ -209,6 +216,7 @@ export class GroupCommit {
     this.#inFlightCommitWaiters = this.#nextCommitWaiters;
     this.#nextCommitWaiters = [];
     this.#writing = true;
+    this.#writeStartedAtMs = this.options.clock.monotonicMs();
     const { created, store, onFatal } = this.options;
     const { position } = store;
     const createdCount = created.count;
