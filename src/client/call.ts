@@ -3,8 +3,8 @@ import type { Micros } from '../core/register/ballot.js';
 import { OPERATION_LIFETIME_MS } from '../core/defaults.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
-import type { Work } from '../core/limits/flow.js';
-import { READ_COST, WRITE_COST } from '../core/limits/work-cost.js';
+import type { Flow, Work } from '../core/limits/flow.js';
+import { KEY_COST, type WorkKind } from '../core/limits/work-cost.js';
 import type { Policy } from '../core/policy.js';
 import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
 import type { WireFeature } from '../core/wire-version.js';
@@ -44,6 +44,14 @@ export interface Waiter<R> {
   readonly started?: (call: Call) => void;
   /** The queue in which the call waits. Default: `application`. */
   readonly traffic?: TrafficClass;
+  readonly steps?: Steps | undefined;
+}
+
+/** Shared by the requests of a call that has several steps, so that they queue as one piece of work. */
+export interface Steps {
+  /** The kind of the last step. */
+  readonly kind: WorkKind;
+  hasStarted: boolean;
 }
 
 /** A channel that sends attempts to one node, with the client's view of that node's health. */
@@ -57,8 +65,6 @@ export interface AttemptChannel {
   readonly activity: NodeActivity;
   /** How long requests wait in the send queue and in the node's queue. */
   readonly queuedMs: number;
-  /** When the client last found that the node had restarted, on the monotonic clock. */
-  readonly restartedAtMs?: number;
   /** When a slow transfer to or from this node last made progress. */
   readonly progressMs: number;
   readonly breaker: CircuitBreaker;
@@ -132,8 +138,13 @@ export abstract class Call extends ListEntry implements Work {
   continuesBatch = false;
   /** Whether the call had to wait in the client's queue, or for a circuit breaker, before it was sent. */
   wasQueued = false;
+  steps: Steps | undefined = undefined;
+  /** Set when the call enters admission control. */
+  flow: Flow<Call> | undefined = undefined;
   cost = 0;
   isWaiting = false;
+  isLaterStep = false;
+  finishedBefore = 0;
   concurrency = 0;
   /** How many times the call was slow enough for a hedged (duplicate) request, whether or not one was sent. */
   hedges = 0;
@@ -181,9 +192,13 @@ export abstract class Call extends ListEntry implements Work {
     return false;
   }
 
-  /** The work that the call causes, apart from its bytes. */
+  get kind(): WorkKind {
+    return this.steps?.kind ?? (this.mutates ? 'write' : 'read');
+  }
+
+  /** The work that the call causes, apart from its bytes. A read with a reservation only waits for another client. */
   get baseCost(): number {
-    return this.mutates ? WRITE_COST : READ_COST;
+    return this.waitsAtPrimary && this.operation === 'get' ? 0 : Math.max(1, this.keyCount) * KEY_COST[this.kind];
   }
 
   /** The number of keys for which the client's rate limit charges. */

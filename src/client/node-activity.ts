@@ -3,7 +3,7 @@ import type { LoadReport } from '../ports/kv.js';
 
 interface SentAttempt {
   readonly id: number;
-  readonly call: { readonly mutates: boolean };
+  readonly call: { readonly mutates: boolean; readonly flow: object | undefined; readonly waitsAtPrimary: boolean };
 }
 
 export class NodeActivity {
@@ -16,10 +16,17 @@ export class NodeActivity {
   #reportedAtMs = -Infinity;
   #reportedWritingAtMs = -Infinity;
   #lastReceivedId = 0;
+  readonly #lastAnsweredIds = new Map<object | undefined, number>();
 
-  answered(isWrite: boolean, nowMs: number): void {
-    if (isWrite) this.#writeAtMs = nowMs;
+  answered({ id, call }: SentAttempt, nowMs: number): void {
+    if (call.mutates) this.#writeAtMs = nowMs;
     else this.#readAtMs = nowMs;
+    this.#lastAnsweredIds.set(call.flow, id);
+  }
+
+  /** Whether the node has served a later call of the same flow. If so, this one is not waiting for its turn. */
+  wasOvertaken({ id, call }: SentAttempt): boolean {
+    return !call.waitsAtPrimary && (this.#lastAnsweredIds.get(call.flow) ?? 0) > id;
   }
 
   reported({ queuedMs, isWriting }: LoadReport, lastReceivedId: number, nowMs: number): void {

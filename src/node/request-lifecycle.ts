@@ -32,7 +32,7 @@ import { visibleReply } from './requests/increment-support.js';
 
 type Done = (reply: Reply) => void;
 
-interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store' | 'memory'> {
+interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store'> {
   readonly node: { readonly now: () => Micros; readonly epochs: Epochs; readonly policyState: PolicyState };
   readonly context: CoordinatorContext;
   readonly ring: Ring;
@@ -50,7 +50,6 @@ export class RequestLifecycle implements RequestOwner {
   constructor(private readonly deps: RequestLifecycleDeps) {
     this.clients = new ClientQueue({
       context: deps.context,
-      hasRestarted: deps.memory.members !== undefined,
       admission: deps.admission,
       // A node that is stopping still serves the requests that it has queued.
       execute: (request, done, source, waitedMs) =>

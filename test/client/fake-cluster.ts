@@ -70,8 +70,8 @@ export class FakePipe implements Pipe {
     }
   }
 
-  answer({ id }: PipeRequest, reply: Reply): void {
-    if (!this.isClosed) this.events.replied([{ id, reply }], this.cluster.clockOf(this.address));
+  answer({ id }: PipeRequest, reply: Reply, decodeMs = 0): void {
+    if (!this.isClosed) this.events.replied([{ id, reply }], this.cluster.clockOf(this.address), decodeMs);
   }
 
   report(report: LoadReport, lastReceivedId: number): void {

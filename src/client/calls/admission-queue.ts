@@ -2,13 +2,14 @@
  * Client-side admission control. Limits the rate of calls, and the work in flight by the queueing delay in the nodes
  * and in this process. The other calls wait here, where a failure is definite.
  */
-import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { LARGE_VALUE_BYTES, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
-import type { LatencySample } from '../../core/limits/adaptive-limit.js';
+import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-limit.js';
 import { Flow } from '../../core/limits/flow.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
+import type { WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
-import type { AttemptChannel, Call } from '../call.js';
+import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
 import * as failures from '../failures.js';
@@ -17,23 +18,13 @@ import type { TrafficClass } from '../resilience/fair-queue.js';
 import type { Pacing } from './pacing.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
-/** The limit keeps the time that calls wait in a node's queue near the target. */
-const LIMIT = { initial: 2_048, min: 8, targetMs: 100 };
-/** Under a steady load, a delay of this share of the timeout is harmless, and throttling only shrinks batches. */
-const STEADY_DELAY_SHARE = 0.1;
-/** Bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
+/** Property 1: a burst starts at once with this much work, which fills a long link. */
+const LIMIT = { initial: 2_048, min: 8 };
+/** Property 2: the limit keeps the time that a call queues after it is sent near this share of its timeout. */
+const TARGET_SHARE = 0.05;
+/** Property 2: bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
-/** Above the initial limit, a reply that takes this share of the node's timeout also counts as late. */
-const LATE_REPLY_SHARE = 0.5;
-/** A node that has answered nothing for this long no longer holds back the calls for other nodes. */
-const BUSIEST_NODE_MEMORY_MS = 500;
-/** Lasting overload is shed once a call has waited for this share of its timeout. */
-const OVERDUE_SHARE = 0.08;
-/** A restarted node gets several times faster within seconds, so a backlog behind it may clear by itself. */
-const WARM_UP = { durationMs: 15_000, overdueShare: 0.4 };
-/** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
-const BREAKER_WAITERS_MAX = 256;
-/** Each class of the SDK's own traffic may have this many calls in flight even if the client is at its limits. */
+/** Property 4: each class of the SDK's own traffic may have this many calls in flight beyond the client's limits. */
 const RESERVED_BACKGROUND_CALLS = 16;
 
 export interface ThrottleSettings extends ThrottleOptions {
@@ -62,15 +53,10 @@ export interface AdmissionHandler {
 
 export class AdmissionQueue implements WorkOwner<Call> {
   readonly #queue: WorkQueue<Call>;
-  /** One flow per class of traffic, and one for commits and large writes, so that no kind delays the others. */
-  readonly #flows = new Map<TrafficClass | 'costly', Flow<Call>>();
+  /** Each class of traffic has a flow with its own limit for each kind of work, so that none delays another. */
+  readonly #flows: Partial<Record<TrafficClass, Partial<Record<WorkKind | 'large', CallFlow>>>> = {};
   readonly #throttle: Throttle | undefined;
   #inFlightBytes = 0;
-  /** Calls that left the queue and found the circuit breakers open. */
-  readonly #callsAwaitingBreaker = new Set<Call>();
-  /** Of the nodes that have answered lately, the one at which this client's calls wait longest. */
-  #busiest: Pick<AttemptChannel, 'queuedMs' | 'restartedAtMs'> = { queuedMs: 0 };
-  #busiestAtMs = -Infinity;
   #isClosed = false;
 
   constructor(
@@ -80,7 +66,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
     private readonly handler: AdmissionHandler,
     private readonly processLoad: ProcessLoad,
   ) {
-    this.#queue = new WorkQueue(LIMIT, clock, this, processLoad.backlog);
+    this.#queue = new WorkQueue(clock, this);
     if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
   }
 
@@ -103,36 +89,27 @@ export class AdmissionQueue implements WorkOwner<Call> {
   }
 
   enter(call: Call): void {
+    call.flow = this.#flowOf(call);
     if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#admitOrEnqueue(call);
     else this.#applyRateLimit(this.#throttle, call);
   }
 
-  /** Records that an admitted call has to wait for a circuit breaker. */
-  block(call: Call): void {
-    call.wasQueued = true;
-    this.#callsAwaitingBreaker.add(call);
-  }
-
   /** Records the end of an admitted call and admits queued calls. */
   left(call: Call, hasFailed: boolean, nowMs: number): void {
-    if (this.#callsAwaitingBreaker.size > 0) this.#callsAwaitingBreaker.delete(call);
     this.#inFlightBytes -= call.bytes;
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
-    this.#queue.finish(call, this.#flowOf(call), nowMs, this.#sampleOf(call, hasFailed, nowMs));
+    // A call that fails late has run out of time at a node.
+    if (hasFailed && nowMs - call.startedMs > call.deadlineMs - nowMs) call.flow!.isOverloaded = true;
+    this.#queue.finish(call, call.flow!, this.#sampleOf(call, hasFailed, nowMs));
   }
 
   /** Takes a call that has ended unsent out of the queue. */
   remove(call: Call): void {
     if (!call.isWaiting) return;
-    this.#queue.remove(call, this.#flowOf(call));
+    this.#queue.remove(call, call.flow!);
     this.#queue.admit();
-  }
-
-  /** Cancels the queue's timer, once the queue is empty. */
-  stop(): void {
-    this.#queue.stop();
   }
 
   /** Refuses new calls and calls that wait for the throttle. Calls queued for admission still run. */
@@ -183,9 +160,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
   }
 
   #admitOrEnqueue(call: Call): void {
-    call.cost = call.baseCost + call.payloadBytes / BYTES_PER_UNIT;
-    const flow = this.#flowOf(call);
-    this.processLoad.called(call.startedMs);
+    call.cost = call.baseCost === 0 ? 0 : call.baseCost + call.payloadBytes / BYTES_PER_UNIT;
+    const flow = call.flow!;
     if (this.#queue.tryStart(call, flow)) return;
     const { maxInFlight, maxWaiting } = this.options;
     // Calls that wait only for the adaptive limit are within `maxInFlight`, and so do not count against `maxWaiting`.
@@ -194,6 +170,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
       return this.handler.rejectUnsent(call, failures.queueIsFull(call, waitingCount));
     call.phase = 'queued';
     call.wasQueued = true;
+    call.isLaterStep = call.steps?.hasStarted === true;
     this.#queue.enqueue(call, flow);
     this.handler.wait(call);
   }
@@ -202,66 +179,64 @@ export class AdmissionQueue implements WorkOwner<Call> {
   mayStart(call: Call, fits: boolean): boolean {
     const { maxInFlight, maxInFlightBytes } = this.options;
     if (this.inFlight === 0) return true;
-    if (isBackground(call)) {
-      if (this.#flowOf(call).inFlightCount < RESERVED_BACKGROUND_CALLS) return true;
-    } else if (call.isWaiting && this.#callsAwaitingBreaker.size >= BREAKER_WAITERS_MAX) return false;
+    if (isBackground(call) && call.flow!.inFlightCount < RESERVED_BACKGROUND_CALLS) return true;
     return fits && this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
   }
 
   resume(call: Call, nowMs: number): boolean {
-    const { pacing } = this.handler;
     this.handler.waited(call);
-    if (pacing.extendIfPaced(call)) return true;
-    // The last calls of a burst need less of a reserve, because fewer calls run beside them.
-    const backlogShare = Math.min(1, this.#queue.waitingCount / Math.max(1, this.inFlight));
-    if (nowMs < call.deadlineMs - (isBackground(call) ? 0 : pacing.waits.reserveMs(call, backlogShare))) return true;
-    this.handler.rejectUnsent(call, failures.queueTimeoutError(call));
+    if (this.handler.pacing.extendIfPaced(call)) return true;
+    const refusal = call.flow!.refusalOf(call, nowMs);
+    if (refusal === undefined) return true;
+    this.handler.rejectUnsent(
+      call,
+      refusal === 'late' ? failures.queueTimeoutError(call) : failures.shedByClient(call),
+    );
     return false;
   }
 
   start(call: Call): void {
+    if (call.steps !== undefined) call.steps.hasStarted = true;
     this.#inFlightBytes += call.bytes;
     this.handler.begin(call);
   }
 
-  isOverdue(call: Call, nowMs: number): boolean {
-    if (this.handler.pacing.extendIfPaced(call)) return false;
-    const isWarmingUp = nowMs - (this.#busiest.restartedAtMs ?? -Infinity) < WARM_UP.durationMs;
-    return (
-      nowMs - call.startedMs >=
-      (isWarmingUp ? WARM_UP.overdueShare : OVERDUE_SHARE) * (call.deadlineMs - call.startedMs)
-    );
-  }
-
-  shed(call: Call): void {
-    this.handler.rejectUnsent(call, failures.shedByClient(call));
-  }
-
-  #flowOf(call: Call): Flow<Call> {
-    const isCostly = call.traffic === 'application' && (call.keyCount > 1 || call.payloadBytes > LARGE_VALUE_BYTES);
-    const name = isCostly ? 'costly' : call.traffic;
-    let flow = this.#flows.get(name);
-    if (flow === undefined) this.#flows.set(name, (flow = new Flow()));
-    return flow;
+  #flowOf({ traffic, kind, payloadBytes }: Call): CallFlow {
+    const flows = (this.#flows[traffic] ??= {});
+    return (flows[payloadBytes > LARGE_VALUE_BYTES ? 'large' : kind] ??= new CallFlow());
   }
 
   /** Returns undefined for a call that says nothing about the load, such as one that was refused at once. */
-  #sampleOf({ last, startedMs, deadlineMs }: Call, hasFailed: boolean, nowMs: number): LatencySample | undefined {
-    if (last === null || last.sentMs === 0) return undefined;
-    const latencyMs = nowMs - last.sentMs;
-    const { channel } = last;
-    if (channel.queuedMs >= this.#busiest.queuedMs || nowMs - this.#busiestAtMs > BUSIEST_NODE_MEMORY_MS)
-      this.#busiest = channel;
-    if (this.#busiest === channel) this.#busiestAtMs = nowMs;
-    // Older nodes report no queue, and no node reports one in the network.
-    const lateMs = this.#queue.inFlightCost > LIMIT.initial ? latencyMs - LATE_REPLY_SHARE * last.request.timeoutMs : 0;
-    if (lateMs > 0) return { latencyMs, queuedMs: lateMs + LIMIT.targetMs };
+  #sampleOf(call: Call, hasFailed: boolean, nowMs: number): LatencySample | undefined {
+    const { last, cost, concurrency } = call;
+    if (last === null || last.sentMs === 0 || cost === 0) return undefined;
+    const flow = this.#flowOf(call);
+    const [latencyMs, targetMs] = [nowMs - last.sentMs, targetMsOf(call)];
+    // A node reports the longest of its queues, which need not be the one that this call was in.
+    const atNodeMs = Math.min(latencyMs, last.channel.queuedMs);
+    // Older nodes report no queue, and no node reports one in the network, so the limit grows only while replies are early.
+    const lateMs = concurrency > LIMIT.initial ? latencyMs - last.request.timeoutMs / 2 + targetMs : 0;
+    const ownMs = Math.max(atNodeMs, lateMs, Math.min(latencyMs, this.processLoad.queuedMs(nowMs)));
+    if (hasFailed && ownMs <= targetMs) return undefined;
     // Every call counts as queued at the busiest node, where the work in flight would otherwise pile up.
-    const toleratedMs = this.processLoad.isGrowing(nowMs) ? 0 : STEADY_DELAY_SHARE * (deadlineMs - startedMs);
-    const queuedMs = Math.max(0, Math.max(this.#busiest.queuedMs, this.processLoad.queuedMs(nowMs)) - toleratedMs);
-    if (hasFailed && queuedMs <= LIMIT.targetMs) return undefined;
-    return { latencyMs: latencyMs + this.#busiest.queuedMs - channel.queuedMs, queuedMs };
+    const queuedMs = (flow.longestQueuedMs = Math.max(ownMs, flow.longestQueuedMs * (1 - cost / concurrency)));
+    // The node refuses a call that its own queue makes late, and a long latency may have been a wait for a lock.
+    const serviceMs = Math.min(latencyMs - Math.max(0, atNodeMs - targetMs), TOTAL_TIMEOUT_MS / 4);
+    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, serviceMs };
   }
+}
+
+class CallFlow extends Flow<Call> {
+  /** The longest queueing delay of about the last round of calls. */
+  longestQueuedMs = 0;
+
+  constructor() {
+    super(new AdaptiveLimit(LIMIT));
+  }
+}
+
+function targetMsOf({ startedMs, deadlineMs }: Call): number {
+  return TARGET_SHARE * (deadlineMs - startedMs);
 }
 
 /** Whether the call is the SDK's own traffic. */

@@ -2,7 +2,7 @@
  * Decides how long the client waits for one node before it tries another. A node that is answering is slow, not dead,
  * so an attempt's timeout starts again with each sign that the node is completing such calls.
  */
-import { PIPE_HEARTBEAT_MS, RETRY_ATTEMPTS } from '../../core/defaults.js';
+import { PIPE_HEARTBEAT_MS, RETRY_ATTEMPTS, TIMEOUT_SCALING_FROM_CALLS } from '../../core/defaults.js';
 import { scaledTimeoutMs } from '../../core/limits/scaled-timeout.js';
 import { earliestTimeoutMs, oldestSentMs, type CallAttempt, type Call } from '../call.js';
 
@@ -28,10 +28,11 @@ export function setTimeouts(attempt: CallAttempt, attemptTimeoutMs: number, call
   const longMs = Math.max(usualMs, Math.min(leftMs * NODE_TIME_FRACTION, NODE_TIME_MAX_MS));
   attempt.waitLimitMs = call.waitsAtPrimary ? longMs : usualMs;
   const isCommit = call.waitsAtPrimary && call.mutates;
-  // A node that does not report its load shows that it is alive only by answering within the attempt's timeout. A
-  // commit would lose its place in the queue for a lock if it were retried, and a delayed call has no time for a retry.
+  // A retry would lose the call's place in a queue for a lock or for capacity, and a delayed call has no time for one.
+  const mayQueue = isCommit || channel.queuedMs > 0 || call.concurrency > TIMEOUT_SCALING_FROM_CALLS;
   const isDelayed = (call.wasQueued || call.tries > 1 || call.failure !== null) && leftMs - longMs < attemptTimeoutMs;
-  const workingMs = isCommit || isDelayed ? leftMs : longMs;
+  const workingMs = mayQueue || isDelayed ? leftMs : longMs;
+  // A node that does not report its load shows that it is alive only by answering within the attempt's timeout.
   const nodeMs = Math.min(leftMs, channel.activity.reportsLoad ? workingMs : attempt.waitLimitMs);
   const margin = isCommit ? COMMIT_ANSWER_MARGIN : ANSWER_MARGIN;
   const latestMs = leftMs - Math.min(margin.ms, leftMs * margin.share);
@@ -49,6 +50,9 @@ export function hasAttemptTimedOut(attempt: CallAttempt, attemptTimeoutMs: numbe
   if (nowMs - channel.progressMs < attemptTimeoutMs && nowMs - sentMs < call.deadlineMs - nowMs) return false;
   const isLast = call.tries >= RETRY_ATTEMPTS;
   if (nowMs - sentMs < (channel.isSilent && !isLast ? attemptTimeoutMs : waitLimitMs)) return false;
+  // The node is working, but not on this call. A write waits longer, because its retry would compete with it.
+  const patienceMs = call.mutates ? NODE_TIME_FRACTION * (call.deadlineMs - sentMs) : 0;
+  if (nowMs - sentMs >= Math.min(patienceMs, NODE_TIME_MAX_MS) && channel.activity.wasOvertaken(attempt)) return true;
   return nowMs - channel.activity.lastAnsweredMs(attempt) >= attemptTimeoutMs;
 }
 

@@ -4,9 +4,9 @@
  * approaches, which also lets each of them finish sooner.
  */
 
-/** The calls in flight must be able to finish even if the cluster becomes this many times slower. */
+/** Property 2: the calls in flight must be able to finish even if the cluster becomes this many times slower. */
 const SAFETY_FACTOR = 3;
-/** The length of the moving average, as a fraction of the number of calls in flight. */
+/** Property 2: the length of the moving average, as a fraction of the number of calls in flight. */
 const AVERAGE_WINDOW_FRACTION = 0.25;
 
 export class BacklogEstimator {

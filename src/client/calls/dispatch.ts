@@ -211,11 +211,12 @@ export class Dispatch {
 
   #start(
     call: Call,
-    { continuesBatch = false, isExtendable, traffic = 'application', started }: Waiter<never>,
+    { continuesBatch = false, isExtendable, traffic = 'application', steps, started }: Waiter<never>,
     signal: AbortSignal | undefined,
   ): void {
     call.continuesBatch = continuesBatch;
     call.traffic = traffic;
+    call.steps = steps;
     started?.(call);
     this.engine.start(call, signal, isExtendable);
   }

@@ -192,7 +192,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     attempt.hasEnded = true;
     const outcome = classifyReply(reply);
     const now = this.now();
-    if (outcome === 'answered') attempt.channel.activity.answered(call.mutates, now);
+    if (outcome === 'answered') attempt.channel.activity.answered(attempt, now);
     const wasInFlight = this.#recordOutcome(attempt, outcome);
     this.pacing.replied(attempt, reply, now);
     this.transfers.replied(attempt, reply, now);
@@ -229,12 +229,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
     const channel = granted ?? this.nodes.route(call, now);
     if (channel === undefined) return this.#handleNoNode(call, now);
     if (granted === undefined && this.pacing.holds(call, channel, now)) return;
-    const verdict = this.#slowStart.admit(call, now, this.#admission.inFlight);
-    if (verdict !== 'send') {
-      const failure = call.failure ?? failures.queueTimeoutError(call);
-      if (verdict === 'wait') return this.#startBackoff(call, failure, now + NODE_POLL_MS);
-      return this.#reject(call, failures.finalCallError(call, failure));
-    }
+    if (!this.#slowStart.admits(call, now))
+      return this.#startBackoff(call, call.failure ?? failures.queueTimeoutError(call), now + NODE_POLL_MS);
     call.tries += 1;
     if (!call.isSupportedBy(channel)) return this.#reject(call, failures.unsupported(call));
     this.#send(call, channel, now);
@@ -245,10 +241,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (this.nodes.hasLostAll) this.#slowStart.restart(now);
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
-    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.continuesBatch) {
-      if (!waitsForBreakers(call, refusal, this.nodes.members)) return this.#reject(call, refusal);
-      this.#admission.block(call);
-    }
+    const isNew = refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.continuesBatch;
+    if (isNew && !waitsForBreakers(call, refusal, this.nodes.members)) return this.#reject(call, refusal);
     if (this.nodes.mayRecoverSoon(call, now)) call.tries -= 1;
     this.#retryOrFail(call, refusal, 'noNode');
   }
@@ -468,7 +462,6 @@ export class Engine implements AttemptListener, AdmissionHandler {
   #checkDrained(): void {
     if (this.#resolveClose === undefined || !this.#admission.isEmpty) return;
     this.#deadlines.stop();
-    this.#admission.stop();
     this.nodes.stop(new Error('the client was closed'));
     this.#resolveClose();
     this.#resolveClose = undefined;

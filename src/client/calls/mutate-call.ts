@@ -4,7 +4,6 @@ import { operationsAfterRestarts } from '../../core/register/assigned-id.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import { majority, requiredReplicas, type Level } from '../../core/level.js';
-import { IDEMPOTENT_WRITE_COST, WRITE_COST } from '../../core/limits/work-cost.js';
 import { readsState, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
@@ -40,10 +39,6 @@ export class MutateCall extends Call {
 
   override get isSafeToRepeat(): boolean {
     return this.write.idempotencyKey !== null;
-  }
-
-  override get baseCost(): number {
-    return this.isSafeToRepeat ? IDEMPOTENT_WRITE_COST : WRITE_COST;
   }
 
   override get expectsAbsent(): boolean {

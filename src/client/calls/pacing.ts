@@ -73,8 +73,7 @@ export class Pacing {
   }
 
   replied(attempt: CallAttempt, reply: Reply, nowMs: number): void {
-    if (classifyReply(reply) === 'answered') this.waits.answered(attempt, nowMs);
-    else if (reply.kind === 'error' && reply.error.code === 'OVERLOADED') this.waits.refused(attempt, nowMs);
+    if (classifyReply(reply) === 'answered') this.waits.answered(attempt.call, nowMs);
     if (reply.kind === 'error' && isRateLimit(reply.error)) this.#recordRateLimitError(attempt, reply.error, nowMs);
     else this.#pacers.get(attempt.channel)?.accepted();
   }

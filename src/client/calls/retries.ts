@@ -54,7 +54,7 @@ export class Retries {
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
     const leftMs = this.waits.latestRetryMs(call) - nowMs;
     if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
-    if (why === 'refused' && expectedWaitMs(call, failure, nowMs) > leftMs) return undefined;
+    if (why === 'refused' && isLateUnderOverload(call, failure, nowMs)) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
     const isWithinBudget = isExemptFromBudget(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
@@ -133,6 +133,8 @@ function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boole
 }
 
 /** A write that one overloaded node has refused probably waits as long at the next, and could then end unknown. */
-function expectedWaitMs({ mutates, unresolved, last }: Call, { code }: FulcrumError, nowMs: number): number {
-  return code === 'OVERLOADED' && mutates && unresolved === 0 && last !== null ? nowMs - last.sentMs : 0;
+function isLateUnderOverload(call: Call, { code }: FulcrumError, nowMs: number): boolean {
+  const { mutates, unresolved, startedMs, deadlineMs } = call;
+  const isLate = call.isLaterStep || nowMs - startedMs > deadlineMs - nowMs;
+  return (code === 'OVERLOADED' || code === 'TIMEOUT') && mutates && unresolved === 0 && isLate;
 }

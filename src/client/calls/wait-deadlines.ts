@@ -1,41 +1,14 @@
-/** Decides how long a call may wait in the client, for a rate limit, for admission or for a retry. */
+/** Decides how long a call may wait in the client, for a rate limit or for a retry. */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import { CALL_CLASSES, type CallAttempt, type Call } from '../call.js';
-import { CONTENDED_LATENCY_MS, timeReserveMs } from './time-reserve.js';
-
-/** A peak latency shrinks by this factor with each later reply, and is forgotten after the time below. */
-const PEAK_LATENCY_DECAY = 0.98;
-const PEAK_MEMORY_MS = 2_000;
+import { CONTENDED_LATENCY_MS, timeReserveMs } from '../../core/limits/time-reserve.js';
+import type { Call } from '../call.js';
 
 export class WaitDeadlines {
-  /** The recent peak latency of each class of call. */
-  readonly #peaks = CALL_CLASSES.map(() => ({ ms: 0, atMs: 0 }));
   /** When a call that had waited for a rate limit was last answered. */
   #lastProgressAtMs = -Infinity;
 
-  answered({ call, sentMs }: CallAttempt, nowMs: number): void {
-    const peak = this.#peaks[call.classIndex]!;
-    peak.ms *= PEAK_LATENCY_DECAY;
-    if (nowMs - sentMs >= peak.ms || nowMs - peak.atMs > PEAK_MEMORY_MS) {
-      peak.ms = nowMs - sentMs;
-      peak.atMs = nowMs;
-    }
+  answered(call: Call, nowMs: number): void {
     if (call.wasRateLimited) this.#lastProgressAtMs = nowMs;
-  }
-
-  /** A call that an overloaded node refused would have taken at least as long to succeed. */
-  refused({ call, sentMs }: CallAttempt, nowMs: number): void {
-    const peak = this.#peaks[call.classIndex]!;
-    if (nowMs - sentMs >= peak.ms) [peak.ms, peak.atMs] = [nowMs - sentMs, nowMs];
-  }
-
-  /** Returns the time that must remain to send the call, with this share of the margin above its expected latency. */
-  reserveMs({ classIndex, deadlineMs, startedMs }: Call, marginShare = 1): number {
-    const peak = this.#peaks[classIndex]!;
-    const latencyMs = startedMs - peak.atMs > PEAK_MEMORY_MS ? 0 : peak.ms;
-    const timeoutMs = deadlineMs - startedMs;
-    const fullMs = Math.max(timeReserveMs(timeoutMs, latencyMs), Math.min(timeoutMs / 2, 2 * latencyMs));
-    return fullMs - Math.max(0, fullMs - latencyMs) * (1 - marginShare);
   }
 
   /** Extends the deadline of a batch or scan to one default timeout after the latest reply to a rate-limited call. */
@@ -47,7 +20,7 @@ export class WaitDeadlines {
   latestMs(call: Call): number {
     if (isTimeoutSuspended(call)) return Infinity;
     if (!call.mutates || call.unresolved > 0) return call.deadlineMs;
-    return call.deadlineMs - this.reserveMs(call);
+    return call.deadlineMs - reserveMs(call);
   }
 
   /**
@@ -57,7 +30,7 @@ export class WaitDeadlines {
   latestRetryMs(call: Call): number {
     const { mutates, unresolved, deadlineMs, startedMs } = call;
     if (!mutates || unresolved > 0) return deadlineMs;
-    return deadlineMs - Math.max(this.reserveMs(call), timeReserveMs(deadlineMs - startedMs, CONTENDED_LATENCY_MS));
+    return deadlineMs - Math.max(reserveMs(call), timeReserveMs(deadlineMs - startedMs, CONTENDED_LATENCY_MS));
   }
 
   /** Ends a wait. Returns false if too little time is left to send the call. */
@@ -67,6 +40,12 @@ export class WaitDeadlines {
     call.restartTimeout(nowMs);
     return true;
   }
+}
+
+function reserveMs({ flow, deadlineMs, startedMs }: Call): number {
+  const { serviceMs } = flow!.limit;
+  const timeoutMs = deadlineMs - startedMs;
+  return Math.max(Math.min(timeoutMs / 2, 2 * serviceMs), timeReserveMs(timeoutMs, serviceMs));
 }
 
 /**

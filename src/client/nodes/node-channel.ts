@@ -97,7 +97,6 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   #isBreakerTripped = false;
   /** Whether the node has completed a call or has restarted since its breaker last opened. */
   hasRecovered = false;
-  restartedAtMs = -Infinity;
   #incarnation: string | undefined;
   /** Undefined for a back end that is not a Fulcrum node. */
   #wireVersion: number | undefined = WIRE_VERSION_MIN;
@@ -271,8 +270,6 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
       this.hasRecovered = true;
       this.seenAsReplica(exchange.receivedMs);
     }
-    if (this.#incarnation !== undefined && hello.process.incarnation !== this.#incarnation)
-      this.restartedAtMs = exchange.receivedMs;
     this.#incarnation = hello.process.incarnation;
     this.#owner.opened(this, hello, exchange);
   }

@@ -213,7 +213,7 @@ export class PipeConnection implements PipeEvents {
       this.#unanswered.delete(id);
       this.deps.sink.replied(attempt, reply);
     }
-    this.deps.processLoad.handledReplies(batch.length, this.deps.clock.monotonicMs() - startedMs);
+    this.deps.processLoad.handledReplies(this.deps.clock.monotonicMs() - startedMs);
     this.#closeIfIdle();
   }
 

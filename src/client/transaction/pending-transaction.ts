@@ -6,7 +6,8 @@ import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
 import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DEADLINE_GRACE_MS, IMMEDIATE_RETRIES } from '../update/retry-limits.js';
-import { CONTENDED_LATENCY_MS, timeReserveMs } from '../calls/time-reserve.js';
+import type { Steps } from '../call.js';
+import { CONTENDED_LATENCY_MS, timeReserveMs } from '../../core/limits/time-reserve.js';
 import { runTransactionCallback, type CallbackResult } from './run-callback.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
 import { ReadWriteSet } from './read-write-set.js';
@@ -43,6 +44,7 @@ export class PendingTransaction {
   /** The caller's abort signal, set and cleared by `Aborts`. */
   signal: AbortSignal | null = null;
   readonly #deadlineMs: number;
+  readonly #steps: Steps = { kind: 'commit', hasStarted: false };
   readonly #interrupted: Promise<void>;
   #notifyInterrupted!: () => void;
   #interruption: FulcrumError | undefined;
@@ -98,7 +100,8 @@ export class PendingTransaction {
   #newReads(run: number): ReservedReads {
     const { timeoutMs, signal } = this.plan;
     const mayRunEarly = this.#isOptimistic(run);
-    return new ReservedReads(this.context, { timeoutMs, deadlineMs: this.#deadlineMs, signal, mayRunEarly });
+    const [deadlineMs, steps] = [this.#deadlineMs, this.#steps];
+    return new ReservedReads(this.context, { timeoutMs, deadlineMs, steps, signal, mayRunEarly });
   }
 
   /**
@@ -137,7 +140,8 @@ export class PendingTransaction {
     const timeoutMs = Math.floor(this.#deadlineMs - clock.monotonicMs());
     if (timeoutMs < this.#timeNeededToCommitMs(action)) throw transactionTimeoutError(this.#isContended);
     try {
-      return (await transactions.commit(items, { opId, signal, timeoutMs }, action, areLinearizable)).receipt;
+      return (await transactions.commit(items, { opId, signal, timeoutMs }, action, areLinearizable, this.#steps))
+        .receipt;
     } catch (error) {
       if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED' && error.incrementFailure === undefined)
         return error;

@@ -12,6 +12,7 @@ import { sumsByKey } from '../../core/transaction/transaction-replies.js';
 import { transactionOf, type TransactionAction, type TransactionItem } from '../../core/register/transaction.js';
 import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
+import type { Steps } from '../call.js';
 import type { Dispatch, TransactionRequest } from '../calls/dispatch.js';
 import type { Engine } from '../calls/engine.js';
 import { RESOLVE_OPTION_NAMES } from '../calls/options.js';
@@ -61,6 +62,7 @@ export class RequestSender {
     options: CommitOptions,
     action: Exclude<TransactionAction, 'snapshot' | 'resolve'> = 'commit',
     hasFirstReads = false,
+    steps?: Steps,
   ): Promise<CommitResult> {
     const request = { ...this.#buildRequest(action, items, options.opId), hasFirstReads };
     if (items.some(({ write }) => write !== null)) this.deps.dispatch.directWrites?.onWrite();
@@ -68,7 +70,7 @@ export class RequestSender {
       items.filter(({ write }) => write !== null).map(({ key }) => key),
     );
     try {
-      const reply = (await this.#send(request, options)) as MutateReply;
+      const reply = (await this.#send(request, options, steps)) as MutateReply;
       const counters = sumsByKey(request.transaction, reply);
       return { receipt: toReceipt(reply.receipt, undefined, reply.serverMicros), ...(counters && { counters }) };
     } catch (error) {
@@ -132,7 +134,7 @@ export class RequestSender {
     };
   }
 
-  #send(request: TransactionRequest, options: SnapshotOptions): Promise<Reply> {
+  #send(request: TransactionRequest, options: SnapshotOptions, steps?: Steps): Promise<Reply> {
     const { engine, dispatch } = this.deps;
     const { policy } = engine.nodes;
     if (policy !== 'PC/EC') {
@@ -143,7 +145,9 @@ export class RequestSender {
     return new Promise((resolve, reject) => {
       const [deadlineMs, signal, waiter] = [dispatch.deadline(options), signalOf(options), { resolve, reject }];
       const tapped = dispatch.tap?.transaction?.(request, waiter) ?? waiter;
-      engine.start(new SlotCall(request, deadlineMs, tapped), signal);
+      const call = new SlotCall(request, deadlineMs, tapped);
+      call.steps = steps;
+      engine.start(call, signal);
     });
   }
 }

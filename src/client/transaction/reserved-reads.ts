@@ -4,15 +4,17 @@
  * only avoid conflicts; correctness rests on the checks of the commit.
  */
 import { RESERVATION_MS, type Reservation } from '../../core/requests/reservation.js';
+import type { Steps } from '../call.js';
 import { pause } from '../calls/aborts.js';
 import { readEncoded, type EncodedReadResult, type UpdateContext } from '../update/key-requests.js';
 import { hasCode } from '../update/update-errors.js';
-import { CONTENDED_LATENCY_MS, timeReserveMs } from '../calls/time-reserve.js';
+import { CONTENDED_LATENCY_MS, timeReserveMs } from '../../core/limits/time-reserve.js';
 import type { ContendedKeys } from './contended-keys.js';
 
 interface ReservedReadOptions {
   readonly timeoutMs: number;
   readonly deadlineMs: number;
+  readonly steps: Steps;
   readonly signal: AbortSignal | undefined;
   /** Whether the transaction may leave a queue early, at the risk of another conflict. */
   readonly mayRunEarly: boolean;
@@ -134,9 +136,9 @@ export class ReservedReads {
 
   async #get(key: string, reservation?: Reservation): Promise<EncodedReadResult> {
     const { clock, dispatch } = this.context;
-    const { signal, deadlineMs } = this.terms;
+    const { signal } = this.terms;
     const startedMs = clock.monotonicMs();
-    const read = await readEncoded(dispatch, key, { level: 'QUORUM', signal }, deadlineMs, reservation);
+    const read = await readEncoded(dispatch, key, { level: 'QUORUM', signal }, this.terms, reservation);
     this.fastestMs = Math.min(this.fastestMs ?? Infinity, clock.monotonicMs() - startedMs);
     this.areLinearizable &&= read.receipt.guarantee === 'linearizable';
     return read;

@@ -1,7 +1,7 @@
 import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
-import { COMMIT_COST_PER_KEY, WRITE_COST } from '../../core/limits/work-cost.js';
+import type { WorkKind } from '../../core/limits/work-cost.js';
 import { computedWritesUnsupported, transactionsUnsupported } from '../../core/requests/refusals.js';
 import { hasComputedWrite, makeOperation, type Operation } from '../../core/register/operation.js';
 import type { ErrorReply, Reply, Request } from '../../core/requests/request.js';
@@ -46,8 +46,8 @@ export class SlotCall extends Call {
     return true;
   }
 
-  override get baseCost(): number {
-    return Math.max(1, this.keyCount) * (this.mutates ? COMMIT_COST_PER_KEY : WRITE_COST);
+  override get kind(): WorkKind {
+    return 'commit';
   }
 
   override get keyCount(): number {

@@ -8,6 +8,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
+import type { Steps } from '../call.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { WriteRef } from '../calls/resolve.js';
 import { toMutateResult, type GetResult, type MutateResult } from '../results.js';
@@ -42,7 +43,7 @@ export function readEncoded(
   dispatch: Dispatch,
   key: string,
   options: CallOptions,
-  deadlineMs: number,
+  { deadlineMs, steps }: { readonly deadlineMs: number; readonly steps: Steps },
   reservation?: Reservation,
 ): Promise<EncodedReadResult> {
   return new Promise((resolve, reject) => {
@@ -50,13 +51,14 @@ export function readEncoded(
       const { value, encoding } = reply as ValueReply;
       resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
     };
-    dispatch.get(key, options, deadlineMs, { resolve: onRead, reject }, { reservation });
+    dispatch.get(key, options, deadlineMs, { resolve: onRead, reject, steps }, { reservation });
   });
 }
 
 interface Caller {
   readonly plan: { readonly key: string; readonly level: Level };
   readonly deadlineMs: number;
+  readonly steps: Steps;
   readonly signal: AbortSignal | null;
 }
 
@@ -68,6 +70,7 @@ export class KeyRequests {
   readonly #key: string;
   readonly #level: Level;
   readonly #deadlineMs: number;
+  readonly #steps: Steps;
   readonly #controller: AbortController | undefined;
   #observerReservation: Reservation | undefined;
 
@@ -75,7 +78,8 @@ export class KeyRequests {
     private readonly context: UpdateContext,
     callers: readonly Caller[],
   ) {
-    const { plan, signal } = callers[0]!;
+    const { plan, signal, steps } = callers[0]!;
+    this.#steps = steps;
     this.#key = plan.key;
     this.#level = plan.level;
     this.#deadlineMs = callers.reduce((latest, { deadlineMs }) => Math.max(latest, deadlineMs), -Infinity);
@@ -89,7 +93,8 @@ export class KeyRequests {
 
   read(reservation?: Reservation): Promise<EncodedReadResult> {
     const options = { level: this.#level, signal: this.#controller?.signal };
-    return readEncoded(this.context.dispatch, this.#key, options, this.#deadlineMs, reservation);
+    const call = { deadlineMs: this.#deadlineMs, steps: this.#steps };
+    return readEncoded(this.context.dispatch, this.#key, options, call, reservation);
   }
 
   /**
@@ -114,7 +119,7 @@ export class KeyRequests {
         resolve(result);
       };
       const [waiter, reservation] = [
-        { resolve: written, reject },
+        { resolve: written, reject, steps: this.#steps },
         this.#observerReservation ?? contention.reservation('release'),
       ];
       dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, waiter, { reservation });

@@ -3,6 +3,7 @@ import type { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import type { Timer } from '../../ports/clock.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
+import type { Steps } from '../call.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
 import { KeyRequests, type EncodedReadResult, type UpdateContext } from './key-requests.js';
 import type { Change, UpdateResult } from './types.js';
@@ -48,6 +49,7 @@ export function expectedVersion({ found, version }: EncodedReadResult): string {
 export class PendingUpdate {
   readonly result: Promise<UpdateResult>;
   readonly deadlineMs: number;
+  readonly steps: Steps = { kind: 'write', hasStarted: false };
   /** The caller's abort signal, set and cleared by `Aborts`. */
   signal: AbortSignal | null = null;
   attempts = 0;

@@ -4,7 +4,7 @@
  */
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import { RESERVATION_MS } from '../../core/requests/reservation.js';
-import { timeReserveMs } from '../calls/time-reserve.js';
+import { timeReserveMs } from '../../core/limits/time-reserve.js';
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type EncodedReadResult, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';

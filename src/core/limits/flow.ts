@@ -1,50 +1,115 @@
-/** The work of one sender in a work queue: how much is in flight, and what waits in arrival order. */
+/** The work of one sender in a work queue: how much is in flight, what waits, and what has waited too long. */
+import type { AdaptiveLimit } from './adaptive-limit.js';
+import { timeReserveMs } from './time-reserve.js';
 
 /** A request as a work queue sees it. The queue manages the mutable fields. */
 export interface Work {
-  /** In the units of work-cost.ts. */
-  readonly cost: number;
+  /** In the units of work-cost.ts. It is 0 for a request that needs no capacity, or no longer does. */
+  cost: number;
+  /** When the request's timeout began, and when it ends. */
+  readonly startedMs: number;
+  readonly deadlineMs: number;
+  /** Whether the request continues a call whose first step has run. */
+  readonly isLaterStep: boolean;
   isWaiting: boolean;
+  /** The flow's finished work when this request began to wait. */
+  finishedBefore: number;
   /** The work in flight when this request started, including itself. */
   concurrency: number;
 }
 
-/** The array is compacted when more than this many slots, and more than half of all slots, are empty. */
-const EMPTY_SLOTS_MAX = 1024;
+/**
+ * - `late`: too little of the timeout is left.
+ * - `overloaded`: the flow has more work than it can finish in time, and this is its oldest.
+ */
+export type Refusal = 'late' | 'overloaded';
+
+/** Requests in arrival order. One that has stopped waiting is dropped once it reaches the front. */
+class Fifo<T extends Work> {
+  #front: T[] = [];
+  #back: T[] = [];
+
+  get first(): T | undefined {
+    while (this.#front.at(-1)?.isWaiting !== true)
+      if (this.#front.pop() === undefined) {
+        if (this.#back.length === 0) return undefined;
+        [this.#front, this.#back] = [this.#back.reverse(), this.#front];
+      }
+    return this.#front.at(-1);
+  }
+
+  get waiting(): T[] {
+    return this.#front.concat(this.#back).filter(({ isWaiting }) => isWaiting);
+  }
+
+  push(item: T): void {
+    this.#back.push(item);
+  }
+}
 
 export class Flow<T extends Work> {
   inFlightCount = 0;
   inFlightCost = 0;
   waitingCount = 0;
   waitingCost = 0;
-  #items: (T | undefined)[] = [];
-  #head = 0;
+  finishedCost = 0;
+  /** Later steps go first, so that the work of a first step is not wasted. */
+  readonly #laterSteps = new Fifo<T>();
+  readonly #firstSteps = new Fifo<T>();
+  /** Whether a request has run out of time since the queue was last empty. */
+  isOverloaded = false;
 
-  /** The request that has waited longest. */
-  get first(): T | undefined {
-    return this.#items[this.#head];
+  /** @param limit - may be shared with other flows */
+  constructor(readonly limit: AdaptiveLimit) {}
+
+  get isIdle(): boolean {
+    return this.inFlightCount + this.waitingCount === 0;
   }
 
+  /** The request whose turn is next. */
+  get first(): T | undefined {
+    return this.#laterSteps.first ?? this.#firstSteps.first;
+  }
+
+  /** In no particular order. */
   get waiting(): T[] {
-    return this.#items.filter((item): item is T => item?.isWaiting === true);
+    return this.#laterSteps.waiting.concat(this.#firstSteps.waiting);
   }
 
   add(item: T): void {
     item.isWaiting = true;
-    this.#items.push(item);
+    item.finishedBefore = this.finishedCost;
+    (item.isLaterStep ? this.#laterSteps : this.#firstSteps).push(item);
+    if (this.waitingCount === 0) this.isOverloaded = false;
     this.waitingCount += 1;
     this.waitingCost += item.cost;
+    this.limit.waitingCost += item.cost;
   }
 
-  /** Removes a waiting request. Its slot is freed once it reaches the front. */
   remove(item: T): void {
     item.isWaiting = false;
     this.waitingCount -= 1;
-    this.waitingCost = this.waitingCount === 0 ? 0 : this.waitingCost - item.cost;
-    while (this.first?.isWaiting === false) this.#items[this.#head++] = undefined;
-    const isMostlyEmpty = this.#head > EMPTY_SLOTS_MAX && this.#head > this.#items.length / 2;
-    if (!isMostlyEmpty && this.waitingCount > 0) return;
-    this.#items = this.#items.slice(this.#head);
-    this.#head = 0;
+    this.limit.waitingCost -= item.cost;
+    this.waitingCost = this.first === undefined ? 0 : this.waitingCost - item.cost;
+  }
+
+  /**
+   * Returns why a waiting request must not start. Nothing is refused early until one request has really run out of
+   * time, because the cluster may yet get faster. From then on, the oldest requests give way while the rest is enough to
+   * use the capacity, so that the work that does start has ample time.
+   */
+  refusalOf({ startedMs, deadlineMs, isLaterStep, finishedBefore }: T, nowMs: number): Refusal | undefined {
+    const [timeoutMs, waitedMs] = [deadlineMs - startedMs, nowMs - startedMs];
+    const { serviceMs, waitingCost, inFlightCost } = this.limit;
+    // The margin is no longer than the rest of the queue takes, so a queue that fits its deadline is not refused.
+    const restMs = (serviceMs * waitingCost) / (inFlightCost + 1);
+    const reserveMs = serviceMs + Math.min(serviceMs + timeReserveMs(timeoutMs, 0), restMs);
+    if (nowMs >= deadlineMs - reserveMs) {
+      this.isOverloaded = true;
+      return 'late';
+    }
+    if (!this.isOverloaded || isLaterStep || waitedMs < timeoutMs / 4) return undefined;
+    const finishedPerMs = (this.finishedCost - finishedBefore) / waitedMs;
+    return this.waitingCost > finishedPerMs * (timeoutMs - 2 * reserveMs) ? 'overloaded' : undefined;
   }
 }

@@ -1,13 +1,14 @@
 /**
- * How much a request counts against a limit on work in flight, in units of one small write. A request with more steps
- * counts less than its CPU time suggests, because it also stays in flight longer. An adaptive limit corrects an error
- * in these weights; they only keep a sudden change in the kind of requests from overshooting it by much.
+ * How much a request counts against a limit on work in flight, in units of one small write. An adaptive limit corrects
+ * an error in these weights; they only keep a burst of large requests from overshooting it by much (property 2).
  */
 
-export const READ_COST = 0.5;
-export const WRITE_COST = 1;
-export const IDEMPOTENT_WRITE_COST = 1.5;
-export const COMMIT_COST_PER_KEY = 1.5;
+/** Each kind has its own limit, because it can be held up by something that the others do not need (property 3). */
+export type WorkKind = 'read' | 'write' | 'commit';
+
+/** The cost of each key of a request. */
+export const KEY_COST: Readonly<Record<WorkKind, number>> = { read: 0.5, write: 1, commit: 1.5 };
+/** This many items of a page cost as much as the request itself. */
 const PAGE_ITEMS_PER_UNIT = 50;
 
 export function pageWorkCost(items: number): number {

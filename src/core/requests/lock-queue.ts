@@ -45,9 +45,13 @@ export function isLockQueue(key: string, stored: StoredValue): boolean {
   return mayBeLockQueue(key) && matches(QUEUE_VALUE_PATTERN, stored);
 }
 
+export function isLockRecord(stored: StoredValue): boolean {
+  return matches(LOCK_VALUE_PATTERN, stored);
+}
+
 /** Whether the key without its suffix holds a lock. This identifies a deleted queue, which has no value to match. */
 export async function belongsToLock(queueKey: string, read: StoredValueReader): Promise<boolean> {
-  return matches(LOCK_VALUE_PATTERN, await read(queueKey.slice(0, -LOCK_QUEUE_SUFFIX.length)));
+  return isLockRecord(await read(queueKey.slice(0, -LOCK_QUEUE_SUFFIX.length)));
 }
 
 /** Returns the lock queues among keys that were listed without values. A key that cannot be read is not among them. */

@@ -238,6 +238,7 @@ export class ReadCall implements ReplySink, TickListener {
     const mayBeStale = validation === undefined && (context.shapes.mayDegrade || allowStale);
     if (mayBeStale && !reachesMajority(context, context.ring.replicasOf(slotKey(intent.attempt.slot))))
       return readLocally(context, pending);
+    pending.source.onWait?.();
     context.intents.add(key, intent, seenAt, {
       startedMs,
       deadlineMs,

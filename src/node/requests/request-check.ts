@@ -26,6 +26,8 @@ export interface RequestSource {
   readonly connection: string;
   readonly keepsOperationIds?: boolean | undefined;
   readonly onLoad?: Caller['onLoad'];
+  /** Called when the request begins to wait for a transaction's lock, and so needs no capacity. */
+  readonly onWait?: () => void;
 }
 
 export const INTERNAL_SOURCE: RequestSource = { origin: 'self', connection: '' };

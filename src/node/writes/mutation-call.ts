@@ -138,6 +138,7 @@ export class MutationCall implements QueuedCall, TickListener {
     // The caller reacts with further writes to this key, which must not start inside this call.
     if (mutation.kind === 'lock' && !mutation.waits) return context.clock.defer(() => pending.answer(BLOCKED_REPLY));
     const waitUntilMs = member.waitUntilMs ?? waitDeadlineMs(context, pending);
+    pending.source.onWait?.();
     context.intents.add(key, intent, seenAt, {
       ...queuePosition(context, pending),
       deadlineMs: waitUntilMs,

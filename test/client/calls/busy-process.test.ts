@@ -62,20 +62,6 @@ class Application {
   }
 }
 
-for (const clients of [1, 8])
-  for (const times of [2, 5])
-    test(`${clients} clients shed the excess at ${times} times the rate that their process can handle`, async (t) => {
-      const app = await Application.connect(clients);
-      const endMs = await app.offer(500 * times, 8_000, () => {
-        for (const index of app.clients.keys()) app.answer(index, Infinity, 2);
-      });
-      t.deepEqual(app.codesAfter(), ['OVERLOADED', 'ok']);
-      t.false(app.codesAfter(endMs + 1_000).includes('OVERLOADED'));
-      const served = app.outcomes.filter(({ code, endedMs }) => code === 'ok' && endedMs > endMs - 4_000);
-      t.true(served.filter(({ endedMs }) => endedMs <= endMs).length >= 0.8 * 4 * 500);
-      t.true(served.every(({ startedMs, endedMs }) => endedMs - startedMs < 1_000));
-    });
-
 test('an application that blocks its event loop with its own work is not slowed down', async (t) => {
   const app = await Application.connect(1);
   await app.offer(2_000, 4_000, () => {

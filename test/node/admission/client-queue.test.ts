@@ -26,7 +26,6 @@ function startQueue() {
   const refused: Request[] = [];
   const queue = new ClientQueue({
     context: { clock, links: linksOf(0), intents: {} },
-    hasRestarted: true,
     admission: { take: nothing, release: nothing },
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
     refuse: (request: Request) => refused.push(request),
@@ -35,46 +34,43 @@ function startQueue() {
     const onLoad = ({ queuedMs }: LoadReport): void => void reportedMs.set(connection, queuedMs);
     for (let sent = 0; sent < count; sent += 1) queue.submit(request, nothing, { connection, onLoad } as RequestSource);
   };
-  const finishAfter = async (ms: number): Promise<void> => {
-    await clock.pass(ms);
-    for (const done of running.splice(0)) done({ kind: 'value' } as Reply);
-  };
-  return { clock, running, refused, reportedMs, submit, finishAfter };
+  return { clock, running, refused, reportedMs, submit };
 }
 
-test('a restarted node starts with a quarter of its limit, and reaches all of it even if requests are slow', async (t) => {
-  const { running, submit, finishAfter } = startQueue();
-  submit('a', 2_000);
-  t.is(running.length, 32);
-  for (let round = 0; round < 12; round += 1) await finishAfter(300);
-  t.is(running.length, 128);
-  submit('a', 2_000);
-  await finishAfter(300);
-  submit('light', 16);
-  t.is(running.length, 144, 'a light connection does not wait');
-});
-
-test('a slow, restarted node serves a short burst of reads that have time left', async (t) => {
-  const { running, refused, submit, finishAfter } = startQueue();
-  submit('scan of an older SDK', 60, { ...READ, timeoutMs: 1_000 });
-  await finishAfter(300);
-  t.deepEqual([running.length, refused.length], [28, 0]);
-});
-
-test('a heavy connection is told its expected wait, and a light one is not asked to slow down', async (t) => {
-  const { clock, reportedMs, submit, finishAfter } = startQueue();
+test('each connection is told its own wait, and a light one does not wait', async (t) => {
+  const { clock, running, reportedMs, submit } = startQueue();
   submit('heavy', 2_000);
-  await finishAfter(300);
+  t.is(running.length, 128);
   submit('light', 16);
+  t.is(running.length, 144);
   await clock.pass(200);
-  t.true(reportedMs.get('heavy')! > 5_000);
+  t.true(reportedMs.get('heavy')! >= 150);
   t.is(reportedMs.get('light'), 0);
+});
+
+test('a waiting request is refused before its deadline, even if nothing finishes', async (t) => {
+  const { clock, refused, submit } = startQueue();
+  submit('a', 200, { ...READ, timeoutMs: 2_000 });
+  await clock.pass(1_700);
+  t.is(refused.length, 0);
+  await clock.pass(150);
+  t.is(refused.length, 72);
+});
+
+test('the floor falls while the event loop is very slow, and recovers gradually', (t) => {
+  const floor = new LimitFloor(linksOf(0));
+  const scalesAfter = (...lagsMs: number[]): number[] =>
+    lagsMs.map((lagMs) => {
+      floor.adapt(lagMs, 'queued');
+      return floor.scale;
+    });
+  t.deepEqual(scalesAfter(200, 200, 200, 10, 10), [1 / 2, 1 / 4, 1 / 4, 5 / 16, 6 / 16]);
 });
 
 test("round trips count as distance only if they are steady and the node's own lag is small", (t) => {
   const distanceMs = (lagMs: number, isSteady: boolean): number => {
-    const floor = new LimitFloor(linksOf(200, isSteady), false);
-    floor.adapt(lagMs, 'queued', true);
+    const floor = new LimitFloor(linksOf(200, isSteady));
+    floor.adapt(lagMs, 'queued');
     floor.measureDistance();
     return floor.roundTripMs;
   };

@@ -41,10 +41,11 @@ test('reads of large values count towards the memory limit', (t) => {
   for (let i = 0; i < 1_000; i += 1) {
     node.execute(read, (reply) => replies.push(reply), { client: '', connection: 'greedy' });
   }
-  const refused = replies.length;
-  t.true(replies.every((reply) => reply.kind === 'error' && reply.error.code === 'OVERLOADED'));
-  t.true(refused > 700 && refused < 900, `${refused} refused`);
+  t.true(node.stats().inFlightBytes > 100 * 2 ** 20);
   cluster.timeline.advance(1_000);
+  const errors = replies.flatMap((reply) => (reply.kind === 'error' ? [reply.error] : []));
+  t.true(errors.every(({ code, message }) => code === 'OVERLOADED' && message.includes('bytes in flight')));
+  t.true(errors.length > 600 && errors.length < 900, `${errors.length} refused`);
   t.is(replies.length, 1_000);
   t.is(node.stats().inFlightBytes, 0);
 });

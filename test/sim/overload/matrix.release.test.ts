@@ -1,17 +1,17 @@
-/** Every kind of call under every overload. spikes.test.ts runs a sample of these. */
+/** More generated traffic than contract.test.ts has time for, and every kind of restart. */
 import test from 'ava';
+import { checkRestart, testLastingOverload, testWorkThatFits } from './contract.js';
 import { CostlySimulation } from './costly-simulation.js';
-import { checkRestart, checkSpike, titleOf, WORKLOADS, type Spike } from './spike.js';
 
-for (const workload of Object.keys(WORKLOADS) as Spike['workload'][])
-  for (const times of [2, 5])
-    for (const clients of [1, 8, 32]) {
-      const spike = { workload, times, clients };
-      test.serial(titleOf(spike), (t) => {
-        const simulation = new CostlySimulation(times * clients);
-        return simulation.run(() => checkSpike(t, simulation, spike));
-      });
-    }
+/** In these cases, clients that share one process are served so unevenly that up to 4% of the calls are refused. */
+const UNEVEN_SEEDS = [3, 21];
+
+for (let seed = 1; seed <= 30; seed += 1) {
+  testWorkThatFits(seed, UNEVEN_SEEDS.includes(seed));
+  testLastingOverload(seed);
+}
+
+for (const seed of [1, 3]) testLastingOverload(seed, { kinds: ['counter commits'] });
 
 for (const workload of ['inserts', 'idempotent puts', 'commits', '8 KiB values'] as const)
   for (const clients of [1, 32])

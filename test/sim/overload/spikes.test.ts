@@ -1,62 +1,30 @@
-/** Overload in simulated time, with a cost for each request (docs/internals/architecture.md, "Overload"). */
-import test, { type ExecutionContext } from 'ava';
+/** Cases of overload that the generated traffic of contract.test.ts does not produce. */
 import type { Client } from '../../../src/client/client.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { addressesOf } from '../../node/test-cluster.js';
-import { CostlySimulation } from './costly-simulation.js';
-import {
-  checkRestart,
-  checkSpike,
-  codesOf,
-  connectAll,
-  lightLoad,
-  Load,
-  p99Ms,
-  titleOf,
-  WORKLOADS,
-  type Spike,
-} from './spike.js';
+import { checkRefusals, checkRestart, simulate } from './contract.js';
+import { codesOf, connectAll, lightLoad, Load, slowestMs, WORKLOADS } from './spike.js';
 
-function simulate(
-  title: string,
-  body: (t: ExecutionContext, simulation: CostlySimulation) => Promise<void>,
-  ...settings: ConstructorParameters<typeof CostlySimulation>
-): void {
-  test.serial(title, (t) => {
-    const simulation = new CostlySimulation(...settings);
-    return simulation.run(() => body(t, simulation));
-  });
-}
-
-const SAMPLE: readonly Spike[] = [
-  { workload: 'inserts', times: 2, clients: 8 },
-  { workload: 'commits', times: 5, clients: 32, durationMs: 3_000 },
-];
-for (const spike of SAMPLE) simulate(titleOf(spike), (t, simulation) => checkSpike(t, simulation, spike));
-
-simulate('a burst that fits its timeout succeeds whole', async (t, simulation) => {
-  const load = new Load(simulation, await connectAll(simulation, 2), WORKLOADS.commits);
-  const calls = await Promise.all(Array.from({ length: 1_200 }, () => load.call()));
-  t.deepEqual(codesOf(calls), ['ok']);
-  t.true(p99Ms(calls) > 3_000, 'the burst needs most of the timeout');
+simulate('a burst of updates that does not fit its timeout completes as many as it can', async (t, simulation) => {
+  const load = new Load(simulation, await connectAll(simulation, 1, { timeoutMs: 2_500 }), WORKLOADS.updates);
+  const capacity = await load.capacity();
+  const calls = await Promise.all(Array.from({ length: 12_000 }, () => load.call()));
+  checkRefusals(t, calls);
+  t.true(calls.filter(({ code }) => code === 'ok').length > 0.6 * 2.5 * capacity);
 });
 
-simulate('a burst that does not fit its timeout leaves no outcome unknown', async (t, simulation) => {
-  const load = new Load(simulation, await connectAll(simulation, 2), WORKLOADS.commits);
-  const codes = codesOf(await Promise.all(Array.from({ length: 4_000 }, () => load.call())));
-  t.deepEqual(
-    codes.filter((code) => code !== 'OVERLOADED'),
-    ['TIMEOUT', 'ok'],
-  );
-});
-
-simulate('callers that wait for their replies are never refused, however many they are', async (t, simulation) => {
-  const load = new Load(simulation, await connectAll(simulation, 2), WORKLOADS.commits);
-  const calls = await load.closedLoop(600, 3_000);
-  t.deepEqual(codesOf(calls), ['ok']);
-  t.true(p99Ms(calls) > 1_500, 'the calls wait in a queue');
+simulate('refusals end with a slowdown, although the refused callers come back at once', async (t, simulation) => {
+  const load = new Load(simulation, await connectAll(simulation, 1, { timeoutMs: 3_000 }), WORKLOADS.inserts);
+  const endMs = simulation.clock.monotonicMs() + 4_500;
+  const calls = load.closedLoop(2_000, 8_000);
+  await simulation.sleep(1_000);
+  simulation.slowdown = 3;
+  await simulation.sleep(3_500);
+  simulation.slowdown = 1;
+  checkRefusals(t, await calls);
+  t.deepEqual(codesOf((await calls).filter(({ startedMs }) => startedMs > endMs + 500)), ['ok']);
 });
 
 simulate('a spike on nodes that have all just restarted leaves no outcome unknown', (t, simulation) =>
@@ -81,14 +49,18 @@ simulate('the writes that waited through an outage leave no outcome unknown', (t
   checkRestart(t, simulation, { workload: 'inserts', clients: 8 }, { perSecond: 6_000, outageMs: 3_300 }),
 );
 
-simulate('a client keeps its lock and resolves writes during its own spike', async (t, simulation) => {
+simulate('a client keeps its lock behind its own compare-and-sets, and resolves writes', async (t, simulation) => {
   const [client] = (await connectAll(simulation, 1)) as [Client];
+  const rows = Array.from({ length: 1_500 }, (_, index) => ({ key: `row/${index}`, value: 0 }));
+  const stored = await client.putMany(rows);
   await client.put('earlier', 1, { opId: 'earlier' });
   const lock = await client.lock('lock', { ttlMs: 1_500 });
-  const calls = new Load(simulation, [client], WORKLOADS.commits).openLoop([1_500, 3_000]);
-  await simulation.sleep(1_500);
+  simulation.slowdown = 4;
+  const calls = new Load(simulation, [client], (_, index) =>
+    client.compareAndSet(`row/${index}`, 1, { expect: stored[index]!.result!.version, timeoutMs: 10_000 }),
+  ).openLoop([1_500_000, 1]);
   t.like(await client.resolve('earlier', 'earlier'), { outcome: 'applied' });
-  t.deepEqual(codesOf(await calls), ['OVERLOADED', 'ok']);
+  t.deepEqual(codesOf(await calls), ['ok']);
   t.false(lock.signal.aborted);
   await lock.release();
 });
@@ -118,12 +90,12 @@ simulate(
     t.deepEqual(codesOf(calls), ['OVERLOADED', 'ok']);
     t.true(calls.filter(({ code }) => code === 'ok').length > 0.8 * 3 * capacity);
     t.deepEqual(codesOf(lightCalls), ['ok']);
-    t.true(p99Ms(lightCalls) < 500);
+    t.true(slowestMs(lightCalls) < 500);
     await simulation.sleep(1_500);
     t.is(node.queueingDelayMs, 0);
   },
   1,
-  // The 99th percentile of only 60 light calls depends on the exact schedule, which these two would change.
+  // The slowest light call depends on the exact schedule, which these two would change.
   { counterfactualShare: 0, scrubPeriodMs: undefined },
 );
 
@@ -142,7 +114,7 @@ simulate(
         t.is(refused, undefined),
       );
     cluster.node('n4').start();
-    t.deepEqual(codesOf(await calls), ['OVERLOADED', 'ok']);
+    checkRefusals(t, await calls);
     t.deepEqual(codesOf(await lightCalls), ['ok']);
     await simulation.until(() => isScrubbed && cluster.isAtRest && cluster.layout.nodes.includes('n4'));
   },

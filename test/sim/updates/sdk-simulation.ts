@@ -2,6 +2,7 @@
 import { setImmediate as flushPromises } from 'node:timers/promises';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
+import { ProcessLoad } from '../../../src/client/process-load.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
@@ -10,7 +11,7 @@ import type { LoadReport } from '../../../src/ports/kv.js';
 import { opening } from '../../client/client-fixture.js';
 import { FakeClock } from '../../client/fake-clock.js';
 import { FakeCluster, type FakePipe } from '../../client/fake-cluster.js';
-import type { Scheduler } from '../cluster/scheduler.js';
+import type { Host, Scheduler, SimEvent } from '../cluster/scheduler.js';
 import { EPOCH } from '../cluster/sim-clock.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
@@ -22,7 +23,11 @@ import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
 /** Returns how many milliseconds a message between a client and a node takes, or Infinity to lose it. */
 type Link = (request: Request, direction: 'request' | 'reply' | 'report', node: string) => number;
 
-class ClientClock extends FakeClock {
+/** The clock of the process that runs all clients. */
+class ClientClock extends FakeClock implements Host {
+  readonly dead = false;
+  paused = false;
+  readonly #kept: SimEvent[] = [];
   /** Set when client code has run. Only then must the simulation yield so that pending promise callbacks can run. */
   hasFired = true;
 
@@ -39,7 +44,7 @@ class ClientClock extends FakeClock {
   }
 
   override setTimer(delayMs: number, run: () => void): Timer {
-    const event = this.scheduler.atTime(delayMs, undefined, () => {
+    const event = this.scheduler.atTime(delayMs, this, () => {
       this.hasFired = true;
       run();
     });
@@ -48,6 +53,19 @@ class ClientClock extends FakeClock {
 
   override defer(run: () => void): void {
     this.setTimer(0, run);
+  }
+
+  keep(event: SimEvent): void {
+    this.#kept.push(event);
+  }
+
+  pause(): void {
+    this.paused = true;
+  }
+
+  resume(): void {
+    this.paused = false;
+    for (const event of this.#kept.splice(0)) this.scheduler.again(event);
   }
 }
 
@@ -58,6 +76,7 @@ export class SdkSimulation {
   readonly random: Prng;
   readonly #clock: ClientClock;
   readonly #transports: FakeCluster[] = [];
+  readonly #processLoad: ProcessLoad;
 
   constructor(
     seed = 1,
@@ -72,12 +91,17 @@ export class SdkSimulation {
     );
     this.random = new Prng(seed, 'updates');
     this.#clock = new ClientClock(this.cluster.scheduler);
+    this.#processLoad = new ProcessLoad(this.#clock);
     for (const node of this.cluster.nodes) node.start();
     this.cluster.run(3_000, () => this.cluster.allReachEachOther());
   }
 
   /** The clients' clock. */
   get clock(): Clock {
+    return this.#clock;
+  }
+
+  protected get clientProcess(): { pause(): void; resume(): void } {
     return this.#clock;
   }
 
@@ -112,7 +136,8 @@ export class SdkSimulation {
         connection: `${connection} to ${node}`,
         ...(transport.reportsLoad && { onLoad }),
       };
-      const answer = (reply: Reply): void => deliver(link(request, 'reply', node), () => pipe.answer(sent, reply));
+      const answer = (reply: Reply): void =>
+        deliver(link(request, 'reply', node), () => pipe.answer(sent, reply, this.spend(reply)));
       const arrive = (): void => {
         lastIds.set(pipe, sent.id);
         target.execute(request, answer, caller);
@@ -120,12 +145,18 @@ export class SdkSimulation {
       deliver(link(request, 'request', node), () => this.arrive(target, arrive));
       return undefined;
     };
-    return opening({ clock: this.#clock, cluster: transport }, undefined, options, this.random);
+    const deps = { processLoad: this.#processLoad };
+    return opening({ clock: this.#clock, cluster: transport, deps }, undefined, options, this.random);
   }
 
   /** Delivers a client's request to a node. */
   arrive(_node: SimNode, execute: () => void): void {
     execute();
+  }
+
+  /** Charges the clients' process for making a call, failing one, or handling a reply. Returns the time. */
+  spend(_work: 'call' | 'failure' | Reply): number {
+    return 0;
   }
 
   sleep(ms: number): Promise<void> {
