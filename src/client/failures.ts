@@ -157,7 +157,7 @@ export function unexpectedReplyError(call: CallSummary, node: string, kind: stri
  * Builds the error for a call that fails in the client's queue. Overload can fail 100,000 calls at once, so the error
  * has no stack trace: it would show only the client's timer, and capturing it would delay the calls in flight.
  */
-function queueError(code: ErrorCode, text: Explanation, retryAfterMs?: number): FulcrumError {
+export function queueError(code: ErrorCode, text: Explanation, retryAfterMs?: number): FulcrumError {
   const { stackTraceLimit } = Error;
   // Unlike an assignment, Reflect.set does not throw if Error is frozen.
   Reflect.set(Error, 'stackTraceLimit', 0);

@@ -5,7 +5,7 @@
 import { LARGE_VALUE_BYTES, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-limit.js';
-import { Flow } from '../../core/limits/flow.js';
+import { Flow, type Refusal } from '../../core/limits/flow.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
 import type { WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
@@ -24,6 +24,8 @@ const LIMIT = { initial: 2_048, min: 8 };
 const TARGET_SHARE = 0.05;
 /** Property 2: bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
+/** Property 2: failing a whole backlog at once would block the event loop past the deadlines of the calls in flight. */
+const FAILURES_PER_ITERATION = 1_000;
 /** Property 4: each class of the SDK's own traffic may have this many calls in flight beyond the client's limits. */
 const RESERVED_BACKGROUND_CALLS = 16;
 
@@ -49,6 +51,8 @@ export interface AdmissionHandler {
   waited(call: Call): void;
   /** Fails a call that was never admitted. */
   rejectUnsent(call: Call, error: FulcrumError): void;
+  /** Called when the queue may have become empty. */
+  checkDrained(): void;
 }
 
 export class AdmissionQueue implements WorkOwner<Call> {
@@ -57,6 +61,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
   readonly #flows: Partial<Record<TrafficClass, Partial<Record<WorkKind | 'large', CallFlow>>>> = {};
   readonly #throttle: Throttle | undefined;
   #inFlightBytes = 0;
+  /** Calls that have left the queue and are about to fail. */
+  readonly #refused: (readonly [Call, Refusal])[] = [];
   #isClosed = false;
 
   constructor(
@@ -85,7 +91,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   /** True if no call is in flight or queued for admission. */
   get isEmpty(): boolean {
-    return this.inFlight + this.#queue.waitingCount === 0;
+    return this.inFlight + this.#queue.waitingCount + this.#refused.length === 0;
   }
 
   enter(call: Call): void {
@@ -184,16 +190,22 @@ export class AdmissionQueue implements WorkOwner<Call> {
   }
 
   resume(call: Call, nowMs: number): boolean {
-    this.handler.waited(call);
-    if (this.handler.pacing.extendIfPaced(call)) return true;
-    const refusal = call.flow!.refusalOf(call, nowMs);
-    if (refusal === undefined) return true;
-    this.handler.rejectUnsent(
-      call,
-      refusal === 'late' ? failures.queueTimeoutError(call) : failures.shedByClient(call),
-    );
-    return false;
+    const refusal = this.handler.pacing.extendIfPaced(call) ? undefined : call.flow!.refusalOf(call, nowMs);
+    if (refusal === undefined) this.handler.waited(call);
+    else if (this.#refused.push([call, refusal]) === 1) this.clock.defer(this.#failRefused);
+    return refusal === undefined;
   }
+
+  readonly #failRefused = (): void => {
+    const refused = this.#refused.splice(0, FAILURES_PER_ITERATION);
+    if (this.#refused.length > 0) this.clock.defer(this.#failRefused);
+    for (const [call, refusal] of refused) {
+      if (call.phase === 'ended') continue;
+      const error = refusal === 'late' ? failures.queueTimeoutError(call) : failures.shedByClient(call);
+      this.handler.rejectUnsent(call, error);
+    }
+    this.handler.checkDrained();
+  };
 
   start(call: Call): void {
     if (call.steps !== undefined) call.steps.hasStarted = true;

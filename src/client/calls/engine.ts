@@ -154,7 +154,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
       this.#resolveClose = resolve;
       this.#admission.close();
       this.pacing.close();
-      this.#checkDrained();
+      this.checkDrained();
     });
     return this.#closePromise;
   }
@@ -178,7 +178,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     deliverError(call, error);
     this.#observers.ended(call, error, this.now());
     this.#admission.remove(call);
-    this.#checkDrained();
+    this.checkDrained();
   }
 
   sent(attempt: CallAttempt, calls: number, bytes: number): void {
@@ -435,7 +435,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#slowStart.ended(call, error === undefined || failures.isFinalErrorCode(error.code));
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#releaseAttempt(attempt);
     this.#admission.left(call, error !== undefined && !failures.isFinalErrorCode(error.code), this.now());
-    this.#checkDrained();
+    this.checkDrained();
   }
 
   /** Releases an attempt of a finished call. An unanswered attempt stays tracked for the node's circuit breaker. */
@@ -459,7 +459,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());
   }
 
-  #checkDrained(): void {
+  checkDrained(): void {
     if (this.#resolveClose === undefined || !this.#admission.isEmpty) return;
     this.#deadlines.stop();
     this.nodes.stop(new Error('the client was closed'));

@@ -1,11 +1,12 @@
 /** One call of `client.transaction`: runs the function and commits, until the checks hold. */
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
-import { FulcrumError } from '../../core/errors.js';
+import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
 import { BACKOFF_MAX_MS, BACKOFF_MIN_MS, DEADLINE_GRACE_MS, IMMEDIATE_RETRIES } from '../update/retry-limits.js';
+import { queueError } from '../failures.js';
 import type { Steps } from '../call.js';
 import { CONTENDED_LATENCY_MS, timeReserveMs } from '../../core/limits/time-reserve.js';
 import { runTransactionCallback, type CallbackResult } from './run-callback.js';
@@ -181,7 +182,7 @@ export class PendingTransaction {
 function transactionTimeoutError(isContended: boolean, cause?: FulcrumError): FulcrumError {
   const why = isContended ? ' while it competed with other transactions or writes for its keys' : '';
   const message = `the transaction ran out of time${why}. Nothing was written by this call; try again, or raise timeoutMs`;
-  return new FulcrumError({ code: 'TIMEOUT', message, definite: true, retryable: true }, cause && { cause });
+  return cause === undefined ? queueError('TIMEOUT', { message }) : retryableRefusal('TIMEOUT', message, cause);
 }
 
 function tooManyAttempts(attempts: number, cause: FulcrumError): FulcrumError {

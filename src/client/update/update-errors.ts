@@ -1,5 +1,6 @@
 /** The errors that `update` raises itself. */
 import { FulcrumError, permanentRefusal, retryableRefusal, type ErrorCode } from '../../core/errors.js';
+import { queueError } from '../failures.js';
 
 function describeUpdate(key: string): string {
   return `the update of ${JSON.stringify(key)}`;
@@ -11,10 +12,8 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
 
 export function timedOut(key: string): FulcrumError {
   const remedy = 'try again, or raise timeoutMs';
-  return retryableRefusal(
-    'TIMEOUT',
-    `${describeUpdate(key)} ran out of time. Nothing was written by this call; ${remedy}`,
-  );
+  const message = `${describeUpdate(key)} ran out of time. Nothing was written by this call; ${remedy}`;
+  return queueError('TIMEOUT', { message });
 }
 
 export function aborted(key: string, reason: unknown): FulcrumError {

@@ -56,6 +56,7 @@ export class Flow<T extends Work> {
   /** Later steps go first, so that the work of a first step is not wasted. */
   readonly #laterSteps = new Fifo<T>();
   readonly #firstSteps = new Fifo<T>();
+  #newestDeadlineMs = 0;
   /** Whether a request has run out of time since the queue was last empty. */
   isOverloaded = false;
 
@@ -78,6 +79,7 @@ export class Flow<T extends Work> {
 
   add(item: T): void {
     item.isWaiting = true;
+    if (!item.isLaterStep) this.#newestDeadlineMs = item.deadlineMs;
     item.finishedBefore = this.finishedCost;
     (item.isLaterStep ? this.#laterSteps : this.#firstSteps).push(item);
     if (this.waitingCount === 0) this.isOverloaded = false;
@@ -101,15 +103,17 @@ export class Flow<T extends Work> {
   refusalOf({ startedMs, deadlineMs, isLaterStep, finishedBefore }: T, nowMs: number): Refusal | undefined {
     const [timeoutMs, waitedMs] = [deadlineMs - startedMs, nowMs - startedMs];
     const { serviceMs, waitingCost, inFlightCost } = this.limit;
-    // The margin is no longer than the rest of the queue takes, so a queue that fits its deadline is not refused.
+    // The margin covers a pause. It grows if younger requests could use the turn, but is no longer than the rest of the
+    // queue takes, so a queue that fits its deadline is not refused.
+    const pauseMs = timeReserveMs(timeoutMs, Math.max(0, this.#newestDeadlineMs - deadlineMs) / 4);
     const restMs = (serviceMs * waitingCost) / (inFlightCost + 1);
-    const reserveMs = serviceMs + Math.min(serviceMs + timeReserveMs(timeoutMs, 0), restMs);
+    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, restMs);
     if (nowMs >= deadlineMs - reserveMs) {
       this.isOverloaded = true;
       return 'late';
     }
     if (!this.isOverloaded || isLaterStep || waitedMs < timeoutMs / 4) return undefined;
     const finishedPerMs = (this.finishedCost - finishedBefore) / waitedMs;
-    return this.waitingCost > finishedPerMs * (timeoutMs - 2 * reserveMs) ? 'overloaded' : undefined;
+    return this.waitingCost > finishedPerMs * (timeoutMs - 1.5 * reserveMs) ? 'overloaded' : undefined;
   }
 }

@@ -5,7 +5,7 @@
 
 /** Property 2: covers the network and a pause of either side. */
 const MARGIN_MS = 250;
-/** Property 1: leaves most of a short timeout for waiting. */
+/** Property 1: leaves most of a timeout for waiting. */
 const TIMEOUT_SHARE_MAX = 0.25;
 /** Property 2: the latency to assume for a write that may have to wait for other clients, or for a restarted node. */
 export const CONTENDED_LATENCY_MS = 375;

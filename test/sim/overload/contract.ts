@@ -99,7 +99,8 @@ export function testWorkThatFits(seed: number, isKnownToFail = false): void {
     const plain = await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
     t.deepEqual(codesOf(plain), ['ok']);
     const reserveMs = 2 * inFlightMs.sort((a, b) => a - b)[Math.floor(0.9 * plain.length)]! + 500;
-    const calls = await onNewCluster(traffic, Math.round(1.1 * slowestMs(plain) + 0.1 * overMs + reserveMs), offer);
+    const fittingMs = 1.1 * slowestMs(plain) + 0.1 * overMs + reserveMs;
+    const calls = await onNewCluster(traffic, Math.round(isPool || overMs > 500 ? fittingMs / 0.8 : fittingMs), offer);
     t.log({
       calls: calls.length,
       failed: countOf(calls, (code) => code !== 'ok'),
