@@ -124,8 +124,11 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     let flow = connection.flows.get(name);
     if (flow === undefined) connection.flows.set(name, (flow = new Flow(limit)));
     const item = new ClientRequest(request, done, source, connection, flow, nowMs);
+    // The time in service of earlier work says nothing about the next.
+    if (limit.activeFlows === 0) limit.serviceMs = 0;
     // A write that has waited in its client can arrive with less time than a busy node needs.
-    if (kind !== 'read' && this.delayMs > 0 && item.isLate(nowMs)) return this.#refuse(item, refusals.queuedTooLong(0));
+    const mayEndUnknown = name !== 'read' && name !== 'lock' && this.delayMs > 0 && limit.serviceMs > 0;
+    if (mayEndUnknown && item.isLate(nowMs)) return this.#refuse(item, refusals.queuedTooLong(0));
     if (queue.tryStart(item, flow)) return;
     const full = this.deps.admission.take(item.bytes, source.connection);
     if (full !== undefined) return this.#refuse(item, refusals.overloaded(full));
@@ -170,13 +173,11 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (!hasFailed && item.request.kind === 'mutate') this.#lastWriteAtMs = nowMs;
     this.#leave(item);
     item.done(reply);
+    // The latency of a failure, as in an outage, is not the time that a success needs.
+    const serviceMs = hasFailed ? item.flow.limit.serviceMs : latencyMs;
     // A quick refusal is no evidence of spare capacity.
     const isSample = !hasFailed || queuedMs > targetMs;
-    this.#queueOf(item).finish(
-      item,
-      item.flow,
-      isSample ? { latencyMs, queuedMs, targetMs, serviceMs: latencyMs } : undefined,
-    );
+    this.#queueOf(item).finish(item, item.flow, isSample ? { latencyMs, queuedMs, targetMs, serviceMs } : undefined);
   }
 
   #endWait(item: ClientRequest, nowMs: number): void {

@@ -76,3 +76,13 @@ test("round trips count as distance only if they are steady and the node's own l
   };
   t.deepEqual([distanceMs(5, true), distanceMs(5, false), distanceMs(150, true)], [200, 0, 0]);
 });
+
+test('a slow request does not cause refusals once it has ended', async (t) => {
+  const { clock, running, refused, submit } = startQueue();
+  submit('a', 1);
+  await clock.pass(4_000);
+  running.pop()!({ kind: 'value' } as Reply);
+  submit('a', 200, { ...READ, timeoutMs: 2_000 });
+  await clock.pass(200);
+  t.is(refused.length, 0);
+});
