@@ -128,12 +128,13 @@ export class NodeComponents {
 
   #createRequestLifecycle(): RequestLifecycle {
     const { context, ring, admission, router, scans, live, shutdown } = this;
-    const { self, store } = this.options;
+    const { self, store, memory } = this.options;
     const { members } = this.membership;
     return new RequestLifecycle({
       node: this,
       self,
       store,
+      memory,
       context,
       ring,
       members,

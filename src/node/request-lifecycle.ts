@@ -32,7 +32,7 @@ import { visibleReply } from './requests/increment-support.js';
 
 type Done = (reply: Reply) => void;
 
-interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store'> {
+interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store' | 'memory'> {
   readonly node: { readonly now: () => Micros; readonly epochs: Epochs; readonly policyState: PolicyState };
   readonly context: CoordinatorContext;
   readonly ring: Ring;
@@ -50,6 +50,7 @@ export class RequestLifecycle implements RequestOwner {
   constructor(private readonly deps: RequestLifecycleDeps) {
     this.clients = new ClientQueue({
       context: deps.context,
+      hasRestarted: deps.memory.members !== undefined,
       admission: deps.admission,
       // A node that is stopping still serves the requests that it has queued.
       execute: (request, done, source, waitedMs) =>

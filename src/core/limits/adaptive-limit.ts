@@ -32,10 +32,14 @@ export class AdaptiveLimit {
   activeFlows = 0;
   /** The average time in service, over about as much work as is in flight. */
   serviceMs = 0;
-  #scale = 1;
+  #scale: number;
 
-  constructor(private readonly settings: LimitSettings) {
-    this.value = settings.initial;
+  constructor(
+    private readonly settings: LimitSettings,
+    scale = 1,
+  ) {
+    this.#scale = scale;
+    this.value = settings.initial * scale;
   }
 
   /** Multiplies the initial and the minimum limit. */

@@ -114,6 +114,6 @@ export class Flow<T extends Work> {
     }
     if (!this.isOverloaded || isLaterStep || waitedMs < timeoutMs / 4) return undefined;
     const finishedPerMs = (this.finishedCost - finishedBefore) / waitedMs;
-    return this.waitingCost > finishedPerMs * (timeoutMs - 1.5 * reserveMs) ? 'overloaded' : undefined;
+    return this.waitingCost > finishedPerMs * (timeoutMs - reserveMs) ? 'overloaded' : undefined;
   }
 }

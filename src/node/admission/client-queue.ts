@@ -28,6 +28,8 @@ const STEP_TARGET_MS = 50;
 const TARGET_SHARE_MAX = 1 / 8;
 /** Property 2: this many requests of any size may run at once, so that one is replicated while another is written. */
 const REQUESTS_MIN = 4;
+/** Property 2: more commits would only lengthen the queue for a lock, and get it when they have no time left. */
+const CONTENDED_SCALE_MAX = 4;
 /** Property 2: how often waiting requests are checked, and their clients are told the delay. */
 const TICK_MS = 50;
 /** The period over which the longest wait is remembered, for a metric and for property 2. */
@@ -80,6 +82,8 @@ class ClientRequest implements Work {
 
 interface ClientQueueDeps {
   readonly context: AdmissionContext;
+  /** Whether an earlier process of this node has been a voter. */
+  readonly hasRestarted: boolean;
   /** The node's memory budget, against which waiting requests count. */
   readonly admission: Admission;
   readonly execute: (request: Request, done: Done, source: RequestSource, waitedMs: number) => void;
@@ -96,10 +100,10 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   #longestWait = { ms: 0, atMs: -Infinity };
 
   constructor(private readonly deps: ClientQueueDeps) {
-    this.#floor = new LimitFloor(deps.context.links);
+    this.#floor = new LimitFloor(deps.context.links, deps.hasRestarted);
     const create = (): { queue: WorkQueue<ClientRequest>; limit: AdaptiveLimit } => ({
       queue: new WorkQueue(deps.context.clock, this),
-      limit: new AdaptiveLimit({ initial: LIMIT_MIN, min: LIMIT_MIN }),
+      limit: new AdaptiveLimit({ initial: LIMIT_MIN, min: LIMIT_MIN }, this.#floor.scale),
     });
     this.#kinds = { read: create(), write: create(), commit: create() };
   }
@@ -173,11 +177,13 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (!hasFailed && item.request.kind === 'mutate') this.#lastWriteAtMs = nowMs;
     this.#leave(item);
     item.done(reply);
-    // The latency of a failure, as in an outage, is not the time that a success needs.
-    const serviceMs = hasFailed ? item.flow.limit.serviceMs : latencyMs;
     // A quick refusal is no evidence of spare capacity.
     const isSample = !hasFailed || queuedMs > targetMs;
-    this.#queueOf(item).finish(item, item.flow, isSample ? { latencyMs, queuedMs, targetMs, serviceMs } : undefined);
+    this.#queueOf(item).finish(
+      item,
+      item.flow,
+      isSample ? { latencyMs, queuedMs, targetMs, serviceMs: latencyMs } : undefined,
+    );
   }
 
   #endWait(item: ClientRequest, nowMs: number): void {
@@ -231,8 +237,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       if (connection.requests === 0 && connection.reportedMs === 0) this.#connections.delete(name);
     }
     const kinds = Object.values(this.#kinds);
-    // More commits would only lengthen the queue for a lock, where they can time out after they have got it.
-    const isQueued = !hasWaiters && kinds.some(({ queue }) => queue.waitingCount > 0);
+    const mayGrow = !hasWaiters || this.#floor.scale < CONTENDED_SCALE_MAX;
+    const isQueued = mayGrow && kinds.some(({ queue }) => queue.waitingCount > 0);
     const isBusy = kinds.some(({ limit }) => 4 * limit.inFlightCost > LIMIT_MIN * this.#floor.scale);
     this.#floor.adapt(lagMs, isQueued ? 'queued' : isBusy ? 'high' : 'low');
     this.#timer = undefined;

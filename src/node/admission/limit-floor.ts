@@ -19,11 +19,17 @@ const LAG_SCALE = { min: 1 / 4, max: 16 };
 export class LimitFloor {
   /** The round-trip time to the farthest peer, without any queueing. */
   roundTripMs = 0;
-  #lagScale = 1;
+  #lagScale: number;
   #peakLagMs = 0;
   #usedMeasurements: readonly unknown[] = [];
 
-  constructor(private readonly links: PeerLinks) {}
+  /** @param hasRestarted - if so, clients may be waiting, and arrive before any lag has been measured */
+  constructor(
+    private readonly links: PeerLinks,
+    hasRestarted = false,
+  ) {
+    this.#lagScale = hasRestarted ? LAG_SCALE.min : 1;
+  }
 
   get scale(): number {
     return Math.max(this.#lagScale, Math.min(1, this.#lagScale) + this.roundTripMs / ROUND_TRIP_PER_FLOOR_MS);
