@@ -226,8 +226,9 @@ export class AdmissionQueue implements WorkOwner<Call> {
     const [latencyMs, targetMs] = [nowMs - last.sentMs, targetMsOf(call)];
     // A node reports the longest of its queues, which need not be the one that this call was in.
     const atNodeMs = Math.min(latencyMs, last.channel.queuedMs);
-    // Older nodes report no queue, and no node reports one in the network, so the limit grows only while replies are early.
-    const lateMs = concurrency > LIMIT.initial ? latencyMs - last.request.timeoutMs / 2 + targetMs : 0;
+    // Older nodes report no queue, and no node reports one in the network, so the limit grows only for early replies.
+    const earlyMs = last.channel.activity.reportsLoad ? last.request.timeoutMs / 2 - targetMs : 0;
+    const lateMs = concurrency > LIMIT.initial ? latencyMs - earlyMs : 0;
     const ownMs = Math.max(atNodeMs, lateMs, Math.min(latencyMs, this.processLoad.queuedMs(nowMs)));
     if (hasFailed && ownMs <= targetMs) return undefined;
     // Every call counts as queued at the busiest node, where the work in flight would otherwise pile up.

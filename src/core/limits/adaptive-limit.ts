@@ -4,7 +4,7 @@
  * the limit towards it (as in FAST TCP, Wei et al. 2006).
  */
 
-export interface LimitSettings {
+interface LimitSettings {
   /** The limit while there is no sign of queueing, in the units of work-cost.ts. */
   readonly initial: number;
   readonly min: number;
