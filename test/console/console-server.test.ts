@@ -269,7 +269,7 @@ test('a body is buffered only with the token, and within the upload budget', asy
   await until(() => uploads.reservedBytes === 5_000_000);
   const waiting = upload(TOKEN);
   await until(() => uploads.waitingCount === 1);
-  await clock.pass(4_000);
+  while (uploads.waitingCount > 0) await clock.pass(2_000);
   t.is((await stalled.response).statusCode, 503);
   waiting.finish();
   t.is((await waiting.response).statusCode, 400);

@@ -1,4 +1,4 @@
-/** An HTTP request whose body stalls until the test finishes it. */
+/** An HTTP request that stalls before its last byte, so that it reserves its whole size however its parts arrive. */
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import type { ExecutionContext } from 'ava';
@@ -16,12 +16,11 @@ export function startUpload(
   bytes: number,
   headers: Readonly<Record<string, string>> = {},
 ): StalledUpload {
-  const firstBytes = Math.ceil(0.75 * bytes);
   const sent = request(url, { method, agent: false, headers: { 'content-length': bytes, ...headers } });
   const response = once(sent, 'response').then(([answer]) => (answer as IncomingMessage).resume());
   response.catch(() => undefined);
-  sent.on('error', () => undefined).write(Buffer.alloc(firstBytes));
+  sent.on('error', () => undefined).write(Buffer.alloc(bytes - 1));
   const abort = (): void => void sent.destroy();
   t.teardown(abort);
-  return { response, abort, finish: () => void sent.end(Buffer.alloc(bytes - firstBytes)) };
+  return { response, abort, finish: () => void sent.end(Buffer.alloc(1)) };
 }

@@ -34,9 +34,9 @@ test('a compressed body counts with its decompressed size', async (t) => {
 
 test('stalled uploads delay no small write, and lose their memory to a large one', async (t) => {
   const here = await served(t);
-  const { uploads, url, clock } = here;
+  const { uploads, url } = here;
   const stalled = [startUpload(t, `${url}/kv/a`, 'PUT', 2 * MEBIBYTE)];
-  await until(() => uploads.reservedBytes > MEBIBYTE);
+  await until(() => uploads.reservedBytes === 2 * MEBIBYTE);
   stalled.push(startUpload(t, `${url}/kv/b`, 'PUT', 2 * MEBIBYTE));
   await until(() => uploads.reservedBytes === 4 * MEBIBYTE);
   t.is((await here.ask('/kv/small', { method: 'PUT', body: 'v' })).status, 200);
@@ -44,8 +44,7 @@ test('stalled uploads delay no small write, and lose their memory to a large one
   const large = startUpload(t, `${url}/kv/large`, 'PUT', MEBIBYTE);
   large.finish();
   await until(() => uploads.waitingCount === 1);
-  await clock.pass(4_000);
-  const refused = await Promise.race(stalled.map(({ response }) => response));
+  const refused = await pumped(here, Promise.race(stalled.map(({ response }) => response)), 2_000);
   t.deepEqual([refused.statusCode, refused.headers['retry-after']], [503, '1']);
   t.is((await pumped(here, large.response)).statusCode, 200);
 
