@@ -1,8 +1,13 @@
 /** The load that all clients of one process share, because they have one event loop. */
 import type { Clock } from '../ports/clock.js';
 
-/** Property 1: less time than this is carried over to the next iteration, so that a light load schedules almost no callbacks. */
+/** Property 1: less time is carried over to the next iteration, so that a light load schedules almost no callbacks. */
 const MEASURED_MIN_MS = 2;
+/**
+ * Property 2: what a call costs the process, relative to handling its reply. It includes sending the call, resuming its
+ * caller, and garbage collection, which gets slower the more results one iteration creates.
+ */
+const CALL_TO_REPLY_RATIO = 5;
 
 export class ProcessLoad {
   #currentMs = 0;
@@ -16,8 +21,8 @@ export class ProcessLoad {
    * the application's own work, which fewer calls in flight would not shorten.
    */
   queuedMs(nowMs: number): number {
-    // Sending a call and resuming its caller take about as long as handling its reply.
-    return 2 * Math.max(this.#currentMs, nowMs - this.#lastEndedAtMs < 2 * this.#lastMs ? this.#lastMs : 0);
+    const lastMs = nowMs - this.#lastEndedAtMs < CALL_TO_REPLY_RATIO * this.#lastMs ? this.#lastMs : 0;
+    return CALL_TO_REPLY_RATIO * Math.max(this.#currentMs, lastMs);
   }
 
   handledReplies(durationMs: number): void {
