@@ -62,8 +62,8 @@ export class LimitFloor {
     if (worstLagMs > SLOW_LAG_MS) this.#lagScale = Math.max(LAG_SCALE.min, scale / 2);
     else if (scale > 1 && (worstLagMs > IDLE_LAG_MS || load === 'low')) this.#lagScale = Math.max(1, scale / 2);
     else if (!isFresh) return;
-    else if (worstLagMs <= IDLE_LAG_MS && load === 'queued') this.#lagScale = Math.min(LAG_SCALE.max, 2 * this.scale);
     else if (scale < 1) this.#lagScale = Math.min(1, scale + LAG_SCALE.min / 4);
+    else if (worstLagMs <= IDLE_LAG_MS && load === 'queued') this.#lagScale = Math.min(LAG_SCALE.max, 2 * this.scale);
     this.#usedMeasurements = peers.map((id) => clocks.measured(id));
   }
 
