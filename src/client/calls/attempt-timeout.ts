@@ -6,12 +6,8 @@ import { PIPE_HEARTBEAT_MS, RETRY_ATTEMPTS, TIMEOUT_SCALING_FROM_CALLS } from '.
 import { scaledTimeoutMs } from '../../core/limits/scaled-timeout.js';
 import { earliestTimeoutMs, oldestSentMs, type CallAttempt, type Call } from '../call.js';
 
-/**
- * How much shorter a node's timeout is than the client's, so that the node's error arrives in time. A commit may wait
- * for locks until then, so its margin covers a reply between continents.
- */
+/** How much shorter a node's timeout is than the client's, so that the node's error arrives in time. */
 const ANSWER_MARGIN = { ms: 50, share: 0.1 };
-const COMMIT_ANSWER_MARGIN = { ms: 250, share: 0.25 };
 /** A working node may use this much of a call's remaining time. The rest is left for a retry on another node. */
 const NODE_TIME_FRACTION = 0.7;
 const NODE_TIME_MAX_MS = 8_000;
@@ -34,10 +30,7 @@ export function setTimeouts(attempt: CallAttempt, attemptTimeoutMs: number, call
   const workingMs = mayQueue || isDelayed ? leftMs : longMs;
   // A node that does not report its load shows that it is alive only by answering within the attempt's timeout.
   const nodeMs = Math.min(leftMs, channel.activity.reportsLoad ? workingMs : attempt.waitLimitMs);
-  const margin = isCommit ? COMMIT_ANSWER_MARGIN : ANSWER_MARGIN;
-  const latestMs = leftMs - Math.min(margin.ms, leftMs * margin.share);
-  const earlierMs = nodeMs - Math.min(ANSWER_MARGIN.ms, nodeMs * ANSWER_MARGIN.share);
-  attempt.request.timeoutMs = Math.max(1, Math.ceil(Math.min(latestMs, earlierMs)));
+  attempt.request.timeoutMs = Math.max(1, Math.ceil(nodeMs - Math.min(ANSWER_MARGIN.ms, nodeMs * ANSWER_MARGIN.share)));
 }
 
 /**
