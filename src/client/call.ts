@@ -4,8 +4,10 @@ import { OPERATION_LIFETIME_MS } from '../core/defaults.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Flow, Work } from '../core/limits/flow.js';
+import { timeReserveMs } from '../core/limits/time-reserve.js';
 import { KEY_COST, type WorkKind } from '../core/limits/work-cost.js';
 import type { Policy } from '../core/policy.js';
+import type { TransactionItem } from '../core/register/transaction.js';
 import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
 import type { WireFeature } from '../core/wire-version.js';
 import type { AsyncContext } from '../ports/async-contexts.js';
@@ -51,6 +53,8 @@ export interface Waiter<R> {
 export interface Steps {
   /** The kind of the last step. */
   readonly kind: WorkKind;
+  /** The timeout of the whole call. */
+  readonly timeoutMs: number;
   hasStarted: boolean;
 }
 
@@ -192,6 +196,13 @@ export abstract class Call extends ListEntry implements Work {
     return false;
   }
 
+  /** Under overload, a write keeps its reserve even if an earlier step or a busy event loop has used up its time. */
+  get sendByMs(): number {
+    const { flow, deadlineMs } = this;
+    if (flow?.isOverloaded !== true || !this.mutates || this.unresolved > 0) return deadlineMs;
+    return deadlineMs - timeReserveMs(this.steps?.timeoutMs ?? deadlineMs - this.startedMs, flow.limit.serviceMs);
+  }
+
   get kind(): WorkKind {
     return this.steps?.kind ?? (this.mutates ? 'write' : 'read');
   }
@@ -199,6 +210,11 @@ export abstract class Call extends ListEntry implements Work {
   /** The work that the call causes, apart from its bytes. A read with a reservation only waits for another client. */
   get baseCost(): number {
     return this.waitsAtPrimary && this.operation === 'get' ? 0 : Math.max(1, this.keyCount) * KEY_COST[this.kind];
+  }
+
+  /** The items of a commit or snapshot. */
+  get items(): readonly TransactionItem[] | undefined {
+    return undefined;
   }
 
   /** The number of keys for which the client's rate limit charges. */

@@ -5,7 +5,8 @@
 import { LARGE_VALUE_BYTES, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-limit.js';
-import { Flow, type Refusal } from '../../core/limits/flow.js';
+import { Flow } from '../../core/limits/flow.js';
+import { LockContention } from '../../core/limits/lock-contention.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
 import type { WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
@@ -15,6 +16,7 @@ import type { Events } from '../events.js';
 import * as failures from '../failures.js';
 import type { ProcessLoad } from '../process-load.js';
 import type { TrafficClass } from '../resilience/fair-queue.js';
+import type { FailureQueue } from './failure-queue.js';
 import type { Pacing } from './pacing.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
@@ -24,8 +26,6 @@ const LIMIT = { initial: 2_048, min: 8 };
 const TARGET_SHARE = 0.05;
 /** Property 2: bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
-/** Property 2: failing a whole backlog at once would block the event loop past the deadlines of the calls in flight. */
-const FAILURES_PER_ITERATION = 1_000;
 /** Property 4: each class of the SDK's own traffic may have this many calls in flight beyond the client's limits. */
 const RESERVED_BACKGROUND_CALLS = 16;
 
@@ -43,6 +43,7 @@ export interface AdmissionOptions {
 
 export interface AdmissionHandler {
   readonly pacing: Pacing;
+  readonly failureQueue: FailureQueue;
   /** Called when the call is admitted and should be sent. */
   begin(call: Call): void;
   /** Called when the call joins the queue, where it may wait until its deadline. */
@@ -51,18 +52,15 @@ export interface AdmissionHandler {
   waited(call: Call): void;
   /** Fails a call that was never admitted. */
   rejectUnsent(call: Call, error: FulcrumError): void;
-  /** Called when the queue may have become empty. */
-  checkDrained(): void;
 }
 
 export class AdmissionQueue implements WorkOwner<Call> {
   readonly #queue: WorkQueue<Call>;
   /** Each class of traffic has a flow with its own limit for each kind of work, so that none delays another. */
-  readonly #flows: Partial<Record<TrafficClass, Partial<Record<WorkKind | 'large', CallFlow>>>> = {};
+  readonly #flows: Partial<Record<TrafficClass, Partial<Record<WorkKind | 'large' | 'contended', CallFlow>>>> = {};
+  readonly #contention = new LockContention();
   readonly #throttle: Throttle | undefined;
   #inFlightBytes = 0;
-  /** Calls that have left the queue and are about to fail. */
-  readonly #refused: (readonly [Call, Refusal])[] = [];
   #isClosed = false;
 
   constructor(
@@ -91,11 +89,14 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   /** True if no call is in flight or queued for admission. */
   get isEmpty(): boolean {
-    return this.inFlight + this.#queue.waitingCount + this.#refused.length === 0;
+    return this.inFlight + this.#queue.waitingCount === 0;
   }
 
   enter(call: Call): void {
-    call.flow = this.#flowOf(call);
+    const isContended = call.items !== undefined && this.#contention.started(call.items);
+    const name = isContended ? 'contended' : call.payloadBytes > LARGE_VALUE_BYTES ? 'large' : call.kind;
+    call.flow = (this.#flows[call.traffic] ??= {})[name] ??= new CallFlow();
+    call.isLaterStep = !isContended && call.steps?.hasStarted === true;
     if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#admitOrEnqueue(call);
     else this.#applyRateLimit(this.#throttle, call);
@@ -104,6 +105,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
   /** Records the end of an admitted call and admits queued calls. */
   left(call: Call, hasFailed: boolean, nowMs: number): void {
     this.#inFlightBytes -= call.bytes;
+    if (call.items !== undefined) this.#contention.ended(call.items);
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
     // A call that fails late has run out of time at a node.
@@ -113,6 +115,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   /** Takes a call that has ended unsent out of the queue. */
   remove(call: Call): void {
+    if (call.items !== undefined && call.flow !== undefined) this.#contention.ended(call.items);
     if (!call.isWaiting) return;
     this.#queue.remove(call, call.flow!);
     this.#queue.admit();
@@ -176,7 +179,6 @@ export class AdmissionQueue implements WorkOwner<Call> {
       return this.handler.rejectUnsent(call, failures.queueIsFull(call, waitingCount));
     call.phase = 'queued';
     call.wasQueued = true;
-    call.isLaterStep = call.steps?.hasStarted === true;
     this.#queue.enqueue(call, flow);
     this.handler.wait(call);
   }
@@ -191,21 +193,14 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   resume(call: Call, nowMs: number): boolean {
     const refusal = this.handler.pacing.extendIfPaced(call) ? undefined : call.flow!.refusalOf(call, nowMs);
-    if (refusal === undefined) this.handler.waited(call);
-    else if (this.#refused.push([call, refusal]) === 1) this.clock.defer(this.#failRefused);
-    return refusal === undefined;
+    this.handler.waited(call);
+    if (refusal === undefined) return true;
+    this.handler.failureQueue.add(() => {
+      const error = refusal === 'late' ? failures.queueTimeoutError : failures.shedByClient;
+      if (call.phase !== 'ended') this.handler.rejectUnsent(call, error(call));
+    });
+    return false;
   }
-
-  readonly #failRefused = (): void => {
-    const refused = this.#refused.splice(0, FAILURES_PER_ITERATION);
-    if (this.#refused.length > 0) this.clock.defer(this.#failRefused);
-    for (const [call, refusal] of refused) {
-      if (call.phase === 'ended') continue;
-      const error = refusal === 'late' ? failures.queueTimeoutError(call) : failures.shedByClient(call);
-      this.handler.rejectUnsent(call, error);
-    }
-    this.handler.checkDrained();
-  };
 
   start(call: Call): void {
     if (call.steps !== undefined) call.steps.hasStarted = true;
@@ -213,16 +208,11 @@ export class AdmissionQueue implements WorkOwner<Call> {
     this.handler.begin(call);
   }
 
-  #flowOf({ traffic, kind, payloadBytes }: Call): CallFlow {
-    const flows = (this.#flows[traffic] ??= {});
-    return (flows[payloadBytes > LARGE_VALUE_BYTES ? 'large' : kind] ??= new CallFlow());
-  }
-
   /** Returns undefined for a call that says nothing about the load, such as one that was refused at once. */
   #sampleOf(call: Call, hasFailed: boolean, nowMs: number): LatencySample | undefined {
     const { last, cost, concurrency } = call;
     if (last === null || last.sentMs === 0 || cost === 0) return undefined;
-    const flow = this.#flowOf(call);
+    const flow = call.flow as CallFlow;
     const [latencyMs, targetMs] = [nowMs - last.sentMs, targetMsOf(call)];
     // A node reports the longest of its queues, which need not be the one that this call was in.
     const atNodeMs = Math.min(latencyMs, last.channel.queuedMs);

@@ -16,6 +16,7 @@ import type { CallGate } from './call-gate.js';
 import { GetCall } from './get-call.js';
 import { MutateCall } from './mutate-call.js';
 import type { Engine } from './engine.js';
+import type { FailureQueue } from './failure-queue.js';
 import type { SlowTransfers } from './slow-transfers.js';
 import { ReservationCall } from './reservation-call.js';
 import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
@@ -188,11 +189,15 @@ export class Dispatch {
     // The last attempt has all of the call's remaining time.
     if (call.tries >= RETRY_ATTEMPTS && call.last !== null) call.last.waitLimitMs = call.deadlineMs - call.last.sentMs;
     // Only the timer of a queued call fails it without reading the deadline again.
-    if (call.phase === 'queued') this.engine.wait(call);
+    if (call.isWaiting) this.engine.wait(call);
   }
 
   get gate(): CallGate {
     return this.engine.gate;
+  }
+
+  get failureQueue(): FailureQueue {
+    return this.engine.failureQueue;
   }
 
   get transfers(): SlowTransfers {

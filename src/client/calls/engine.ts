@@ -36,6 +36,7 @@ import {
 } from './attempt-outcomes.js';
 import { hasAttemptTimedOut, nextCheckMs, setTimeouts } from './attempt-timeout.js';
 import { CallGate } from './call-gate.js';
+import { FailureQueue } from './failure-queue.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
 import {
   deliverReply,
@@ -65,6 +66,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   readonly events: Events;
   readonly transfers: SlowTransfers;
   readonly pacing: Pacing;
+  readonly failureQueue: FailureQueue;
   readonly gate = new CallGate();
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
@@ -103,6 +105,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
       fail: (call, error) => this.#reject(call, failures.finalCallError(call, error)),
     });
     this.transfers = new SlowTransfers(options.attemptTimeoutMs, this.pacing.waits);
+    this.failureQueue = new FailureQueue(deps.clock, () => this.#checkDrained());
     this.#admission = new AdmissionQueue(options, deps.clock, this.events, this, deps.processLoad);
     this.#retries = new Retries(options.retryBudget, deps.random, this.pacing.waits);
     this.#hedging = new Hedging(options.hedge);
@@ -154,7 +157,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
       this.#resolveClose = resolve;
       this.#admission.close();
       this.pacing.close();
-      this.checkDrained();
+      this.#checkDrained();
     });
     return this.#closePromise;
   }
@@ -178,7 +181,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     deliverError(call, error);
     this.#observers.ended(call, error, this.now());
     this.#admission.remove(call);
-    this.checkDrained();
+    this.#checkDrained();
   }
 
   sent(attempt: CallAttempt, calls: number, bytes: number): void {
@@ -435,7 +438,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#slowStart.ended(call, error === undefined || failures.isFinalErrorCode(error.code));
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#releaseAttempt(attempt);
     this.#admission.left(call, error !== undefined && !failures.isFinalErrorCode(error.code), this.now());
-    this.checkDrained();
+    this.#checkDrained();
   }
 
   /** Releases an attempt of a finished call. An unanswered attempt stays tracked for the node's circuit breaker. */
@@ -459,8 +462,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());
   }
 
-  checkDrained(): void {
-    if (this.#resolveClose === undefined || !this.#admission.isEmpty) return;
+  #checkDrained(): void {
+    if (this.#resolveClose === undefined || !this.#admission.isEmpty || !this.failureQueue.isEmpty) return;
     this.#deadlines.stop();
     this.nodes.stop(new Error('the client was closed'));
     this.#resolveClose();

@@ -52,11 +52,11 @@ export class Retries {
    * been applied keeps waiting until its deadline.
    */
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, inFlight: number): number | undefined {
-    const leftMs = this.waits.latestRetryMs(call) - nowMs;
+    const leftMs = Math.min(this.waits.latestRetryMs(call), latestUnderOverloadMs(call, failure)) - nowMs;
     if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
-    if (why === 'refused' && isLateUnderOverload(call, failure, nowMs)) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
-    const isWithinBudget = isExemptFromBudget(call, why) || this.#chargeBudget(call, causeOf(why, waits), inFlight);
+    const isExempt = isExemptFromBudget(call, failure, why);
+    const isWithinBudget = isExempt || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
     call.awaitsRetryBudget = !isWithinBudget;
     call.mayWaitForBudget &&= isWithinBudget;
@@ -123,18 +123,23 @@ function isImmediate(why: FailureReason): boolean {
 /**
  * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, or
  * the node had no quorum or was not ready. The first retry after a lost connection is also exempt, because all calls
- * on the connection fail together and the budget would cover only a few.
+ * on the connection fail together and the budget would cover only a few. The same goes for a node's queue, where a
+ * first attempt may have had only part of the call's time (property 1).
  * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
-function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boolean {
+function isExemptFromBudget({ tries, traffic, last }: Call, { code }: FulcrumError, why: FailureReason): boolean {
   if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'connectionLost') return tries === 1;
+  if (why === 'refused') return tries === 1 && code === 'OVERLOADED' && (last?.channel.queuedMs ?? 0) > 0;
   return why === 'unsent' || why === 'noNode' || why === 'cutOff' || why === 'notReady';
 }
 
-/** A write that one overloaded node has refused probably waits as long at the next, and could then end unknown. */
-function isLateUnderOverload(call: Call, { code }: FulcrumError, nowMs: number): boolean {
-  const { mutates, unresolved, startedMs, deadlineMs } = call;
-  const isLate = call.isLaterStep || nowMs - startedMs > deadlineMs - nowMs;
-  return (code === 'OVERLOADED' || code === 'TIMEOUT') && mutates && unresolved === 0 && isLate;
+/**
+ * Property 2: a write that one overloaded node has refused probably waits as long at the next, and could then end
+ * unknown. It is therefore repeated only in the first half of its timeout.
+ */
+function latestUnderOverloadMs(call: Call, { code }: FulcrumError): number {
+  const { mutates, unresolved, wasQueued, steps, startedMs, deadlineMs } = call;
+  const wasRefused = mutates && unresolved === 0 && (code === 'OVERLOADED' || (code === 'TIMEOUT' && wasQueued));
+  return wasRefused ? deadlineMs - (steps?.timeoutMs ?? deadlineMs - startedMs) / 2 : Infinity;
 }

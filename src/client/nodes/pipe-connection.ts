@@ -258,10 +258,10 @@ export class PipeConnection implements PipeEvents {
     this.#queue = [];
     const nowMs = this.deps.clock.monotonicMs();
     // Skip queued requests whose call has timed out, or was completed by a late reply to an earlier attempt.
-    const batch = queue.filter((attempt) => isCallInFlight(attempt) && nowMs < attempt.call.deadlineMs);
+    const batch = queue.filter((attempt) => isCallInFlight(attempt) && nowMs < attempt.call.sendByMs);
     if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
     if (batch.length === queue.length) return;
-    for (const attempt of queue) if (nowMs >= attempt.call.deadlineMs) this.deps.sink.expired(attempt);
+    for (const attempt of queue) if (nowMs >= attempt.call.sendByMs) this.deps.sink.expired(attempt);
     this.#closeIfIdle();
   };
 

@@ -45,7 +45,7 @@ export class PendingTransaction {
   /** The caller's abort signal, set and cleared by `Aborts`. */
   signal: AbortSignal | null = null;
   readonly #deadlineMs: number;
-  readonly #steps: Steps = { kind: 'commit', hasStarted: false };
+  readonly #steps: Steps;
   readonly #interrupted: Promise<void>;
   #notifyInterrupted!: () => void;
   #interruption: FulcrumError | undefined;
@@ -58,6 +58,7 @@ export class PendingTransaction {
     private readonly plan: TransactionPlan,
   ) {
     this.#deadlineMs = context.clock.monotonicMs() + plan.timeoutMs;
+    this.#steps = { kind: 'commit', timeoutMs: plan.timeoutMs, hasStarted: false };
     this.#reads = this.#newReads(1);
     this.#interrupted = new Promise((resolve) => (this.#notifyInterrupted = resolve));
   }
@@ -71,7 +72,7 @@ export class PendingTransaction {
   async run(): Promise<TransactionResult> {
     const { timeoutMs, attemptsMax } = this.plan;
     const timer = this.context.clock.setTimer(timeoutMs + DEADLINE_GRACE_MS, () =>
-      this.interrupt(transactionTimeoutError(this.#isContended)),
+      this.context.dispatch.failureQueue.add(() => this.interrupt(transactionTimeoutError(this.#isContended))),
     );
     try {
       for (let attempts = 1; ; attempts += 1) {

@@ -4,6 +4,7 @@ import { majority } from '../../core/level.js';
 import type { WorkKind } from '../../core/limits/work-cost.js';
 import { computedWritesUnsupported, transactionsUnsupported } from '../../core/requests/refusals.js';
 import { hasComputedWrite, makeOperation, type Operation } from '../../core/register/operation.js';
+import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ErrorReply, Reply, Request } from '../../core/requests/request.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import { formatTransactionHandle } from '../../core/transaction/transaction-handle.js';
@@ -50,16 +51,20 @@ export class SlotCall extends Call {
     return 'commit';
   }
 
+  override get items(): readonly TransactionItem[] {
+    return this.asked.transaction.items;
+  }
+
   override get keyCount(): number {
-    return this.asked.transaction.items.length;
+    return this.items.length;
   }
 
   override get reportedKey(): string {
-    return this.asked.transaction.items[0]?.key ?? '';
+    return this.items[0]?.key ?? '';
   }
 
   override get title(): string {
-    const { items } = this.asked.transaction;
+    const { items } = this;
     if (items.length === 0) return this.operation;
     const others = items.length > 1 ? ` and ${items.length - 1} more` : '';
     return `${this.operation} of ${JSON.stringify(items[0]!.key)}${others}`;

@@ -49,7 +49,7 @@ export function expectedVersion({ found, version }: EncodedReadResult): string {
 export class PendingUpdate {
   readonly result: Promise<UpdateResult>;
   readonly deadlineMs: number;
-  readonly steps: Steps = { kind: 'write', hasStarted: false };
+  readonly steps: Steps;
   /** The caller's abort signal, set and cleared by `Aborts`. */
   signal: AbortSignal | null = null;
   attempts = 0;
@@ -84,8 +84,13 @@ export class PendingUpdate {
       this.#resolve = resolve;
       this.#reject = reject;
     });
+    this.steps = { kind: 'write', timeoutMs: plan.timeoutMs, hasStarted: false };
     this.deadlineMs = context.clock.monotonicMs() + plan.timeoutMs;
-    this.#timer = context.clock.setTimer(plan.timeoutMs + DEADLINE_GRACE_MS, () => this.interrupt(timedOut(plan.key)));
+    this.#timer = context.clock.setTimer(plan.timeoutMs + DEADLINE_GRACE_MS, () =>
+      context.dispatch.failureQueue.add(() => {
+        if (!this.isSettled) this.interrupt(timedOut(plan.key));
+      }),
+    );
     this.#awaitTask();
     const { idempotent } = plan;
     if (idempotent === undefined) return;

@@ -27,7 +27,6 @@ const UNCONGESTED_SHARE = 0.25;
 export class AdaptiveLimit {
   value: number;
   inFlightCost = 0;
-  waitingCost = 0;
   /** The number of flows that have work in flight or waiting. */
   activeFlows = 0;
   /** The average time in service, over about as much work as is in flight. */
@@ -64,7 +63,7 @@ export class AdaptiveLimit {
 
   /** Called when no work is left, which ends any congestion. */
   restore(): void {
-    this.inFlightCost = this.waitingCost = 0;
+    this.inFlightCost = 0;
     this.value = Math.max(this.value, this.settings.initial * this.#scale);
   }
 }

@@ -52,12 +52,13 @@ export class Flow<T extends Work> {
   inFlightCost = 0;
   waitingCount = 0;
   waitingCost = 0;
+  /** Counts only first steps, which are what the queue holds of a call with several steps. */
   finishedCost = 0;
   /** Later steps go first, so that the work of a first step is not wasted. */
   readonly #laterSteps = new Fifo<T>();
   readonly #firstSteps = new Fifo<T>();
   #newestDeadlineMs = 0;
-  /** Whether a request has run out of time since the queue was last empty. */
+  /** Whether a request has run out of time since a new call last found the queue empty. */
   isOverloaded = false;
 
   /** @param limit - may be shared with other flows */
@@ -82,16 +83,14 @@ export class Flow<T extends Work> {
     if (!item.isLaterStep) this.#newestDeadlineMs = item.deadlineMs;
     item.finishedBefore = this.finishedCost;
     (item.isLaterStep ? this.#laterSteps : this.#firstSteps).push(item);
-    if (this.waitingCount === 0) this.isOverloaded = false;
+    if (this.waitingCount === 0) this.isOverloaded &&= item.isLaterStep;
     this.waitingCount += 1;
     this.waitingCost += item.cost;
-    this.limit.waitingCost += item.cost;
   }
 
   remove(item: T): void {
     item.isWaiting = false;
     this.waitingCount -= 1;
-    this.limit.waitingCost -= item.cost;
     this.waitingCost = this.first === undefined ? 0 : this.waitingCost - item.cost;
   }
 
@@ -102,18 +101,20 @@ export class Flow<T extends Work> {
    */
   refusalOf({ startedMs, deadlineMs, isLaterStep, finishedBefore }: T, nowMs: number): Refusal | undefined {
     const [timeoutMs, waitedMs] = [deadlineMs - startedMs, nowMs - startedMs];
-    const { serviceMs, waitingCost, inFlightCost } = this.limit;
-    // The margin covers a pause. It grows if younger requests could use the turn, but is no longer than the rest of the
-    // queue takes, so a queue that fits its deadline is not refused.
-    const pauseMs = timeReserveMs(timeoutMs, Math.max(0, this.#newestDeadlineMs - deadlineMs) / 4);
-    const restMs = (serviceMs * waitingCost) / (inFlightCost + 1);
-    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, restMs);
+    const { serviceMs, value } = this.limit;
+    // How long the rest of the queue takes at the rate of this request's wait, in which at least one round has run.
+    const restMs = (waitedMs * this.waitingCost) / Math.max(this.finishedCost - finishedBefore, this.inFlightCost, 1);
+    // The margin for a pause grows if younger requests could use the turn, and would otherwise wait longer still.
+    const youngerMs = this.#newestDeadlineMs - deadlineMs;
+    const growthMs = Math.max(0, Math.min(youngerMs, restMs - youngerMs));
+    const pauseMs = timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2);
+    // A queue that may still finish in time needs no longer a margin than its rest takes.
+    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, this.isOverloaded ? Infinity : restMs);
     if (nowMs >= deadlineMs - reserveMs) {
       this.isOverloaded = true;
       return 'late';
     }
-    if (!this.isOverloaded || isLaterStep || waitedMs < timeoutMs / 4) return undefined;
-    const finishedPerMs = (this.finishedCost - finishedBefore) / waitedMs;
-    return this.waitingCost > finishedPerMs * (timeoutMs - reserveMs) ? 'overloaded' : undefined;
+    const mayGiveWay = this.isOverloaded && !isLaterStep && waitedMs >= timeoutMs / 4;
+    return mayGiveWay && this.waitingCost > value && restMs > timeoutMs - reserveMs ? 'overloaded' : undefined;
   }
 }

@@ -33,6 +33,7 @@ export class WorkQueue<T extends Work> {
   /** Starts the request and returns true, unless it has to wait. */
   tryStart(item: T, flow: Flow<T>): boolean {
     if (flow.waitingCount > 0 || !this.#hasRoomFor(item, flow)) return false;
+    flow.isOverloaded &&= item.isLaterStep;
     if (flow.limit.activeFlows === 0) flow.limit.restore();
     this.#start(item, flow);
     return true;
@@ -65,7 +66,7 @@ export class WorkQueue<T extends Work> {
 
   /** Frees the capacity of a started request, as when it begins to wait for something else. */
   release(item: T, flow: Flow<T>): void {
-    flow.finishedCost += item.cost;
+    if (!item.isLaterStep) flow.finishedCost += item.cost;
     // Start again from 0, so that rounding errors cannot add up.
     flow.inFlightCost = flow.inFlightCount === 0 ? 0 : flow.inFlightCost - item.cost;
     flow.limit.inFlightCost -= item.cost;

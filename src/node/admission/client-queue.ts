@@ -5,6 +5,7 @@
  */
 import { AdaptiveLimit } from '../../core/limits/adaptive-limit.js';
 import { Flow, type Work } from '../../core/limits/flow.js';
+import { LockContention } from '../../core/limits/lock-contention.js';
 import { timeReserveMs } from '../../core/limits/time-reserve.js';
 import type { WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
@@ -16,7 +17,7 @@ import type { AdmissionContext } from './context.js';
 import type { RequestSource } from '../requests/request-check.js';
 import { LimitFloor } from './limit-floor.js';
 import type { Admission } from './load-shedding.js';
-import { costOf, kindOf, maintainsLock, stepsOf } from './request-cost.js';
+import { costOf, itemsOf, kindOf, maintainsLock, stepsOf } from './request-cost.js';
 
 type Done = (reply: Reply) => void;
 
@@ -36,8 +37,8 @@ const TICK_MS = 50;
 const METRIC_PERIOD_MS = 1_000;
 
 class Connection {
-  /** A flow of their own lets lock renewals pass the connection's other writes. */
-  readonly flows = new Map<WorkKind | 'lock', Flow<ClientRequest>>();
+  /** A flow of their own lets lock renewals pass other writes, and other commits pass the contended ones. */
+  readonly flows = new Map<WorkKind | 'lock' | 'contended', Flow<ClientRequest>>();
   requests = 0;
   /** The longest wait of a request that has left the queue since the last tick. */
   waitedMs = 0;
@@ -75,8 +76,7 @@ class ClientRequest implements Work {
   }
 
   isLate(nowMs: number): boolean {
-    const { serviceMs } = this.flow.limit;
-    return this.deadlineMs - nowMs < serviceMs + Math.max(serviceMs, timeReserveMs(this.request.timeoutMs, 0));
+    return this.deadlineMs - nowMs < 2 * this.flow.limit.serviceMs + timeReserveMs(this.request.timeoutMs, 0);
   }
 }
 
@@ -93,6 +93,7 @@ interface ClientQueueDeps {
 export class ClientQueue implements WorkOwner<ClientRequest> {
   readonly #kinds: Record<WorkKind, { readonly queue: WorkQueue<ClientRequest>; readonly limit: AdaptiveLimit }>;
   readonly #connections = new Map<string, Connection>();
+  readonly #contention = new LockContention();
   readonly #floor: LimitFloor;
   #timer: Timer | undefined;
   #tickDueAtMs = 0;
@@ -121,8 +122,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       this.#connections.set(source.connection, (connection = new Connection(source, nowMs)));
     connection.source = source;
     connection.requests += 1;
-    const kind = kindOf(request);
-    const name = maintainsLock(request) ? 'lock' : kind;
+    const [kind, items] = [kindOf(request), itemsOf(request)];
+    const isContended = items !== undefined && this.#contention.started(items);
+    const name = isContended ? 'contended' : maintainsLock(request) ? 'lock' : kind;
     const { queue, limit } = this.#kinds[kind];
     if (source.onLoad !== undefined || limit.inFlightCost >= limit.value) this.#startTimer();
     let flow = connection.flows.get(name);
@@ -145,7 +147,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
 
   resume(item: ClientRequest, nowMs: number): boolean {
     this.#endWait(item, nowMs);
-    if (item.flow.refusalOf(item, nowMs) !== undefined) {
+    if (item.isLate(nowMs) || item.flow.refusalOf(item, nowMs) !== undefined) {
       this.#refuse(item, refusals.queuedTooLong(item.waitedMs));
       return false;
     }
@@ -197,7 +199,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     this.deps.refuse(item.request, reply, item.source, item.done);
   }
 
-  #leave({ connection }: ClientRequest): void {
+  #leave({ connection, request }: ClientRequest): void {
+    const items = itemsOf(request);
+    if (items !== undefined) this.#contention.ended(items);
     connection.requests -= 1;
     if (connection.requests === 0 && this.#timer === undefined) this.#connections.delete(connection.source.connection);
   }

@@ -1,4 +1,5 @@
 /** Overload in which the application's process matters: its event loop is the bottleneck, or it has several clients. */
+import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import { ProcessLoad } from '../../../src/client/process-load.js';
@@ -109,3 +110,24 @@ test('a call does not time out while a long event loop iteration keeps its reply
   pipe.answer(sent, mutated(request));
   await put;
 });
+
+const BACKLOGS: Record<string, (client: Client, key: string) => Promise<unknown>> = {
+  updates: (client, key) => client.update(key, () => 1),
+  transactions: (client, key) => client.transaction((tx) => tx.get(key)),
+};
+for (const [name, call] of Object.entries(BACKLOGS))
+  test(`a backlog of ${name} that expires at once fails over several event loop iterations`, async (t) => {
+    const { client, clock } = await connected({ maxInFlight: 1, timeoutMs: 500 });
+    let failed = 0;
+    for (let index = 0; index < 1_200; index += 1) call(client, `k${index}`).catch(() => (failed += 1));
+    await clock.turn();
+    // All timers fire before any deferred callback, as they do after the event loop was blocked.
+    const turn = clock.turn.bind(clock);
+    clock.turn = () => Promise.resolve();
+    await clock.pass(1_000);
+    await setImmediate();
+    t.true(failed <= 1_000, `${failed} failed in one iteration`);
+    clock.turn = turn;
+    await clock.pass(1_000);
+    t.is(failed, 1_200);
+  });

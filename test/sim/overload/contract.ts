@@ -78,37 +78,41 @@ async function onNewCluster<T>(
 
 /**
  * Property 1. The timeout is the time of the oracle's slowest call plus the documented reserve, and allows for a
- * throughput that is a tenth lower. The 90th percentile of the time in flight stands for the slowest kind of call.
+ * throughput that is a tenth lower, and for the documented unevenness of many clients. The 90th percentile of the time
+ * in flight stands for the slowest kind of call.
  */
-export function testWorkThatFits(seed: number, isKnownToFail = false): void {
+export function testWorkThatFits(seed: number): void {
   const [traffic, random] = [drawTraffic(seed), new Prng(seed, 'fitting')];
   const backlogMs = random.pick([800, 2_000, 3_500]);
   const overMs = random.pick([0, 100, 500, 1_000, 2_000, 5_000]);
   const [isPool, slowdown] = [random.chance(0.2), random.pick([1, 1, 3, 8])];
   const arrivals = isPool ? 'from a fixed pool' : `${traffic.shape} over ${overMs} ms`;
-  const define = isKnownToFail ? test.serial.failing : test.serial;
-  define(`${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`, async (t) => {
-    const perMs =
-      (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
-    const offer = (load: Load, simulation: CostlySimulation): Promise<Outcome[]> => {
-      void simulation.warmUp(slowdown, 4_000);
-      if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
-      return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
-    };
-    const inFlightMs: number[] = [];
-    const plain = await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
-    t.deepEqual(codesOf(plain), ['ok']);
-    const reserveMs = 2 * inFlightMs.sort((a, b) => a - b)[Math.floor(0.9 * plain.length)]! + 500;
-    const fittingMs = 1.1 * slowestMs(plain) + 0.1 * overMs + reserveMs;
-    const calls = await onNewCluster(traffic, Math.round(isPool || overMs > 500 ? fittingMs / 0.8 : fittingMs), offer);
-    t.log({
-      calls: calls.length,
-      failed: countOf(calls, (code) => code !== 'ok'),
-      plainMs: slowestMs(plain),
-      ms: slowestMs(calls),
-    });
-    t.deepEqual(codesOf(calls), ['ok']);
-  });
+  test.serial(
+    `${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`,
+    async (t) => {
+      const perMs =
+        (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
+      const offer = (load: Load, simulation: CostlySimulation): Promise<Outcome[]> => {
+        void simulation.warmUp(slowdown, 4_000);
+        if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
+        return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
+      };
+      const inFlightMs: number[] = [];
+      const plain = await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
+      t.deepEqual(codesOf(plain), ['ok']);
+      const reserveMs = 2 * inFlightMs.sort((a, b) => a - b)[Math.floor(0.9 * plain.length)]! + 500;
+      const timeoutMs = Math.round((traffic.clients > 8 ? 1.4 : 1.1) * slowestMs(plain) + 0.1 * overMs + reserveMs);
+      const calls = await onNewCluster(traffic, timeoutMs, offer);
+      t.log({
+        calls: calls.length,
+        failed: countOf(calls, (code) => code !== 'ok'),
+        timeoutMs,
+        plainMs: slowestMs(plain),
+        ms: slowestMs(calls),
+      });
+      t.deepEqual(codesOf(calls), ['ok']);
+    },
+  );
 }
 
 /** Properties 2 and 4. */

@@ -3,11 +3,8 @@ import test from 'ava';
 import { checkRestart, testLastingOverload, testWorkThatFits } from './contract.js';
 import { CostlySimulation } from './costly-simulation.js';
 
-/** In these cases, clients that share one process are served so unevenly that up to 4% of the calls are refused. */
-const UNEVEN_SEEDS = [3, 21];
-
 for (let seed = 1; seed <= 30; seed += 1) {
-  testWorkThatFits(seed, UNEVEN_SEEDS.includes(seed));
+  testWorkThatFits(seed);
   testLastingOverload(seed);
 }
 

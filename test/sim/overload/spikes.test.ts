@@ -121,3 +121,12 @@ simulate(
   1,
   { nodes: ['n1', 'n2', 'n3', 'n4'], initialMembers: ['n1', 'n2', 'n3'] },
 );
+
+simulate('a burst that fits a timeout of 200 ms is not refused', async (t, simulation) => {
+  const load = new Load(simulation, await connectAll(simulation, 1, { timeoutMs: 200 }), WORKLOADS.inserts);
+  simulation.slowdown = simulation.sdkSlowdown = 0.05;
+  await load.call();
+  const calls = await load.play(new Array<number>(1_000).fill(0));
+  t.log(slowestMs(calls));
+  t.deepEqual(codesOf(calls), ['ok']);
+});

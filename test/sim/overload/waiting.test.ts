@@ -13,7 +13,7 @@ for (const seed of [1, 2]) {
     ] as const
   )[seed - 1]!;
   simulate(
-    `${callers} commits of ${keys} keys that wait for one lock delay no get, no put and no other client (seed ${seed})`,
+    `${callers} commits of ${keys} keys that wait for one lock delay no call on other keys (seed ${seed})`,
     async (t, simulation) => {
       const clients = await connectAll(simulation, 1);
       const order: Workload = (client, index) => {
@@ -30,6 +30,7 @@ for (const seed of [1, 2]) {
         [
           new Load(simulation, clients, WORKLOADS.gets),
           new Load(simulation, clients, WORKLOADS.inserts),
+          new Load(simulation, clients, WORKLOADS.transactions),
           new Load(simulation, await connectAll(simulation, 1), WORKLOADS.commits),
         ].map((load) => load.openLoop([50, 500])),
       );
