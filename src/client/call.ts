@@ -196,11 +196,11 @@ export abstract class Call extends ListEntry implements Work {
     return false;
   }
 
-  /** Under overload, a write keeps its reserve even if an earlier step or a busy event loop has used up its time. */
+  /** Under overload, a later step keeps its reserve even if the first step or a busy event loop has used up its time. */
   get sendByMs(): number {
-    const { flow, deadlineMs } = this;
-    if (flow?.isOverloaded !== true || !this.mutates || this.unresolved > 0) return deadlineMs;
-    return deadlineMs - timeReserveMs(this.steps?.timeoutMs ?? deadlineMs - this.startedMs, flow.limit.serviceMs);
+    const { flow, steps, deadlineMs } = this;
+    if (steps === undefined || flow?.isOverloaded !== true || !this.mutates || this.unresolved > 0) return deadlineMs;
+    return deadlineMs - timeReserveMs(steps.timeoutMs, flow.limit.serviceMs);
   }
 
   get kind(): WorkKind {

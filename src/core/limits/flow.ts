@@ -22,7 +22,7 @@ export interface Work {
  * - `late`: too little of the timeout is left.
  * - `overloaded`: the flow has more work than it can finish in time, and this is its oldest.
  */
-export type Refusal = 'late' | 'overloaded';
+type Refusal = 'late' | 'overloaded';
 
 /** Requests in arrival order. One that has stopped waiting is dropped once it reaches the front. */
 class Fifo<T extends Work> {
@@ -108,8 +108,8 @@ export class Flow<T extends Work> {
     const youngerMs = this.#newestDeadlineMs - deadlineMs;
     const growthMs = Math.max(0, Math.min(youngerMs, restMs - youngerMs));
     const pauseMs = timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2);
-    // A queue that may still finish in time needs no longer a margin than its rest takes.
-    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, this.isOverloaded ? Infinity : restMs);
+    // The end of a queue has less work ahead of it, and needs the margin only if the queue has failed to fit.
+    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, Math.max(restMs, this.isOverloaded ? pauseMs : 0));
     if (nowMs >= deadlineMs - reserveMs) {
       this.isOverloaded = true;
       return 'late';
