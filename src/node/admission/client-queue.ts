@@ -158,7 +158,10 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   start(item: ClientRequest): void {
     // The release is deferred, because other requests must not start inside a step of this one.
     const onWait = (): void => this.deps.context.clock.defer(() => this.#queueOf(item).release(item, item.flow));
-    this.deps.execute(item.request, (reply) => this.#finish(item, reply), { ...item.source, onWait }, item.waitedMs);
+    // Copy field by field: a spread that adds a field creates a new hidden class for each request.
+    const { origin, connection, keepsOperationIds, onLoad } = item.source;
+    const source: RequestSource = { origin, connection, keepsOperationIds, onLoad, onWait };
+    this.deps.execute(item.request, (reply) => this.#finish(item, reply), source, item.waitedMs);
   }
 
   get #nowMs(): number {
