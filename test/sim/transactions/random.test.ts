@@ -47,6 +47,10 @@ test('a lock whose check fails leaves the owner path when that path has no major
   t.is(runPlan({ ...plan, transactions: { ...plan.transactions!, counters: undefined } }).violation, undefined);
 });
 
+test('the final look-up does not ask for an idempotency key after the clocks have passed its lifetime', (t) => {
+  t.is(runPlan(withTransactions(drawPlan(9_400_117))).violation, undefined);
+});
+
 function step(start: number, end: number, fields: Partial<Step>): Step {
   return { name: '', start, end, outcome: 'applied', reads: {}, rejects: {}, writes: {}, ...fields };
 }

@@ -1,6 +1,7 @@
 /**
  * Runs random transactions, snapshots, scans and single-key calls on shared keys, and checks strict serializability.
  */
+import { IDEMPOTENCY_LIFETIME_MS } from '../../../src/core/defaults.js';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { isAddition } from '../../../src/core/register/counter.js';
 import { decodeInteger } from '../../../src/core/register/stored-integer.js';
@@ -111,7 +112,8 @@ export class TransactionWorkload {
     cluster.run(cluster.scheduler.nowMs + UNLOCKED_WITHIN_MS, () => !this.#keys.some(isLocked));
     if (this.#keys.some(isLocked)) throw new Violation('no key stays locked', this.#keys.filter(isLocked).join());
     for (const write of this.#writes.values())
-      if (write.step.outcome === 'unknown') this.#await((done) => this.#resolve(write, done));
+      if (write.step.outcome === 'unknown' && this.#isRemembered(write))
+        this.#await((done) => this.#resolve(write, done));
     const snapshot = (): boolean =>
       this.#await((done) => this.#read('final', this.#readRequest('snapshot', this.#keys, FINAL_TIMEOUT_MS), done))
         ?.kind === 'snapshot';
@@ -123,6 +125,12 @@ export class TransactionWorkload {
     if (verdict === true) return;
     const history = this.#steps.map((step) => JSON.stringify(step)).join('\n');
     throw new Violation(verdict === false ? 'strict serializability' : 'the search reaches a verdict', history);
+  }
+
+  /** Aligning the clocks can advance them by days, after which an idempotency key counts as unused (rule 20). */
+  #isRemembered({ request }: Write): boolean {
+    const ageMs = (this.options.cluster.nodes[0]!.now() - request.operation.id.time) / 1_000;
+    return request.idempotencyKey === null || ageMs < IDEMPOTENCY_LIFETIME_MS;
   }
 
   /** Reads keys one by one, as `client.transaction` does, and then checks them all and writes at most one. */
