@@ -261,7 +261,8 @@ export class PipeConnection implements PipeEvents {
     const batch = queue.filter((attempt) => isCallInFlight(attempt) && nowMs < attempt.call.sendByMs);
     if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
     if (batch.length === queue.length) return;
-    for (const attempt of queue) if (nowMs >= attempt.call.sendByMs) this.deps.sink.expired(attempt);
+    // Select them first, because failing one call can move the time limit of the others, which have no timer yet.
+    for (const attempt of queue.filter(({ call }) => nowMs >= call.sendByMs)) this.deps.sink.expired(attempt);
     this.#closeIfIdle();
   };
 
