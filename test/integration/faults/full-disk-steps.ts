@@ -64,6 +64,14 @@ export async function assertReadable(t: ExecutionContext, client: Client, keys: 
   t.deepEqual(lost, []);
 }
 
+/** Waits until every node refuses new data. A node accepts it until heartbeats tell it that its peers are full. */
+export async function untilRefusing(cluster: LocalCluster): Promise<void> {
+  for (const address of cluster.addresses) {
+    const client = await cluster.connect({ nodes: [address], discover: false });
+    await until(async () => (await putBatch(client, 'probe', new Uint8Array(1), 1)).isRefused);
+  }
+}
+
 /** Waits until no node is full and a write reaches every replica. */
 export async function untilWritable(cluster: LocalCluster, client: Client): Promise<void> {
   for (const index of cluster.nodes.keys()) await until(async () => !(await isNodeFull(cluster, index)));

@@ -11,10 +11,10 @@ import {
   assertReadable,
   deleteAll,
   fillCluster,
-  isNodeFull,
   logOf,
   putBatch,
   readinessOf,
+  untilRefusing,
   untilWritable,
   VALUE,
 } from './full-disk-steps.js';
@@ -29,9 +29,14 @@ withMounts('three full nodes refuse new data, serve reads and deletes, and resum
   const lease = await client.lock('lock', { ttlMs: 120_000 });
   const keys = await fillCluster(client, 'key');
   t.true(keys.length * 32 * 1024 > 12 * MEBIBYTE, `${keys.length} values fit`);
-  // Keep the disks full, whatever the next checkpoint frees.
-  for (const disk of disks) await disk.fill(4 * MEBIBYTE);
-  for (const index of [0, 1, 2]) await until(() => isNodeFull(cluster, index));
+  // Keep the disks full, whatever the next checkpoint frees. Until a node measures its disk again, it may be about to
+  // leave the full level. Its reserve file, of up to 5 MiB, counts as free.
+  for (const [index, disk] of disks.entries())
+    await until(async () => {
+      await disk.fill(4 * MEBIBYTE);
+      return (await readinessOf(cluster, index)).disk!.freeBytes <= 9 * MEBIBYTE;
+    });
+  await untilRefusing(cluster);
 
   await assertDiskFull(t, client.put('new', 1));
   await assertDiskFull(t, client.put('new', 1, { opId: 'put' }));
