@@ -19,11 +19,14 @@ export class ReserveFile {
     return (await stat(this.#path).catch(() => undefined))?.size ?? 0;
   }
 
-  /** Appends random bytes, because a file system that compresses would store zeros in no space. */
+  /**
+   * Appends random bytes, because a file system that compresses would store zeros in no space. Each step is synced:
+   * otherwise the kernel would later write the whole file at once, and stall the write-ahead log meanwhile.
+   */
   async grow(bytes: number): Promise<void> {
     const block = randomBytes(Math.min(bytes, STEP_BYTES));
     for (let left = bytes; left > 0; left -= STEP_BYTES)
-      await appendFile(this.#path, block.subarray(0, left), { mode: PRIVATE_FILE });
+      await appendFile(this.#path, block.subarray(0, left), { mode: PRIVATE_FILE, flush: true });
   }
 
   shrinkTo(bytes: number): Promise<void> {
