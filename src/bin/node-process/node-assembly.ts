@@ -295,7 +295,8 @@ export class NodeAssembly {
 
   /** Makes the store's background tasks report the damage that they find. */
   #storeOptions(): ReturnType<NodeDisk['storeOptions']> {
-    const { compaction, ...options } = this.#disk.storeOptions();
+    const { self, topology } = this.#options;
+    const { compaction, ...options } = this.#disk.storeOptions(topology.nodes.findIndex(({ id }) => id === self.node));
     const { monitor } = this.#disk;
     const listener = {
       compacted: (bytes: number) => monitor.compacted(bytes),

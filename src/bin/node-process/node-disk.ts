@@ -34,17 +34,23 @@ export class NodeDisk {
     return openWhenSpaceIsFree(this.space, step, () => this.startup.reached({ step: 'waiting for free disk space' }));
   }
 
-  /** Returns the store's options that depend on the machine. The disk has been measured once {@link withSpace} ran. */
-  storeOptions(): Pick<NodeStoreOptions, 'space' | 'segmentBytes' | 'tuning' | 'compaction'> {
+  /**
+   * Returns the store's options that depend on the machine. The disk has been measured once {@link withSpace} ran.
+   *
+   * @param nodeIndex - the node's position in the cluster
+   */
+  storeOptions(nodeIndex: number): Pick<NodeStoreOptions, 'space' | 'segmentBytes' | 'tuning' | 'compaction'> {
     const { space } = this;
     const { segmentBytes, writeBufferBytesMax, ...sizes } = space.fileSizes;
+    // Replicas get the same writes. With equal buffers, they would all flush and compact at once, and slow every quorum.
+    const bufferShare = 1 - (Math.max(0, nodeIndex) % 3) / 8;
     return {
       space,
       segmentBytes,
       tuning: {
         ...sizes,
         cacheBytes: Math.floor(BLOCK_CACHE_BYTES * memoryScale()),
-        writeBufferBytes: Math.min(defaultWriteBufferBytes(), writeBufferBytesMax),
+        writeBufferBytes: Math.floor(bufferShare * Math.min(defaultWriteBufferBytes(), writeBufferBytesMax)),
         onVerified: (done, total) => this.startup.verified(done, total),
       },
       compaction: {
