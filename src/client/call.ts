@@ -158,8 +158,8 @@ export abstract class Call extends ListEntry implements Work {
   mayWaitForBudget = true;
   /** The error of the call's last attempt, kept during the backoff before the next attempt. */
   failure: FulcrumError | null = null;
-  /** True if the retry budget has not yet granted this call's next retry. */
-  awaitsRetryBudget = false;
+  /** True if the call backs off without a retry being granted: it waits for the retry budget, or for a late reply. */
+  isRetryOnHold = false;
   /** The caller's abort signal, set while `Aborts` listens to it. */
   signal: AbortSignal | null = null;
   /** The index of `callClass` in {@link CALL_CLASSES}. */

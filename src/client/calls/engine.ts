@@ -308,9 +308,16 @@ export class Engine implements AttemptListener, AdmissionHandler {
    */
   #restartWithNewId(call: Call, failure: FulcrumError): void {
     this.#clusterClock.learnFloor(call.key, failure.floor ?? 0, this.now());
+    call.isRetryOnHold = false;
     const mayTry = call.unresolved === 0 && this.now() < call.deadlineMs;
     if (mayTry && call.restartWithNewId()) this.#startAttempt(call);
-    else if (mayAnswerLate(call)) this.#startBackoff(call, failure, call.deadlineMs);
+    else this.#stopRetrying(call, failure);
+  }
+
+  /** Fails a call that gets no further attempt. A write first waits for any late reply, which would tell its outcome. */
+  #stopRetrying(call: Call, failure: FulcrumError): void {
+    call.isRetryOnHold = call.mutates && this.now() < call.deadlineMs && mayAnswerLate(call);
+    if (call.isRetryOnHold) this.#startBackoff(call, failure, Math.min(call.deadlineMs, this.now() + NODE_POLL_MS));
     else this.#reject(call, failures.finalCallError(call, failure));
   }
 
@@ -327,8 +334,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
 
   #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
     const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
-    if (pauseMs === undefined) return this.#reject(call, failures.finalCallError(call, failure));
-    if (!call.awaitsRetryBudget && why !== 'noNode') this.#observers.retried(this.events, call, failure, pauseMs);
+    if (pauseMs === undefined) return this.#stopRetrying(call, failure);
+    if (!call.isRetryOnHold && why !== 'noNode') this.#observers.retried(this.events, call, failure, pauseMs);
     if (pauseMs === 0) return this.#startAttempt(call);
     this.#startBackoff(call, failure, this.now() + pauseMs);
   }

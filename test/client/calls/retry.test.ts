@@ -82,6 +82,30 @@ test('a reply that arrives after the attempt timeout still completes the call', 
   t.is(cluster.received.length, 2);
 });
 
+for (const retryable of [true, false])
+  for (const [lateReply, code] of [
+    ['a result', 'ok'],
+    ['a refusal', 'OVERLOADED'],
+    ['nothing', 'OUTCOME_UNKNOWN'],
+  ] as const)
+    test(`a write whose retries get a ${retryable ? 'retryable' : 'final'} refusal waits for its first attempt, which yields ${lateReply}`, async (t) => {
+      const { client, cluster, clock } = await connected();
+      const refusal = errorReply('OVERLOADED', { retryable });
+      cluster.script = () => (cluster.received.length === 1 ? undefined : refusal);
+      let outcome: string | undefined;
+      client.put(KEY, 1).then(
+        () => (outcome = 'ok'),
+        (error: FulcrumError) => (outcome = error.code),
+      );
+      await clock.pass(4_800);
+      t.is(outcome, undefined);
+      const { pipe, sent, request } = cluster.received[0]!;
+      if (lateReply !== 'nothing') pipe.answer(sent, lateReply === 'a result' ? mutated(request) : refusal);
+      await clock.pass(lateReply === 'nothing' ? 250 : 100);
+      t.is(outcome, code);
+      t.is(cluster.received.length, retryable ? 3 : 2);
+    });
+
 test('a retryable refusal is retried on another node with exponential backoff', async (t) => {
   const { client, cluster, clock } = await connected();
   const sentAtMs: number[] = [];
