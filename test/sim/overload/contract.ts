@@ -100,7 +100,7 @@ export function testWorkThatFits(seed: number): void {
       const inFlightMs: number[] = [];
       const plain = await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
       t.deepEqual(codesOf(plain), ['ok']);
-      const reserveMs = 2 * inFlightMs.sort((a, b) => a - b)[Math.floor(0.9 * plain.length)]! + 500;
+      const reserveMs = 2 * ninetiethPercentileOf(inFlightMs) + 500;
       const timeoutMs = Math.round((traffic.clients > 8 ? 1.4 : 1.1) * slowestMs(plain) + 0.1 * overMs + reserveMs);
       const calls = await onNewCluster(traffic, timeoutMs, offer);
       t.log({
@@ -113,6 +113,28 @@ export function testWorkThatFits(seed: number): void {
       t.deepEqual(codesOf(calls), ['ok']);
     },
   );
+}
+
+/**
+ * Property 1 on nodes that are slow without being busy, so that fewer requests in flight would not be faster. The
+ * timeout is the shortest that the manual recommends for this latency.
+ */
+export function testSharedCores(seed: number): void {
+  const traffic = { ...drawTraffic(seed), sdkSlowdown: 0.15 };
+  test.serial(`${titleOf(traffic)}, ${traffic.shape}, on nodes that wait for their cores, all succeed`, async (t) => {
+    const count = 3 * (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity()));
+    const offer = (load: Load, simulation: CostlySimulation): Promise<Outcome[]> => {
+      simulation.slowdown = 0.15;
+      simulation.coreWaitMs = 40;
+      return load.play(timesOf(traffic, count, 3_000));
+    };
+    const inFlightMs: number[] = [];
+    await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
+    const timeoutMs = Math.round(Math.max(1_500, 8 * ninetiethPercentileOf(inFlightMs)));
+    const calls = await onNewCluster(traffic, timeoutMs, offer);
+    t.log({ failed: countOf(calls, (code) => code !== 'ok'), timeoutMs, ms: slowestMs(calls) });
+    t.deepEqual(codesOf(calls), ['ok']);
+  });
 }
 
 /** Properties 2 and 4. */
@@ -145,6 +167,10 @@ export function testLastingOverload(seed: number, changes: Partial<Traffic> = {}
       t.false(lock.signal.aborted);
     }),
   );
+}
+
+function ninetiethPercentileOf(values: number[]): number {
+  return values.sort((a, b) => a - b)[Math.floor(0.9 * values.length)]!;
 }
 
 function countOf(calls: readonly Outcome[], matches: (code: string) => boolean): number {

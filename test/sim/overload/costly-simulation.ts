@@ -29,6 +29,8 @@ export class CostlySimulation extends SdkSimulation {
   slowdown = 1;
   /** Multiplies the cost of replies in the SDK, as for values that are slow to decode. */
   sdkSlowdown = 1;
+  /** How long a node waits for a core after each iteration, as when its store's threads or other programs are busy. */
+  coreWaitMs = 0;
   readonly #owedMs = new Map<Process, number>();
 
   constructor(seed = 1, overrides: Partial<Plan> = {}) {
@@ -77,7 +79,8 @@ export class CostlySimulation extends SdkSimulation {
     // The events that are already due run first, as the rest of one iteration.
     scheduler.after(0, undefined, () => {
       process.pause();
-      scheduler.atTime(this.#owedMs.get(process)!, undefined, () => process.resume());
+      const waitMs = process === this.clientProcess ? 0 : this.coreWaitMs;
+      scheduler.atTime(this.#owedMs.get(process)! + waitMs, undefined, () => process.resume());
       this.#owedMs.set(process, 0);
     });
   }

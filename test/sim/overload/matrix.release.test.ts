@@ -1,12 +1,14 @@
 /** More generated traffic than contract.test.ts has time for, and every kind of restart. */
 import test from 'ava';
-import { checkRestart, testLastingOverload, testWorkThatFits } from './contract.js';
+import { checkRestart, testLastingOverload, testSharedCores, testWorkThatFits } from './contract.js';
 import { CostlySimulation } from './costly-simulation.js';
 
 for (let seed = 1; seed <= 30; seed += 1) {
   testWorkThatFits(seed);
   testLastingOverload(seed);
 }
+
+for (let seed = 1; seed <= 12; seed += 1) testSharedCores(seed);
 
 for (const seed of [1, 3]) testLastingOverload(seed, { kinds: ['counter commits'] });
 
