@@ -29,9 +29,10 @@ import { incrementUnsupported, scanUnsupported } from '../core/requests/refusals
  * - `paced`: waiting for a node's rate limit.
  * - `inFlight`: an attempt is in flight.
  * - `backingOff`: backing off before a retry.
+ * - `awaitingReply`: out of retries, but an attempt that timed out may still be answered.
  * - `ended`: the caller has received the result or error.
  */
-type Phase = 'new' | 'throttled' | 'queued' | 'paced' | 'inFlight' | 'backingOff' | 'ended';
+type Phase = 'new' | 'throttled' | 'queued' | 'paced' | 'inFlight' | 'backingOff' | 'awaitingReply' | 'ended';
 
 /** Receives the outcome of a call, exactly once. */
 export interface Waiter<R> {
@@ -158,8 +159,8 @@ export abstract class Call extends ListEntry implements Work {
   mayWaitForBudget = true;
   /** The error of the call's last attempt, kept during the backoff before the next attempt. */
   failure: FulcrumError | null = null;
-  /** True if the call backs off without a retry being granted: it waits for the retry budget, or for a late reply. */
-  isRetryOnHold = false;
+  /** True if the retry budget has not yet granted this call's next retry. */
+  awaitsRetryBudget = false;
   /** The caller's abort signal, set while `Aborts` listens to it. */
   signal: AbortSignal | null = null;
   /** The index of `callClass` in {@link CALL_CLASSES}. */

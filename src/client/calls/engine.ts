@@ -272,7 +272,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     }
     // Another attempt of this call was rejected with TOO_OLD. If this late reply confirms that nothing was applied, the
     // call can now restart with a new operation ID.
-    if (call.phase === 'backingOff' && call.failure?.code === 'TOO_OLD')
+    if (call.phase === 'awaitingReply' && call.failure?.code === 'TOO_OLD')
       return this.#restartWithNewId(call, call.failure);
     // An attempt that timed out has been handled already, and a pending one may still succeed.
     if (!wasInFlight || hasPendingAttempt(call)) return;
@@ -308,7 +308,6 @@ export class Engine implements AttemptListener, AdmissionHandler {
    */
   #restartWithNewId(call: Call, failure: FulcrumError): void {
     this.#clusterClock.learnFloor(call.key, failure.floor ?? 0, this.now());
-    call.isRetryOnHold = false;
     const mayTry = call.unresolved === 0 && this.now() < call.deadlineMs;
     if (mayTry && call.restartWithNewId()) this.#startAttempt(call);
     else this.#stopRetrying(call, failure);
@@ -316,9 +315,11 @@ export class Engine implements AttemptListener, AdmissionHandler {
 
   /** Fails a call that gets no further attempt. A write first waits for any late reply, which would tell its outcome. */
   #stopRetrying(call: Call, failure: FulcrumError): void {
-    call.isRetryOnHold = call.mutates && this.now() < call.deadlineMs && mayAnswerLate(call);
-    if (call.isRetryOnHold) this.#startBackoff(call, failure, Math.min(call.deadlineMs, this.now() + NODE_POLL_MS));
-    else this.#reject(call, failures.finalCallError(call, failure));
+    const now = this.now();
+    if (!call.mutates || now >= call.deadlineMs || !mayAnswerLate(call))
+      return this.#reject(call, failures.finalCallError(call, failure));
+    this.#startBackoff(call, failure, Math.min(call.deadlineMs, now + NODE_POLL_MS));
+    call.phase = 'awaitingReply';
   }
 
   #startBackoff(call: Call, failure: FulcrumError, untilMs: number): void {
@@ -335,7 +336,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
     const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
     if (pauseMs === undefined) return this.#stopRetrying(call, failure);
-    if (!call.isRetryOnHold && why !== 'noNode') this.#observers.retried(this.events, call, failure, pauseMs);
+    if (!call.awaitsRetryBudget && why !== 'noNode') this.#observers.retried(this.events, call, failure, pauseMs);
     if (pauseMs === 0) return this.#startAttempt(call);
     this.#startBackoff(call, failure, this.now() + pauseMs);
   }
@@ -365,6 +366,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
       case 'backingOff':
         if (this.#retries.isDue(call, this.now())) return this.#startAttempt(call);
         return this.#retryOrFail(call, call.failure!, 'awaitingBudget');
+      case 'awaitingReply':
+        return this.#stopRetrying(call, call.failure!);
       case 'new':
       case 'throttled':
       case 'ended':
@@ -418,6 +421,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
         return this.rejectUnsent(call, failures.aborted(call, reason));
       case 'paced':
       case 'inFlight':
+      case 'awaitingReply':
       case 'backingOff': {
         const error = failures.aborted(call, reason);
         for (let attempt = call.last; attempt !== null; attempt = attempt.previous)

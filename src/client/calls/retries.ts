@@ -58,7 +58,7 @@ export class Retries {
     const isExempt = isExemptFromBudget(call, failure, why);
     const isWithinBudget = isExempt || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
-    call.isRetryOnHold = !isWithinBudget;
+    call.awaitsRetryBudget = !isWithinBudget;
     call.mayWaitForBudget &&= isWithinBudget;
     if (isWithinBudget && isImmediate(why)) return 0;
     const pauseMs = this.#pauseMs(call, failure, why, nowMs, leftMs);
@@ -68,7 +68,7 @@ export class Retries {
 
   /** Returns whether a call whose backoff has ended has the budget and the time for another attempt. */
   isDue(call: Call, nowMs: number): boolean {
-    return !call.isRetryOnHold && this.waits.latestRetryMs(call) - nowMs >= RETRY_MIN_TIME_MS / 2;
+    return !call.awaitsRetryBudget && this.waits.latestRetryMs(call) - nowMs >= RETRY_MIN_TIME_MS / 2;
   }
 
   tryHedge(call: Call, inFlight: number): boolean {
