@@ -1,6 +1,6 @@
 /** More generated traffic than contract.test.ts has time for, and every kind of restart. */
 import test from 'ava';
-import { checkRestart, testLastingOverload, testSharedCores, testWorkThatFits } from './contract.js';
+import { checkRestart, simulate, testLastingOverload, testSharedCores, testWorkThatFits } from './contract.js';
 import { CostlySimulation } from './costly-simulation.js';
 
 for (let seed = 1; seed <= 30; seed += 1) {
@@ -29,3 +29,7 @@ for (const workload of ['inserts', 'idempotent puts'] as const)
     const load = { perSecond: 702, outageMs: 3_000 };
     return simulation.run(() => checkRestart(t, simulation, { workload, clients: 32 }, load));
   });
+
+simulate('the writes that waited through an outage leave no outcome unknown', (t, simulation) =>
+  checkRestart(t, simulation, { workload: 'inserts', clients: 8 }, { perSecond: 6_000, outageMs: 3_300 }),
+);

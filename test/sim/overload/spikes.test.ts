@@ -45,10 +45,6 @@ simulate('a load that restarted nodes can serve once they are warm is not shed',
   t.deepEqual(codesOf(await calls), ['ok']);
 });
 
-simulate('the writes that waited through an outage leave no outcome unknown', (t, simulation) =>
-  checkRestart(t, simulation, { workload: 'inserts', clients: 8 }, { perSecond: 6_000, outageMs: 3_300 }),
-);
-
 simulate('a client keeps its lock behind its own compare-and-sets, and resolves writes', async (t, simulation) => {
   const [client] = (await connectAll(simulation, 1)) as [Client];
   const rows = Array.from({ length: 1_500 }, (_, index) => ({ key: `row/${index}`, value: 0 }));
