@@ -95,7 +95,7 @@ for (const retryable of [true, false])
       let outcome: string | undefined;
       client.put(KEY, 1).then(
         () => (outcome = 'ok'),
-        (error: FulcrumError) => (outcome = error.code),
+        (error: unknown) => (outcome = (error as FulcrumError).code),
       );
       await clock.pass(4_800);
       t.is(outcome, undefined);
