@@ -117,11 +117,13 @@ export function testWorkThatFits(seed: number): void {
 
 /**
  * Property 1 on nodes that are slow without being busy, so that fewer requests in flight would not be faster. The
- * timeout is the shortest that the manual recommends for this latency.
+ * timeout is `latencies` times the latency, by default the least that the manual recommends.
  */
-export function testSharedCores(seed: number): void {
+export function testSharedCores(seed: number, { latencies = 8, isKnownToFail = false } = {}): void {
   const traffic = { ...drawTraffic(seed), sdkSlowdown: 0.15 };
-  test.serial(`${titleOf(traffic)}, ${traffic.shape}, on nodes that wait for their cores, all succeed`, async (t) => {
+  const title = `${titleOf(traffic)}, ${traffic.shape}, with a timeout of ${latencies} latencies`;
+  const declare = isKnownToFail ? test.serial.failing : test.serial;
+  declare(`${title}, on nodes that wait for their cores, all succeed`, async (t) => {
     const count = 3 * (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity()));
     const offer = (load: Load, simulation: CostlySimulation): Promise<Outcome[]> => {
       simulation.slowdown = 0.15;
@@ -130,7 +132,7 @@ export function testSharedCores(seed: number): void {
     };
     const inFlightMs: number[] = [];
     await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
-    const timeoutMs = Math.round(Math.max(1_500, 8 * ninetiethPercentileOf(inFlightMs)));
+    const timeoutMs = Math.round(Math.max(1_500, latencies * ninetiethPercentileOf(inFlightMs)));
     const calls = await onNewCluster(traffic, timeoutMs, offer);
     t.log({ failed: countOf(calls, (code) => code !== 'ok'), timeoutMs, ms: slowestMs(calls) });
     t.deepEqual(codesOf(calls), ['ok']);

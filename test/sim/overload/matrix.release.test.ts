@@ -9,6 +9,8 @@ for (let seed = 1; seed <= 30; seed += 1) {
 }
 
 for (let seed = 1; seed <= 12; seed += 1) testSharedCores(seed);
+// The plain queue serves these calls, but a node's limit takes their latency for queueing.
+testSharedCores(3, { latencies: 5, isKnownToFail: true });
 
 for (const seed of [1, 3]) testLastingOverload(seed, { kinds: ['counter commits'] });
 
