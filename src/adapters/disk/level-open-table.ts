@@ -108,7 +108,8 @@ export class OpenTable {
 
   /** Verifies the whole file, using `buffer` for its content. */
   async verifyFile(buffer: Buffer): Promise<void> {
-    if (!(await isIntactInSteps(await this.#readInPool(0, buffer.subarray(0, this.size))))) throw this.#mismatch();
+    const content = await this.#readInPool(0, buffer.subarray(0, this.size));
+    if (!(await isIntactInSteps(content, { isAwaited: true }))) throw this.#mismatch();
   }
 
   #readLayout(): TableLayout {

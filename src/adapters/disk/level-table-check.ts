@@ -18,7 +18,7 @@ const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** Block trailer: compression type (1 byte) and checksum (4). */
 export const TRAILER_BYTES = 5;
 export const SNAPPY = 1;
-/** How much a running node verifies in one event loop iteration. */
+/** The least that a running node verifies in one event loop iteration. */
 const STEP_BYTES = 512 * 1024;
 
 /** Reads every live table in `folder` and throws if one is corrupt or missing. */
@@ -43,12 +43,20 @@ export function isIntact(table: Buffer): boolean {
   return true;
 }
 
-/** Verifies a table without blocking the event loop for long. */
-export async function isIntactInSteps(table: Buffer): Promise<boolean> {
-  let bytes = 0;
+/**
+ * Verifies a table without blocking the event loop for long. If reads wait for the result, each step lasts as long as
+ * the other work before it, so that a busy event loop at most doubles their wait.
+ */
+export async function isIntactInSteps(table: Buffer, { isAwaited = false } = {}): Promise<boolean> {
+  let [bytes, yieldAtMs] = [0, 0];
   for (const block of blocksOf(table)) {
     if (block === undefined) return false;
-    if ((bytes += block.length) > STEP_BYTES) bytes = await nextIteration(0);
+    if ((bytes += block.length) <= STEP_BYTES) continue;
+    bytes = 0;
+    const nowMs = performance.now();
+    if (nowMs < yieldAtMs) continue;
+    await nextIteration();
+    if (isAwaited) yieldAtMs = 2 * performance.now() - nowMs;
   }
   return true;
 }
