@@ -109,7 +109,7 @@ export class Flow<T extends Work> {
     const growthMs = Math.max(0, Math.min(youngerMs, restMs - youngerMs));
     const pauseMs = timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2);
     // The end of a queue has less work ahead of it, and needs the margin only if the queue has failed to fit.
-    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, this.isOverloaded ? Infinity : restMs);
+    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, Math.max(restMs, this.isOverloaded ? pauseMs : 0));
     if (nowMs >= deadlineMs - reserveMs) {
       this.isOverloaded = true;
       return 'late';

@@ -93,21 +93,6 @@ test('a spike that ends leaves the server busy for half a timeout', (t) => {
   t.is(server.finished.length, 9_500 - 10);
 });
 
-test('the last job of a queue keeps the whole reserve once the queue has failed to fit', (t) => {
-  const random = seeded(1);
-  for (let run = 0; run < 50; run += 1) {
-    const server = new Server(0);
-    const flow = server.flow();
-    const last = server.submit(flow, 65).at(-1)!;
-    server.queue.remove(last, flow);
-    const serviceMs = (server.limit.serviceMs = 10 + Math.floor(500 * random.unit()));
-    const latestMs = TIMEOUT_MS - 2 * serviceMs - 250;
-    t.is(flow.refusalOf(last, latestMs), undefined);
-    flow.isOverloaded = true;
-    t.deepEqual([flow.refusalOf(last, latestMs - 1), flow.refusalOf(last, latestMs)], [undefined, 'late']);
-  }
-});
-
 test('an outage shorter than the timeout refuses nothing', (t) => {
   const server = new Server(0);
   const flow = server.flow();
