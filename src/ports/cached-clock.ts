@@ -41,6 +41,10 @@ export class CachedClock implements Clock {
     this.#usesLeft = 0;
   }
 
+  activeMs(): number {
+    return this.clock.activeMs?.() ?? 0;
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return this.clock.setTimer(delayMs, run);
   }

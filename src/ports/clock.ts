@@ -6,6 +6,8 @@ export interface Clock {
   physicalMicros(): Micros;
   /** Monotonic time in fractional milliseconds, with an arbitrary origin. */
   monotonicMs(): number;
+  /** The total time for which the event loop has not been idle. A clock without this stands for an idle process. */
+  activeMs?(): number;
   /** Discards a cached reading, if the clock keeps one. Needed to time synchronous work. */
   refresh?(): void;
   setTimer(delayMs: number, run: () => void): Timer;

@@ -36,6 +36,10 @@ export class SkewedClock implements Clock {
     return this.real.monotonicMs();
   }
 
+  activeMs(): number {
+    return this.real.activeMs?.() ?? 0;
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return this.real.setTimer(delayMs, run);
   }

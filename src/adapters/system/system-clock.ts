@@ -33,6 +33,10 @@ class SystemClock implements Clock {
     return performance.now();
   }
 
+  activeMs(): number {
+    return performance.eventLoopUtilization().active;
+  }
+
   setTimer(delayMs: number, run: () => void): Timer {
     return setRealTimer(delayMs, run);
   }

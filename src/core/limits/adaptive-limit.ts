@@ -47,17 +47,20 @@ export class AdaptiveLimit {
     this.value = Math.max(this.value, this.settings.min * scale);
   }
 
-  /** Records a request of this `cost` that ran while `concurrency` units of work were in flight. */
-  record(cost: number, concurrency: number, sample: LatencySample): void {
+  /** Records a request of this `cost` that started with `startedWith` units of work in flight. */
+  record(cost: number, startedWith: number, sample: LatencySample): void {
     const { latencyMs, queuedMs, targetMs, serviceMs } = sample;
-    const { initial, min } = this.settings;
+    const [initial, min] = [this.settings.initial * this.#scale, this.settings.min * this.#scale];
+    const concurrency = Math.max(startedWith, this.inFlightCost);
+    const isUncongested = queuedMs < UNCONGESTED_SHARE * targetMs;
+    const ratio = isUncongested ? 2 : (Math.max(0, latencyMs - queuedMs) + targetMs) / Math.max(latencyMs, queuedMs);
     // Room for two more requests lets limits that share a bottleneck become equal.
-    const goal =
-      queuedMs < UNCONGESTED_SHARE * targetMs
-        ? Math.max(initial * this.#scale, 2 * concurrency)
-        : 2 * cost + (concurrency * (Math.max(0, latencyMs - queuedMs) + targetMs)) / Math.max(latencyMs, queuedMs);
+    const room = isUncongested ? 0 : 2 * cost;
+    // The latency says little about work that started later, so growth that counted it would overshoot the target.
+    const estimate = Math.min(room + concurrency * ratio, Math.max(this.value, room + startedWith * ratio));
+    const goal = isUncongested ? Math.max(initial, estimate) : estimate;
     const value = queuedMs > targetMs ? Math.min(this.value, concurrency) : this.value;
-    this.value = Math.max(min * this.#scale, Math.min(Math.max(goal, value - cost), this.value + cost));
+    this.value = Math.max(min, Math.min(Math.max(goal, value - cost), this.value + cost));
     this.serviceMs += (serviceMs - this.serviceMs) * (this.serviceMs === 0 ? 1 : cost / concurrency);
   }
 

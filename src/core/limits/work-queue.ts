@@ -56,8 +56,7 @@ export class WorkQueue<T extends Work> {
   /** Ends a started request and starts waiting ones. Omit `sample` if its latency says nothing about the load. */
   finish(item: T, flow: Flow<T>, sample?: LatencySample): void {
     const { limit } = flow;
-    if (sample !== undefined && item.cost > 0)
-      limit.record(item.cost, Math.max(item.concurrency, limit.inFlightCost), sample);
+    if (sample !== undefined && item.cost > 0) limit.record(item.cost, item.concurrency, sample);
     this.inFlightCount -= 1;
     flow.inFlightCount -= 1;
     if (flow.isIdle) limit.activeFlows -= 1;

@@ -25,12 +25,13 @@ type Done = (reply: Reply) => void;
 const LIMIT_MIN = 64;
 /** Property 4: the limit keeps the queueing in each step of a request near this target. */
 const STEP_TARGET_MS = 50;
-/** Property 2: a request with little time left must finish in a small share of it. */
-const TARGET_SHARE_MAX = 1 / 8;
+/**
+ * Property 2: a request must finish in a small share of the time that it has left. Property 1: on a node with time to
+ * spare, the latency is not queueing in the event loop, and may be as long as the reserve of a waiting request allows.
+ */
+const TARGET_SHARE = { busy: 1 / 8, spare: 1 / 3 };
 /** Property 2: this many requests of any size may run at once, so that one is replicated while another is written. */
 const REQUESTS_MIN = 4;
-/** Property 2: more commits would only lengthen the queue for a lock, and get it when they have no time left. */
-const CONTENDED_SCALE_MAX = 4;
 /** Property 2: how often waiting requests are checked, and their clients are told the delay. */
 const TICK_MS = 50;
 /** The period over which the longest wait is remembered, for a metric and for property 2. */
@@ -97,6 +98,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   readonly #floor: LimitFloor;
   #timer: Timer | undefined;
   #tickDueAtMs = 0;
+  #activeMs = 0;
   #lastWriteAtMs = -Infinity;
   #longestWait = { ms: 0, atMs: -Infinity };
 
@@ -176,8 +178,11 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const nowMs = this.#nowMs;
     const steps = stepsOf(item.request);
     const latencyMs = nowMs - item.startedMs - item.waitedMs;
+    const { timeoutMs } = item.request;
     const queuedMs = latencyMs - steps * this.#floor.roundTripMs;
-    const targetMs = Math.min(steps * STEP_TARGET_MS, TARGET_SHARE_MAX * item.request.timeoutMs);
+    const targetMs = this.#floor.hasTimeToSpare
+      ? TARGET_SHARE.spare * timeoutMs
+      : Math.min(steps * STEP_TARGET_MS, TARGET_SHARE.busy * timeoutMs);
     const hasFailed = reply.kind === 'error' && reply.error.code !== 'CONDITION_FAILED';
     if (!hasFailed && item.request.kind === 'mutate') this.#lastWriteAtMs = nowMs;
     this.#leave(item);
@@ -224,6 +229,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   #startTimer(): void {
     if (this.#timer !== undefined) return;
     this.#tickDueAtMs = this.#nowMs + TICK_MS;
+    this.#activeMs = this.deps.context.clock.activeMs?.() ?? 0;
     this.#timer = this.deps.context.clock.setTimer(TICK_MS, this.#tick);
     this.#floor.measureDistance();
     for (const { limit } of Object.values(this.#kinds)) limit.setScale(this.#floor.scale);
@@ -233,8 +239,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const nowMs = this.#nowMs;
     const lagMs = nowMs - this.#tickDueAtMs;
     const hasWritten = nowMs - this.#lastWriteAtMs < 2 * TICK_MS;
-    const { hasWaiters } = this.deps.context.intents;
-    const isWriting = hasWritten || lagMs > TICK_MS || hasWaiters;
+    const isWriting = hasWritten || lagMs > TICK_MS || this.deps.context.intents.hasWaiters;
     for (const [name, connection] of this.#connections) {
       const waitsMs = [...connection.flows.values()].map((flow) => this.#refuseExpired(flow, nowMs));
       const queuedMs = Math.max(connection.waitedMs, ...waitsMs);
@@ -243,15 +248,14 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       this.#report(connection, { queuedMs: Math.floor(queuedMs), isWriting }, nowMs);
       if (connection.requests === 0 && connection.reportedMs === 0) this.#connections.delete(name);
     }
-    const kinds = Object.values(this.#kinds);
-    const mayGrow = !hasWaiters || this.#floor.scale < CONTENDED_SCALE_MAX;
-    const isQueued = mayGrow && kinds.some(({ queue }) => queue.waitingCount > 0);
-    const isBusy = kinds.some(({ limit }) => 4 * limit.inFlightCost > LIMIT_MIN * this.#floor.scale);
-    this.#floor.adapt(lagMs, isQueued ? 'queued' : isBusy ? 'high' : 'low');
+    const activeMs = (this.deps.context.clock.activeMs?.() ?? 0) - this.#activeMs;
+    const queues = Object.values(this.#kinds).map(({ queue }) => queue);
+    const isQueued = queues.some(({ waitingCount }) => waitingCount > 0);
+    this.#floor.adapt(lagMs, activeMs / (TICK_MS + lagMs), isQueued);
     this.#timer = undefined;
-    if (this.#connections.size === 0) return this.#floor.reset();
+    if (this.#connections.size === 0) return;
     this.#startTimer();
-    for (const { queue } of kinds) queue.admit();
+    for (const queue of queues) queue.admit();
   };
 
   /** Reports each change of the delay, and at every other tick that the node is still working on a request. */

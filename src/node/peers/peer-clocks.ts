@@ -46,6 +46,7 @@ export class PeerClocks {
     this.corrected = {
       physicalMicros: () => this.now(),
       monotonicMs: () => clock.monotonicMs(),
+      activeMs: () => clock.activeMs?.() ?? 0,
       refresh: () => clock.refresh?.(),
       setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
       defer: (run) => clock.defer(run),

@@ -11,12 +11,10 @@ import { FakeClock } from '../../client/fake-clock.js';
 const nothing = (): void => undefined;
 const READ = { kind: 'get', key: 'k', timeoutMs: 60_000 } as Request;
 
-/** One peer, whose last heartbeat was 50 ms late. */
 function linksOf(baseMs: number, isSteady = true): PeerLinks {
   const clocks = {
     baseRoundTripMs: () => baseMs,
     isRoundTripSteady: () => isSteady,
-    measured: () => ({ roundTripMs: baseMs + 50 }),
   };
   return { peers: [{ id: 'n2' }], reachable: () => true, clocks } as unknown as PeerLinks;
 }
@@ -57,24 +55,33 @@ test('a waiting request is refused before its deadline, even if nothing finishes
   t.is(refused.length, 72);
 });
 
-test('the floor falls while the event loop is very slow, and recovers gradually', (t) => {
-  const floor = new LimitFloor(linksOf(0));
-  const scalesAfter = (...lagsMs: number[]): number[] =>
-    lagsMs.map((lagMs) => {
-      floor.adapt(lagMs, 'queued');
-      return floor.scale;
-    });
-  t.deepEqual(scalesAfter(200, 200, 200, 10, 10), [1 / 2, 1 / 4, 1 / 4, 5 / 16, 6 / 16]);
+/** Returns the scale after each tick with this lag and utilization, while requests are waiting. */
+function scalesAfter(floor: LimitFloor, ...ticks: (readonly [lagMs: number, utilization: number])[]): number[] {
+  return ticks.map(([lagMs, utilization]) => {
+    floor.adapt(lagMs, utilization, true);
+    return floor.scale;
+  });
+}
+
+test('the floor falls while the event loop is busy and very slow, and recovers gradually', (t) => {
+  const scales = scalesAfter(new LimitFloor(linksOf(0)), [200, 1], [200, 1], [200, 1], [10, 1], [10, 1]);
+  t.deepEqual(scales, [1 / 2, 1 / 4, 1 / 4, 5 / 16, 6 / 16]);
 });
 
-test("round trips count as distance only if they are steady and the node's own lag is small", (t) => {
-  const distanceMs = (lagMs: number, isSteady: boolean): number => {
+test('the floor rises once the event loop has had time to spare for several ticks, whatever its lag', (t) => {
+  const floor = new LimitFloor(linksOf(0));
+  t.deepEqual(scalesAfter(floor, [0, 0.1], [0, 0.1], [0, 0.1], [200, 0.1], [200, 0.1], [0, 0.1]), [1, 1, 1, 2, 4, 4]);
+  t.deepEqual(scalesAfter(floor, [0, 0.9], [0, 0.1], [0, 0.1]), [2, 1, 1]);
+});
+
+test('round trips count as distance only if they are steady and the node has time to spare', (t) => {
+  const distanceMs = (utilization: number, isSteady: boolean): number => {
     const floor = new LimitFloor(linksOf(200, isSteady));
-    floor.adapt(lagMs, 'queued');
+    for (let tick = 0; tick < 5; tick += 1) floor.adapt(0, utilization, false);
     floor.measureDistance();
     return floor.roundTripMs;
   };
-  t.deepEqual([distanceMs(5, true), distanceMs(5, false), distanceMs(150, true)], [200, 0, 0]);
+  t.deepEqual([distanceMs(0.1, true), distanceMs(0.1, false), distanceMs(0.9, true)], [200, 0, 0]);
 });
 
 test('a slow request does not cause refusals once it has ended', async (t) => {

@@ -7,6 +7,8 @@ import type { Host, Scheduler } from './scheduler.js';
 export const EPOCH: Micros = 1_704_067_200_000_000;
 
 export class MachineClock {
+  /** The time that the node has spent working. Only a simulation in which work takes time adds to it. */
+  activeMs = 0;
   #offset: Micros;
   #drift = 0;
   #driftingSinceMs = 0;
@@ -39,6 +41,7 @@ export function clockOf(machine: MachineClock, host: Host): Clock {
   return {
     physicalMicros: () => machine.physicalMicros(),
     monotonicMs: () => scheduler.nowMs,
+    activeMs: () => machine.activeMs,
     setTimer: (delayMs, run): Timer => {
       const event = scheduler.atTime(delayMs, host, run);
       return {

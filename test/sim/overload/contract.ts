@@ -1,6 +1,7 @@
 /** Checks the overload properties of docs/operations/load.md with generated traffic. */
 import test, { type ExecutionContext } from 'ava';
 import { TOTAL_TIMEOUT_MS } from '../../../src/core/defaults.js';
+import { ClientQueue } from '../../../src/node/admission/client-queue.js';
 import { Prng } from '../plan/prng.js';
 import { CostlySimulation } from './costly-simulation.js';
 import {
@@ -69,6 +70,7 @@ async function onNewCluster<T>(
     const clients = await connectAll(simulation, traffic.clients, { timeoutMs });
     await prepare(clients[0]!, traffic.kinds);
     simulation.sdkSlowdown = traffic.sdkSlowdown;
+    simulation.fastNode = traffic.fastNode;
     const workload = workloadOf(traffic);
     const queued = onServed && behindPlainQueue(workload, onServed, () => simulation.clock.monotonicMs());
     result = await body(new Load(simulation, clients, queued ?? workload), simulation);
@@ -76,11 +78,42 @@ async function onNewCluster<T>(
   return result;
 }
 
+type Offer = (load: Load, simulation: CostlySimulation) => Promise<Outcome[]>;
+
+/** Returns the outcomes behind the oracle's queue. The nodes start every request at once, so no other limit applies. */
+async function offerToOracle(traffic: Traffic, offer: Offer, onServed: (ms: number) => void): Promise<Outcome[]> {
+  const original = Object.getOwnPropertyDescriptor(ClientQueue.prototype, 'mayStart')!;
+  ClientQueue.prototype.mayStart = () => true;
+  try {
+    return await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, onServed);
+  } finally {
+    Object.defineProperty(ClientQueue.prototype, 'mayStart', original);
+  }
+}
+
 /**
  * Property 1. The timeout is the time of the oracle's slowest call plus the documented reserve, and allows for a
  * throughput that is a tenth lower, and for the documented unevenness of many clients. The 90th percentile of the time
  * in flight stands for the slowest kind of call.
  */
+async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, overMs: number): Promise<void> {
+  const inFlightMs: number[] = [];
+  const plain = await offerToOracle(traffic, offer, (ms) => inFlightMs.push(ms));
+  t.deepEqual(codesOf(plain), ['ok']);
+  const reserveMs = 2 * ninetiethPercentileOf(inFlightMs) + 500;
+  const timeoutMs = Math.round((traffic.clients > 8 ? 1.4 : 1.1) * slowestMs(plain) + 0.1 * overMs + reserveMs);
+  const calls = await onNewCluster(traffic, timeoutMs, offer);
+  t.log({
+    calls: calls.length,
+    failed: countOf(calls, (code) => code !== 'ok'),
+    timeoutMs,
+    plainMs: slowestMs(plain),
+    ms: slowestMs(calls),
+  });
+  t.deepEqual(codesOf(calls), ['ok']);
+}
+
+/** Property 1 on nodes that are limited by their CPU time. */
 export function testWorkThatFits(seed: number): void {
   const [traffic, random] = [drawTraffic(seed), new Prng(seed, 'fitting')];
   const backlogMs = random.pick([800, 2_000, 3_500]);
@@ -92,51 +125,49 @@ export function testWorkThatFits(seed: number): void {
     async (t) => {
       const perMs =
         (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
-      const offer = (load: Load, simulation: CostlySimulation): Promise<Outcome[]> => {
+      const offer: Offer = (load, simulation) => {
         void simulation.warmUp(slowdown, 4_000);
         if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
         return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
       };
-      const inFlightMs: number[] = [];
-      const plain = await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
-      t.deepEqual(codesOf(plain), ['ok']);
-      const reserveMs = 2 * ninetiethPercentileOf(inFlightMs) + 500;
-      const timeoutMs = Math.round((traffic.clients > 8 ? 1.4 : 1.1) * slowestMs(plain) + 0.1 * overMs + reserveMs);
-      const calls = await onNewCluster(traffic, timeoutMs, offer);
-      t.log({
-        calls: calls.length,
-        failed: countOf(calls, (code) => code !== 'ok'),
-        timeoutMs,
-        plainMs: slowestMs(plain),
-        ms: slowestMs(calls),
-      });
-      t.deepEqual(codesOf(calls), ['ok']);
+      await checkFits(t, traffic, offer, overMs);
     },
   );
 }
 
-/**
- * Property 1 on nodes that are slow without being busy, so that fewer requests in flight would not be faster. The
- * timeout is `latencies` times the latency, by default the least that the manual recommends.
- */
-export function testSharedCores(seed: number, { latencies = 8, isKnownToFail = false } = {}): void {
+/** Each makes the nodes slow without making them busy, so that fewer requests in flight would not be faster. */
+export const DELAYS = {
+  'wait for their cores': (simulation, ms) => {
+    simulation.slowdown = 0.15;
+    simulation.coreWaitMs = ms;
+  },
+  'wait for their disks': (simulation, ms) => {
+    simulation.slowdown = 0.4;
+    for (const { disk } of simulation.cluster.nodes) disk.speed.writeMs = 3 * ms;
+  },
+  'have uneven round trips': (simulation, ms) => {
+    const random = new Prng(ms, 'jitter');
+    simulation.slowdown = 0.4;
+    simulation.cluster.network.options.distanceMs = (from, to) =>
+      from === to ? 0.5 : ms * (0.6 + 1.4 * random.unit());
+    return simulation.sleep(15_000);
+  },
+} satisfies Record<string, (simulation: CostlySimulation, ms: number) => Promise<void> | void>;
+
+/** Property 1 on nodes that are limited by their latency. */
+export function testSlowNodes(seed: number, delay: keyof typeof DELAYS, delayMs: number): void {
   const traffic = { ...drawTraffic(seed), sdkSlowdown: 0.15 };
-  const title = `${titleOf(traffic)}, ${traffic.shape}, with a timeout of ${latencies} latencies`;
-  const declare = isKnownToFail ? test.serial.failing : test.serial;
-  declare(`${title}, on nodes that wait for their cores, all succeed`, async (t) => {
-    const count = 3 * (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity()));
-    const offer = (load: Load, simulation: CostlySimulation): Promise<Outcome[]> => {
-      simulation.slowdown = 0.15;
-      simulation.coreWaitMs = 40;
-      return load.play(timesOf(traffic, count, 3_000));
-    };
-    const inFlightMs: number[] = [];
-    await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms));
-    const timeoutMs = Math.round(Math.max(1_500, latencies * ninetiethPercentileOf(inFlightMs)));
-    const calls = await onNewCluster(traffic, timeoutMs, offer);
-    t.log({ failed: countOf(calls, (code) => code !== 'ok'), timeoutMs, ms: slowestMs(calls) });
-    t.deepEqual(codesOf(calls), ['ok']);
-  });
+  test.serial(
+    `${titleOf(traffic)}, ${traffic.shape}, on nodes that ${delay} (${delayMs} ms), all succeed`,
+    async (t) => {
+      const count = 3 * (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity()));
+      const offer: Offer = async (load, simulation) => {
+        await DELAYS[delay](simulation, delayMs);
+        return load.play(timesOf(traffic, count, 3_000));
+      };
+      await checkFits(t, traffic, offer, 3_000);
+    },
+  );
 }
 
 /** Properties 2 and 4. */

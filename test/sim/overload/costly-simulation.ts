@@ -14,7 +14,7 @@ const SDK_COST_MS = { call: 0.02, failure: 0.02, reply: 0.08, pageItem: 0.01 };
 /** A process is blocked once it owes this much time. */
 const ITERATION_MIN_MS = 2;
 
-type Process = Pick<SimNode, 'pause' | 'resume'>;
+type Process = Pick<SimNode, 'pause' | 'resume'> & Partial<Pick<SimNode, 'clock'>>;
 
 function itemsOf(reply: Reply): number {
   return reply.kind === 'page' ? reply.keys.length : 0;
@@ -27,6 +27,8 @@ function replyCostMs(reply: Reply): number {
 export class CostlySimulation extends SdkSimulation {
   /** Multiplies every cost of the nodes, as for code that the JIT has not compiled yet. */
   slowdown = 1;
+  /** A node whose work costs a tenth, so that it has time to spare while the others are saturated. */
+  fastNode: string | undefined;
   /** Multiplies the cost of replies in the SDK, as for values that are slow to decode. */
   sdkSlowdown = 1;
   /** How long a node waits for a core after each iteration, as when its store's threads or other programs are busy. */
@@ -43,7 +45,7 @@ export class CostlySimulation extends SdkSimulation {
     };
     const production = { cacheBytesMax: 1 << 28, createdKeysMax: 100_000, firstWrites: true, graceMs: 3_600_000 };
     super(seed, 'PC/EC', { ...production, ...overrides }, observer);
-    charge = (node, ms) => this.#charge(this.cluster.node(node), ms * this.slowdown);
+    charge = (node, ms) => this.#charge(this.cluster.node(node), ms * this.slowdown * (node === this.fastNode ? 0.1 : 1));
   }
 
   override arrive(node: SimNode, execute: () => void): void {
@@ -79,6 +81,7 @@ export class CostlySimulation extends SdkSimulation {
     // The events that are already due run first, as the rest of one iteration.
     scheduler.after(0, undefined, () => {
       process.pause();
+      if (process.clock !== undefined) process.clock.activeMs += this.#owedMs.get(process)!;
       const waitMs = process === this.clientProcess ? 0 : this.coreWaitMs;
       scheduler.atTime(this.#owedMs.get(process)! + waitMs, undefined, () => process.resume());
       this.#owedMs.set(process, 0);

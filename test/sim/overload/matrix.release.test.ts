@@ -1,6 +1,6 @@
 /** More generated traffic than contract.test.ts has time for, and every kind of restart. */
 import test from 'ava';
-import { checkRestart, simulate, testLastingOverload, testSharedCores, testWorkThatFits } from './contract.js';
+import { checkRestart, DELAYS, simulate, testLastingOverload, testSlowNodes, testWorkThatFits } from './contract.js';
 import { CostlySimulation } from './costly-simulation.js';
 
 for (let seed = 1; seed <= 30; seed += 1) {
@@ -8,10 +8,11 @@ for (let seed = 1; seed <= 30; seed += 1) {
   testLastingOverload(seed);
 }
 
-for (let seed = 1; seed <= 12; seed += 1) testSharedCores(seed);
-// The plain queue serves these calls, but a node's limit takes their latency for queueing.
-testSharedCores(3, { latencies: 5, isKnownToFail: true });
+for (let seed = 1; seed <= 12; seed += 1)
+  for (const delay of Object.keys(DELAYS) as (keyof typeof DELAYS)[])
+    for (const delayMs of [40, 80]) testSlowNodes(seed, delay, delayMs);
 
+for (let seed = 1; seed <= 8; seed += 1) testLastingOverload(seed, { fastNode: 'n1' });
 for (const seed of [1, 3]) testLastingOverload(seed, { kinds: ['counter commits'] });
 
 for (const workload of ['inserts', 'idempotent puts', 'commits', '8 KiB values'] as const)

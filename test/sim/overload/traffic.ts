@@ -31,6 +31,7 @@ export interface Traffic {
   readonly shape: Shape;
   /** See `CostlySimulation`. At 10, the clients' process limits the rate of cheap calls. */
   readonly sdkSlowdown: number;
+  readonly fastNode?: string;
 }
 
 export function drawTraffic(seed: number): Traffic {
@@ -53,6 +54,7 @@ export function workloadOf({ seed, kinds }: Traffic): Workload {
   return (client, index) => WORKLOADS[random.pick(kinds)](client, index);
 }
 
-export function titleOf({ seed, kinds, clients, sdkSlowdown }: Traffic): string {
-  return `seed ${seed}: ${kinds.join(' and ')} from ${clients} ${sdkSlowdown > 1 ? 'slow ' : ''}clients`;
+export function titleOf({ seed, kinds, clients, sdkSlowdown, fastNode }: Traffic): string {
+  const cluster = fastNode === undefined ? '' : ', with one fast node';
+  return `seed ${seed}: ${kinds.join(' and ')} from ${clients} ${sdkSlowdown > 1 ? 'slow ' : ''}clients${cluster}`;
 }
