@@ -53,8 +53,8 @@ export class RequestLifecycle implements RequestOwner {
       hasRestarted: deps.memory.members !== undefined,
       admission: deps.admission,
       // A node that is stopping still serves the requests that it has queued.
-      execute: (request, done, source, waitedMs) =>
-        deps.shutdown.isDrained ? done(refusals.stopping()) : this.#start(request, done, source, waitedMs),
+      execute: (request, done, source) =>
+        deps.shutdown.isDrained ? done(refusals.stopping()) : this.#start(request, done, source),
       refuse: (request, reply, source, done) =>
         isRangeRequest(request) ? done(reply) : this.#refuse(request, reply, source, done),
     });
@@ -67,7 +67,7 @@ export class RequestLifecycle implements RequestOwner {
     else this.#start(request, done, source);
   }
 
-  #start(request: Request, done: Done, source: RequestSource, waitedMs = 0): void {
+  #start(request: Request, done: Done, source: RequestSource): void {
     const { origin, connection } = source;
     const { members } = this.deps;
     if (!members.votes) {
@@ -76,7 +76,7 @@ export class RequestLifecycle implements RequestOwner {
       else this.#refuse(request, refusal, source, done);
     } else if (request.kind === 'list') listLocalKeys(this.deps, request, connection, done);
     else if (request.kind === 'scan') this.#scan(request, done, source);
-    else this.#executeOnKey(request, done, source, waitedMs);
+    else this.#executeOnKey(request, done, source);
   }
 
   #scan(request: ScanRequest, done: Done, { origin, connection }: RequestSource): void {
@@ -89,10 +89,11 @@ export class RequestLifecycle implements RequestOwner {
     });
   }
 
-  #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource, waitedMs = 0): void {
+  #executeOnKey(request: GetRequest | MutateRequest, done: Done, source: RequestSource): void {
     const problem = refusalOf(request, source.origin);
     if (problem !== undefined) return this.#refuse(request, problem, source, done);
     if (request.kind === 'get') return this.#admit(request, done, source);
+    const { waitedMs = 0 } = source;
     const terms = { source, waitedMs, level: this.#levelOf(request), policy: this.deps.node.policyState.policy };
     checkWriteTime(this.deps.context, request, terms, (checked) =>
       checked.kind === 'mutate' ? this.#admit(checked, done, source) : this.#refuse(request, checked, source, done),

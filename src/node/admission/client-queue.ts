@@ -87,7 +87,7 @@ interface ClientQueueDeps {
   readonly hasRestarted: boolean;
   /** The node's memory budget, against which waiting requests count. */
   readonly admission: Admission;
-  readonly execute: (request: Request, done: Done, source: RequestSource, waitedMs: number) => void;
+  readonly execute: (request: Request, done: Done, source: RequestSource) => void;
   readonly refuse: (request: Request, reply: ErrorReply, source: RequestSource, done: Done) => void;
 }
 
@@ -162,8 +162,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const onWait = (): void => this.deps.context.clock.defer(() => this.#queueOf(item).release(item, item.flow));
     // Copy field by field: a spread that adds a field creates a new hidden class for each request.
     const { origin, connection, keepsOperationIds, onLoad } = item.source;
-    const source: RequestSource = { origin, connection, keepsOperationIds, onLoad, onWait };
-    this.deps.execute(item.request, (reply) => this.#finish(item, reply), source, item.waitedMs);
+    const source: RequestSource = { origin, connection, keepsOperationIds, onLoad, onWait, waitedMs: item.waitedMs };
+    this.deps.execute(item.request, (reply) => this.#finish(item, reply), source);
   }
 
   get #nowMs(): number {

@@ -25,7 +25,9 @@ export function commitReserveMs(
   // Cap the estimate from recent commit times. Only a commit updates that average, so a high value could otherwise use
   // up the whole timeout and prevent all further commits.
   const recentMs = Math.min(2 * slots.writeMs, RESERVE_SHARE * request.timeoutMs);
-  return Math.max(roundsMs, recentMs) + hopMs + Math.min(RESERVE_MS, RESERVE_SHARE * request.timeoutMs);
+  // A wait in the node's queue does not shorten the way back to the client.
+  const marginMs = Math.min(RESERVE_MS, RESERVE_SHARE * (request.timeoutMs + (source.waitedMs ?? 0)));
+  return Math.max(roundsMs, recentMs) + hopMs + marginMs;
 }
 
 /** Returns an error if the transaction's slot has no majority. Nobody could recover the locks of its commit. */

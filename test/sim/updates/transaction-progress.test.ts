@@ -182,15 +182,18 @@ for (const size of [5, 9])
     });
 
 for (const timeoutMs of [1_500, 5_000])
-  scenario(
-    `a client 300 ms away learns within ${timeoutMs} ms that its wait for a lock has ended`,
-    async (t, simulation) => {
-      const client = await simulation.connect(() => 150);
-      await simulation.sleep(3_000);
-      for (const { disk } of simulation.cluster.nodes) disk.speed.writeMs = 50;
-      const errors = await errorsOf(upTo(80).map(() => client.atomic().increment('stock').commit({ timeoutMs })));
-      t.true(errors.length > 0);
-      t.deepEqual(errors.filter(({ definite }) => !definite).map(String), []);
-      t.deepEqual(await valuesOf(client, 'stock'), [80 - errors.length]);
-    },
-  );
+  for (const commits of [80, 200])
+    scenario(
+      `a client 300 ms away learns within ${timeoutMs} ms that the wait of ${commits} commits for a lock has ended`,
+      async (t, simulation) => {
+        const client = await simulation.connect(() => 150);
+        await simulation.sleep(3_000);
+        for (const { disk } of simulation.cluster.nodes) disk.speed.writeMs = 50;
+        const errors = await errorsOf(
+          upTo(commits).map(() => client.atomic().increment('stock').commit({ timeoutMs })),
+        );
+        t.true(errors.length > 0);
+        t.deepEqual(errors.filter(({ definite }) => !definite).map(String), []);
+        t.deepEqual(await valuesOf(client, 'stock'), [commits - errors.length]);
+      },
+    );
