@@ -105,7 +105,8 @@ export class Flow<T extends Work> {
     // How long the rest of the queue takes at the rate of this request's wait, in which at least one round has run.
     const restMs = (waitedMs * this.waitingCost) / Math.max(this.finishedCost - finishedBefore, this.inFlightCost, 1);
     // The margin for a pause grows if younger requests could use the turn, and would otherwise wait longer still.
-    const youngerMs = this.#newestDeadlineMs - deadlineMs;
+    // A later step does not give way to them, because its call has already used capacity.
+    const youngerMs = isLaterStep ? 0 : this.#newestDeadlineMs - deadlineMs;
     const growthMs = Math.max(0, Math.min(youngerMs, restMs - youngerMs));
     const pauseMs = timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2);
     // The end of a queue has less work ahead of it, and needs the margin only if the queue has failed to fit.

@@ -71,6 +71,18 @@ test('the limit follows the capacity up and down', (t) => {
   }
 });
 
+test('a growing limit keeps the delay near its target, whatever the capacity', (t) => {
+  const random = seeded(1);
+  for (let run = 0; run < 20; run += 1) {
+    const server = new Server(8 + Math.floor(random.unit() * 200));
+    const flow = server.flow();
+    server.submit(flow, 30 * server.perStep);
+    server.run(2_000, (finished) => server.submit(flow, finished));
+    const delayMs = Math.max(...server.finished.map(({ sentMs, endedMs }) => endedMs - sentMs));
+    t.true(delayMs <= 120, `${delayMs} ms in flight, at ${server.perStep} jobs per step`);
+  }
+});
+
 test('lasting overload refuses only from the heaviest flow, and leaves the served jobs ample time', (t) => {
   const server = new Server(10);
   const [heavy, modest] = [server.flow(), server.flow()];

@@ -23,7 +23,8 @@ function startQueue() {
   const [clock, running, reportedMs] = [new FakeClock(), [] as ((reply: Reply) => void)[], new Map<string, number>()];
   const refused: Request[] = [];
   const queue = new ClientQueue({
-    context: { clock, links: linksOf(0), intents: {} },
+    // The node's event loop is always busy.
+    context: { clock: Object.assign(clock, { activeMs: () => clock.monotonicMs() }), links: linksOf(0), intents: {} },
     admission: { take: nothing, release: nothing },
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
     refuse: (request: Request) => refused.push(request),

@@ -45,7 +45,8 @@ export class CostlySimulation extends SdkSimulation {
     };
     const production = { cacheBytesMax: 1 << 28, createdKeysMax: 100_000, firstWrites: true, graceMs: 3_600_000 };
     super(seed, 'PC/EC', { ...production, ...overrides }, observer);
-    charge = (node, ms) => this.#charge(this.cluster.node(node), ms * this.slowdown * (node === this.fastNode ? 0.1 : 1));
+    charge = (node, ms) =>
+      this.#charge(this.cluster.node(node), ms * this.slowdown * (node === this.fastNode ? 0.1 : 1));
   }
 
   override arrive(node: SimNode, execute: () => void): void {

@@ -3,10 +3,8 @@ import test from 'ava';
 import { checkRestart, DELAYS, simulate, testLastingOverload, testSlowNodes, testWorkThatFits } from './contract.js';
 import { CostlySimulation } from './costly-simulation.js';
 
-for (let seed = 1; seed <= 30; seed += 1) {
-  testWorkThatFits(seed);
-  testLastingOverload(seed);
-}
+for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed);
+for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
 
 for (let seed = 1; seed <= 12; seed += 1)
   for (const delay of Object.keys(DELAYS) as (keyof typeof DELAYS)[])
