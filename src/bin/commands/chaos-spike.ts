@@ -15,7 +15,7 @@ const EXIT_BY_VERDICT = { valid: EXIT.done, invalid: EXIT.notFound, undecided: E
 const EXIT_CODES_HELP = `
 This command overrides the general exit codes:
   0  the cluster refused the excess and recovered
-  1  an unknown outcome, CIRCUIT_OPEN, a failure later than one second after the spike, or a violated guarantee
+  1  an unknown outcome, CIRCUIT_OPEN, a failed call made over a second after the spike, or a violated guarantee
   2  usage error
   3  undecided: the offered load did not exceed the capacity, or nothing could be checked`;
 

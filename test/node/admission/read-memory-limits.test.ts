@@ -38,11 +38,14 @@ test('reads of large values count towards the memory limit', (t) => {
   const { node } = cluster.of('n1');
   const replies: Reply[] = [];
   const read = { kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs: 500 } as const;
-  for (let i = 0; i < 1_000; i += 1) {
-    node.execute(read, (reply) => replies.push(reply), { client: '', connection: 'greedy' });
-  }
-  t.true(node.stats().inFlightBytes > 100 * 2 ** 20);
+  let peakBytes = 0;
+  const done = (reply: Reply): void => {
+    replies.push(reply);
+    peakBytes = Math.max(peakBytes, node.stats().inFlightBytes);
+  };
+  for (let i = 0; i < 1_000; i += 1) node.execute(read, done, { client: '', connection: 'greedy' });
   cluster.timeline.advance(1_000);
+  t.true(peakBytes > 100 * 2 ** 20 && peakBytes <= 256 * 2 ** 20, `${peakBytes} bytes at once`);
   const errors = replies.flatMap((reply) => (reply.kind === 'error' ? [reply.error] : []));
   t.true(errors.every(({ code, message }) => code === 'OVERLOADED' && message.includes('bytes in flight')));
   t.true(errors.length > 600 && errors.length < 900, `${errors.length} refused`);
