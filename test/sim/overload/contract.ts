@@ -80,12 +80,12 @@ async function onNewCluster<T>(
 
 type Offer = (load: Load, simulation: CostlySimulation) => Promise<Outcome[]>;
 
-/** Returns the outcomes behind the oracle's queue. The nodes start every request at once, so no other limit applies. */
-async function offerToOracle(traffic: Traffic, offer: Offer, onServed: (ms: number) => void): Promise<Outcome[]> {
+/** Lets every node start every request at once while `body` runs. */
+export async function withoutNodeLimits<T>(body: () => Promise<T>): Promise<T> {
   const original = Object.getOwnPropertyDescriptor(ClientQueue.prototype, 'mayStart')!;
   ClientQueue.prototype.mayStart = () => true;
   try {
-    return await onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, onServed);
+    return await body();
   } finally {
     Object.defineProperty(ClientQueue.prototype, 'mayStart', original);
   }
@@ -98,7 +98,7 @@ async function offerToOracle(traffic: Traffic, offer: Offer, onServed: (ms: numb
  */
 async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, overMs: number): Promise<void> {
   const inFlightMs: number[] = [];
-  const plain = await offerToOracle(traffic, offer, (ms) => inFlightMs.push(ms));
+  const plain = await withoutNodeLimits(() => onNewCluster(traffic, LONGEST_TIMEOUT_MS, offer, (ms) => inFlightMs.push(ms)));
   t.deepEqual(codesOf(plain), ['ok']);
   const reserveMs = 2 * ninetiethPercentileOf(inFlightMs) + 500;
   const timeoutMs = Math.round((traffic.clients > 8 ? 1.4 : 1.1) * slowestMs(plain) + 0.1 * overMs + reserveMs);
@@ -198,6 +198,22 @@ export function testLastingOverload(seed: number, changes: Partial<Traffic> = {}
       t.deepEqual(codesOf(lightCalls), ['ok']);
       t.true(slowestMs(lightCalls) < 1_000);
       t.false(lock.signal.aborted);
+    }),
+  );
+}
+
+/** Property 2 on nodes that are suddenly twice as slow for a while, again and again, as when their stores compact. */
+export function testSlowdowns(seed: number): void {
+  const traffic = drawTraffic(seed);
+  test.serial(`${titleOf(traffic)}, on overloaded nodes that slow down, leave no outcome unknown`, (t) =>
+    onNewCluster(traffic, 1_500, async (load, simulation) => {
+      const calls = load.play(timesOf(traffic, 1.5 * 6 * (await load.capacity()), 6_000));
+      for (const slowdown of [1, 2, 1, 2, 1, 2, 1, 2]) {
+        simulation.slowdown = slowdown;
+        await simulation.sleep(slowdown === 1 ? 1_200 : 600);
+      }
+      t.log({ unknown: countOf(await calls, (code) => code === 'OUTCOME_UNKNOWN') });
+      checkRefusals(t, await calls);
     }),
   );
 }
