@@ -7,8 +7,8 @@ import { isRangeRequest, isTransaction, sizeOf, type Request } from '../../core/
 
 /** Property 2: a value of this size costs a node about as much as a small write does. */
 const BYTES_PER_UNIT = 8 * 1024;
-/** Property 1: the round trips of a request. A kind that counted more would take the others' share of a busy node. */
-const STEPS: Readonly<Record<WorkKind, number>> = { read: 1, write: 3, commit: 8 };
+/** Property 1: the steps of a request, each of which may take a round trip. */
+const STEPS: Readonly<Record<WorkKind, number>> = { read: 2, write: 3, commit: 8 };
 
 export function kindOf(request: Request): WorkKind {
   if (request.kind !== 'mutate') return 'read';
