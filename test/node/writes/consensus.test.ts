@@ -91,7 +91,8 @@ test('a burst of new keys is not proposed again while replicas are still process
   const cluster = new TestCluster({ forwardsWrites: false });
   const stores = [...cluster.members.values()].map(({ store }) => store);
   for (const store of stores) store.holdWrites = true;
-  const answers = Array.from({ length: 300 }, (_, index) => cluster.put('n1', `new/${index}`, 'a'));
+  // The node starts all of these while none has finished.
+  const answers = Array.from({ length: 250 }, (_, index) => cluster.put('n1', `new/${index}`, 'a'));
   cluster.timeline.advance(1.5 * ATTEMPT_TIMEOUT_MS);
   for (const store of stores) {
     store.holdWrites = false;
