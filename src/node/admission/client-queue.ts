@@ -249,13 +249,14 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       if (connection.requests === 0 && connection.reportedMs === 0) this.#connections.delete(name);
     }
     const activeMs = (this.deps.context.clock.activeMs?.() ?? 0) - this.#activeMs;
-    const queues = Object.values(this.#kinds).map(({ queue }) => queue);
-    const isQueued = queues.some(({ waitingCount }) => waitingCount > 0);
-    this.#floor.adapt(lagMs, activeMs / (TICK_MS + lagMs), isQueued);
+    const kinds = Object.values(this.#kinds);
+    const isQueued = kinds.some(({ queue }) => queue.waitingCount > 0);
+    const isHigh = kinds.some(({ limit }) => 4 * limit.inFlightCost > LIMIT_MIN * this.#floor.scale);
+    this.#floor.adapt(lagMs, activeMs / (TICK_MS + lagMs), isQueued ? 'queued' : isHigh ? 'high' : 'low');
     this.#timer = undefined;
     if (this.#connections.size === 0) return;
     this.#startTimer();
-    for (const queue of queues) queue.admit();
+    for (const { queue } of kinds) queue.admit();
   };
 
   /** Reports each change of the delay, and at every other tick that the node is still working on a request. */

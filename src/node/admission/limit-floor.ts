@@ -20,7 +20,7 @@ export class LimitFloor {
   /** The round-trip time to the farthest peer, without any queueing. */
   roundTripMs = 0;
   #scale: number;
-  #peakUtilization = 1;
+  #peakUtilization: number;
 
   /** @param hasRestarted - if so, clients may be waiting, and arrive before any lag has been measured */
   constructor(
@@ -28,6 +28,7 @@ export class LimitFloor {
     hasRestarted = false,
   ) {
     this.#scale = hasRestarted ? SCALE.min : 1;
+    this.#peakUtilization = hasRestarted ? 1 : 0;
   }
 
   get scale(): number {
@@ -58,11 +59,12 @@ export class LimitFloor {
    * @param lagMs - how late the timer that calls this has run
    * @param utilization - the share of the time since the last call for which the event loop has worked
    */
-  adapt(lagMs: number, utilization: number, isQueued: boolean): void {
+  adapt(lagMs: number, utilization: number, load: 'queued' | 'high' | 'low'): void {
     const scale = this.#scale;
     this.#peakUtilization = Math.max(utilization, PEAK_DECAY * this.#peakUtilization);
     if (!this.hasTimeToSpare && lagMs > SLOW_LAG_MS) this.#scale = Math.max(SCALE.min, scale / 2);
     else if (scale < 1) this.#scale = Math.min(1, scale + SCALE.min / 4);
-    else this.#scale = this.hasTimeToSpare && isQueued ? Math.min(SCALE.max, 2 * scale) : Math.max(1, scale / 2);
+    else if (!this.hasTimeToSpare || load === 'low') this.#scale = Math.max(1, scale / 2);
+    else if (load === 'queued') this.#scale = Math.min(SCALE.max, 2 * scale);
   }
 }

@@ -59,7 +59,7 @@ test('a waiting request is refused before its deadline, even if nothing finishes
 /** Returns the scale after each tick with this lag and utilization, while requests are waiting. */
 function scalesAfter(floor: LimitFloor, ...ticks: (readonly [lagMs: number, utilization: number])[]): number[] {
   return ticks.map(([lagMs, utilization]) => {
-    floor.adapt(lagMs, utilization, true);
+    floor.adapt(lagMs, utilization, 'queued');
     return floor.scale;
   });
 }
@@ -71,6 +71,7 @@ test('the floor falls while the event loop is busy and very slow, and recovers g
 
 test('the floor rises once the event loop has had time to spare for several ticks, whatever its lag', (t) => {
   const floor = new LimitFloor(linksOf(0));
+  floor.adapt(0, 1, 'queued');
   t.deepEqual(scalesAfter(floor, [0, 0.1], [0, 0.1], [0, 0.1], [200, 0.1], [200, 0.1], [0, 0.1]), [1, 1, 1, 2, 4, 4]);
   t.deepEqual(scalesAfter(floor, [0, 0.9], [0, 0.1], [0, 0.1]), [2, 1, 1]);
 });
@@ -78,7 +79,7 @@ test('the floor rises once the event loop has had time to spare for several tick
 test('round trips count as distance only if they are steady and the node has time to spare', (t) => {
   const distanceMs = (utilization: number, isSteady: boolean): number => {
     const floor = new LimitFloor(linksOf(200, isSteady));
-    for (let tick = 0; tick < 5; tick += 1) floor.adapt(0, utilization, false);
+    for (let tick = 0; tick < 5; tick += 1) floor.adapt(0, utilization, 'low');
     floor.measureDistance();
     return floor.roundTripMs;
   };
