@@ -406,10 +406,7 @@ export class NodeAssembly {
       onPolicyState: () => this.#announce(),
       onLayout: () => this.#announce(),
       onRemoved,
-      transferLimits: {
-        activeMs: () => performance.eventLoopUtilization().active,
-        bytesPerSecond: topology.rebalanceBytesPerSecond,
-      },
+      transferLimits: { bytesPerSecond: topology.rebalanceBytesPerSecond },
       scrubPeriodMs: SCRUB_PERIOD_MS,
       onStoreDamage: (what, cause) => this.#halt(recordedDamageError(what, cause)),
       counterfactualShare: topology.counterfactuals ?? COUNTERFACTUAL_SHARE,

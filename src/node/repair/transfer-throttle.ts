@@ -25,17 +25,12 @@ const IDLE_RESET_MS = 3_000;
 const DUTY_CYCLE_FACTOR = 0.8;
 
 export interface TransferLimits {
-  /**
-   * Returns the total time for which the event loop has been active. Without it, the node never counts as saturated.
-   */
-  readonly activeMs?: (() => number) | undefined;
   /** The most that this node receives in a bulk copy. Unlimited by default. */
   readonly bytesPerSecond?: number | undefined;
 }
 
 export class TransferThrottle {
   readonly bytesPerSecond: number;
-  readonly #activeMs: () => number;
   /** Work queued during the current pause. Undefined when not paused. */
   #waiting: (() => void)[] | undefined;
   readonly #timers = new Set<Timer>();
@@ -57,11 +52,10 @@ export class TransferThrottle {
     private readonly clock: Clock,
     private readonly calls: () => number,
     private readonly isUrgent: () => boolean,
-    { activeMs = () => 0, bytesPerSecond = Infinity }: TransferLimits = {},
+    { bytesPerSecond = Infinity }: TransferLimits = {},
   ) {
     this.bytesPerSecond = bytesPerSecond;
-    this.#activeMs = activeMs;
-    this.#counters = { atMs: clock.monotonicMs(), calls: 0, activeMs: activeMs() };
+    this.#counters = { atMs: clock.monotonicMs(), calls: 0, activeMs: clock.activeMs?.() ?? 0 };
   }
 
   /** Whether the client request rate is at least `TRANSFER_BUSY_CALLS_PER_SECOND`. */
@@ -133,7 +127,7 @@ export class TransferThrottle {
     // Keep the last result if it is recent. Requests arrive in batches, so a very short interval could make a busy node
     // look idle.
     if (nowMs - atMs < SLICE_MS) return;
-    this.#counters = { atMs: nowMs, calls: this.calls(), activeMs: this.#activeMs() };
+    this.#counters = { atMs: nowMs, calls: this.calls(), activeMs: this.clock.activeMs?.() ?? 0 };
     this.#load = {
       callsPerSecond: ((this.#counters.calls - calls) * 1_000) / (nowMs - atMs),
       utilization: (this.#counters.activeMs - activeMs) / (nowMs - atMs),

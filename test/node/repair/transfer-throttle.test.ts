@@ -18,7 +18,7 @@ function slowedBy({
   const beganMs = clock.monotonicMs();
   const calls = (): number => (clock.monotonicMs() * callsPerSecond) / 1_000;
   const activeMs = (): number => Math.min(clock.monotonicMs() - beganMs, loadMs) * utilization;
-  const throttle = new TransferThrottle(clock, calls, () => isUrgent, { activeMs });
+  const throttle = new TransferThrottle(Object.assign(clock, { activeMs }), calls, () => isUrgent);
   let endedMs = Infinity;
   const ask = (left: number): void => {
     if (left === 0) endedMs = clock.monotonicMs();
