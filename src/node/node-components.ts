@@ -139,6 +139,7 @@ export class NodeComponents {
       ring,
       members,
       admission,
+      gate: this.membership.gate,
       router,
       scans,
       live,

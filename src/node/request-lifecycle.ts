@@ -23,6 +23,7 @@ import { isExemptFromShedding, refusalOf, type RequestSource } from './requests/
 import { checkWriteTime } from './writes/write-time-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { MemberLifecycle } from './members/member-lifecycle.js';
+import type { TransactionGate } from './members/transaction-gate.js';
 import type { Shutdown } from './shutdown.js';
 import type { RequestRouter } from './request-router.js';
 import type { ScanService } from './scan/scan-service.js';
@@ -38,6 +39,7 @@ interface RequestLifecycleDeps extends Pick<NodeOptions, 'self' | 'store' | 'mem
   readonly ring: Ring;
   readonly members: Pick<MemberLifecycle, 'votes' | 'refusal'>;
   readonly admission: Admission;
+  readonly gate: TransactionGate;
   readonly router: RequestRouter;
   readonly scans: ScanService;
   readonly live: LiveStatsCollector;
@@ -52,6 +54,7 @@ export class RequestLifecycle implements RequestOwner {
       context: deps.context,
       hasRestarted: deps.memory.members !== undefined,
       admission: deps.admission,
+      gate: deps.gate,
       // A node that is stopping still serves the requests that it has queued.
       execute: (request, done, source) =>
         deps.shutdown.isDrained ? done(refusals.stopping()) : this.#start(request, done, source),

@@ -14,6 +14,7 @@ import { isRangeRequest, sizeOf, type ErrorReply, type Reply, type Request } fro
 import type { Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
 import type { AdmissionContext } from './context.js';
+import type { TransactionGate } from '../members/transaction-gate.js';
 import type { RequestSource } from '../requests/request-check.js';
 import { LimitFloor } from './limit-floor.js';
 import type { Admission } from './load-shedding.js';
@@ -59,6 +60,8 @@ class ClientRequest implements Work {
   finishedBefore = 0;
   concurrency = 0;
   waitedMs = 0;
+  /** Property 1: whether its latency includes the one-time wait until a new cluster has enabled transactions. */
+  isHeld = false;
 
   constructor(
     public request: Request,
@@ -87,6 +90,7 @@ interface ClientQueueDeps {
   readonly hasRestarted: boolean;
   /** The node's memory budget, against which waiting requests count. */
   readonly admission: Admission;
+  readonly gate: Pick<TransactionGate, 'blocks'>;
   readonly execute: (request: Request, done: Done, source: RequestSource) => void;
   readonly refuse: (request: Request, reply: ErrorReply, source: RequestSource, done: Done) => void;
 }
@@ -158,12 +162,15 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   }
 
   start(item: ClientRequest): void {
+    const { request } = item;
+    item.isHeld = this.deps.gate.blocks(item);
+    if (request.kind === 'mutate') this.#floor.writeStarted((TARGET_SHARE.busy * request.timeoutMs) / stepsOf(request));
     // The release is deferred, because other requests must not start inside a step of this one.
     const onWait = (): void => this.deps.context.clock.defer(() => this.#queueOf(item).release(item, item.flow));
     // Copy field by field: a spread that adds a field creates a new hidden class for each request.
     const { origin, connection, keepsOperationIds, onLoad } = item.source;
     const source: RequestSource = { origin, connection, keepsOperationIds, onLoad, onWait, waitedMs: item.waitedMs };
-    this.deps.execute(item.request, (reply) => this.#finish(item, reply), source);
+    this.deps.execute(request, (reply) => this.#finish(item, reply), source);
   }
 
   get #nowMs(): number {
@@ -188,7 +195,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     this.#leave(item);
     item.done(reply);
     // A quick refusal is no evidence of spare capacity.
-    const isSample = !hasFailed || queuedMs > targetMs;
+    const isSample = !item.isHeld && (!hasFailed || queuedMs > targetMs);
     this.#queueOf(item).finish(
       item,
       item.flow,

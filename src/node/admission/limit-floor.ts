@@ -1,7 +1,7 @@
 /**
  * Scales the floor of a node's limits on work in flight. The floor rises when requests are slow for a reason that more
  * of them do not make worse: the distance to the replicas, or any wait while the event loop has time to spare. It falls
- * while the event loop is very slow, as after a restart.
+ * while the event loop is too slow for the timeouts of the writes, as after a restart.
  */
 import type { PeerLinks } from '../peers/peer-links.js';
 
@@ -9,8 +9,6 @@ import type { PeerLinks } from '../peers/peer-links.js';
 const ROUND_TRIP_PER_FLOOR_MS = 25;
 /** Property 1: an event loop that works for less than this share of the time has time to spare. */
 const SPARE_UTILIZATION = 0.5;
-/** Property 2: a busy event loop with more lag than this would not finish the usual floor of requests in time. */
-const SLOW_LAG_MS = 50;
 /** Property 2: the utilization is remembered for several ticks, because busy nodes take turns to wait for each other. */
 const PEAK_DECAY = 0.8;
 /** Property 2: the maximum bounds the writes in flight when it is the disk or another node that is saturated. */
@@ -21,6 +19,9 @@ export class LimitFloor {
   roundTripMs = 0;
   #scale: number;
   #peakUtilization: number;
+  /** The most lag that the latest writes can afford, and the same for those that have started since `adapt`. */
+  #lagMaxMs = Infinity;
+  #nextLagMaxMs = Infinity;
 
   /** @param hasRestarted - if so, clients may be waiting, and arrive before any lag has been measured */
   constructor(
@@ -56,13 +57,22 @@ export class LimitFloor {
   }
 
   /**
+   * Property 2: a write could end unknown if each of its steps takes longer than `stepMs`. Property 1: the floor falls
+   * for no other reason, because one node or kind of request that starts less leaves the capacity to the others.
+   */
+  writeStarted(stepMs: number): void {
+    this.#nextLagMaxMs = Math.min(this.#nextLagMaxMs, stepMs);
+  }
+
+  /**
    * @param lagMs - how late the timer that calls this has run
    * @param utilization - the share of the time since the last call for which the event loop has worked
    */
   adapt(lagMs: number, utilization: number, load: 'queued' | 'high' | 'low'): void {
     const scale = this.#scale;
+    if (this.#nextLagMaxMs < Infinity) [this.#lagMaxMs, this.#nextLagMaxMs] = [this.#nextLagMaxMs, Infinity];
     this.#peakUtilization = Math.max(utilization, PEAK_DECAY * this.#peakUtilization);
-    if (!this.hasTimeToSpare && lagMs > SLOW_LAG_MS) this.#scale = Math.max(SCALE.min, scale / 2);
+    if (!this.hasTimeToSpare && lagMs > this.#lagMaxMs) this.#scale = Math.max(SCALE.min, scale / 2);
     else if (scale < 1) this.#scale = Math.min(1, scale + SCALE.min / 4);
     else if (!this.hasTimeToSpare || load === 'low') this.#scale = Math.max(1, scale / 2);
     else if (load === 'queued') this.#scale = Math.min(SCALE.max, 2 * scale);

@@ -5,7 +5,7 @@ import {
   type TransactionStatus,
 } from '../../core/members/membership-config.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { ErrorReply } from '../../core/requests/request.js';
+import type { ErrorReply, Request } from '../../core/requests/request.js';
 import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { TickListener } from '../requests/calls-in-progress.js';
 import { reachesMajority } from '../requests/key-replicas.js';
@@ -34,7 +34,7 @@ export class TransactionGate implements TickListener {
   }
 
   /** Whether the request could create an intent although this node has not stored that transactions are enabled. */
-  blocks({ request }: PendingRequest): boolean {
+  blocks({ request }: { readonly request: Request }): boolean {
     if (request.kind !== 'mutate') return false;
     const { kind } = request.operation.mutation;
     return (kind === 'transaction' || kind === 'lock') && this.status !== 'enabled';

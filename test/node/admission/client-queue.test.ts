@@ -19,13 +19,14 @@ function linksOf(baseMs: number, isSteady = true): PeerLinks {
   return { peers: [{ id: 'n2' }], reachable: () => true, clocks } as unknown as PeerLinks;
 }
 
-function startQueue() {
+function startQueue(gate = { blocks: () => false }) {
   const [clock, running, reportedMs] = [new FakeClock(), [] as ((reply: Reply) => void)[], new Map<string, number>()];
   const refused: Request[] = [];
   const queue = new ClientQueue({
     // The node's event loop is always busy.
     context: { clock: Object.assign(clock, { activeMs: () => clock.monotonicMs() }), links: linksOf(0), intents: {} },
     admission: { take: nothing, release: nothing },
+    gate,
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
     refuse: (request: Request) => refused.push(request),
   } as unknown as ConstructorParameters<typeof ClientQueue>[0]);
@@ -64,13 +65,18 @@ function scalesAfter(floor: LimitFloor, ...ticks: (readonly [lagMs: number, util
   });
 }
 
-test('the floor falls while the event loop is busy and very slow, and recovers gradually', (t) => {
-  const scales = scalesAfter(new LimitFloor(linksOf(0)), [200, 1], [200, 1], [200, 1], [10, 1], [10, 1]);
-  t.deepEqual(scales, [1 / 2, 1 / 4, 1 / 4, 5 / 16, 6 / 16]);
+test('the floor falls while a busy event loop is too slow for the latest writes, and recovers gradually', (t) => {
+  const floor = new LimitFloor(linksOf(0));
+  t.deepEqual(scalesAfter(floor, [200, 1]), [1]);
+  for (const stepMs of [300, 100, 300]) floor.writeStarted(stepMs);
+  t.deepEqual(scalesAfter(floor, [200, 1], [200, 1], [200, 1], [10, 1]), [1 / 2, 1 / 4, 1 / 4, 5 / 16]);
+  floor.writeStarted(300);
+  t.deepEqual(scalesAfter(floor, [200, 1]), [6 / 16]);
 });
 
 test('the floor rises once the event loop has had time to spare for several ticks, whatever its lag', (t) => {
   const floor = new LimitFloor(linksOf(0));
+  floor.writeStarted(100);
   floor.adapt(0, 1, 'queued');
   t.deepEqual(scalesAfter(floor, [0, 0.1], [0, 0.1], [0, 0.1], [200, 0.1], [200, 0.1], [0, 0.1]), [1, 1, 1, 2, 4, 4]);
   t.deepEqual(scalesAfter(floor, [0, 0.9], [0, 0.1], [0, 0.1]), [2, 1, 1]);
@@ -95,3 +101,13 @@ test('a slow request does not cause refusals once it has ended', async (t) => {
   await clock.pass(200);
   t.is(refused.length, 0);
 });
+
+for (const isHeld of [false, true])
+  test(`a slow request ${isHeld ? 'that waited for transactions to be enabled does not count' : 'counts'} towards the reserve`, async (t) => {
+    const { clock, running, refused, submit } = startQueue({ blocks: () => isHeld });
+    submit('a', 200, { ...READ, timeoutMs: 5_000 });
+    await clock.pass(2_500);
+    running.shift()!({ kind: 'value' } as Reply);
+    await clock.pass(100);
+    t.is(refused.length, isHeld ? 0 : 72);
+  });

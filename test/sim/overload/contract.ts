@@ -78,7 +78,6 @@ async function onNewCluster<T>(
   return result;
 }
 
-type Declare = (title: string, body: (t: ExecutionContext) => Promise<void>) => void;
 type Offer = (load: Load, simulation: CostlySimulation) => Promise<Outcome[]>;
 
 /** Lets every node start every request at once while `body` runs. */
@@ -117,22 +116,25 @@ async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, ov
 }
 
 /** Property 1 on nodes that are limited by their CPU time. */
-export function testWorkThatFits(seed: number, declare: Declare = test.serial): void {
+export function testWorkThatFits(seed: number): void {
   const [traffic, random] = [drawTraffic(seed), new Prng(seed, 'fitting')];
   const backlogMs = random.pick([800, 2_000, 3_500]);
   const overMs = random.pick([0, 100, 500, 1_000, 2_000, 5_000]);
   const [isPool, slowdown] = [random.chance(0.2), random.pick([1, 1, 3, 8])];
   const arrivals = isPool ? 'from a fixed pool' : `${traffic.shape} over ${overMs} ms`;
-  declare(`${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`, async (t) => {
-    const perMs =
-      (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
-    const offer: Offer = (load, simulation) => {
-      void simulation.warmUp(slowdown, 4_000);
-      if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
-      return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
-    };
-    await checkFits(t, traffic, offer, overMs);
-  });
+  test.serial(
+    `${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`,
+    async (t) => {
+      const perMs =
+        (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
+      const offer: Offer = (load, simulation) => {
+        void simulation.warmUp(slowdown, 4_000);
+        if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
+        return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
+      };
+      await checkFits(t, traffic, offer, overMs);
+    },
+  );
 }
 
 /** Each makes the nodes slow without making them busy, so that fewer requests in flight would not be faster. */
@@ -203,9 +205,9 @@ export function testLastingOverload(seed: number, changes: Partial<Traffic> = {}
 }
 
 /** Property 2 on nodes that are suddenly twice as slow for a while, again and again, as when their stores compact. */
-export function testSlowdowns(seed: number, declare: Declare = test.serial): void {
+export function testSlowdowns(seed: number): void {
   const traffic = drawTraffic(seed);
-  declare(`${titleOf(traffic)}, on overloaded nodes that slow down, leave no outcome unknown`, (t) =>
+  test.serial(`${titleOf(traffic)}, on overloaded nodes that slow down, leave no outcome unknown`, (t) =>
     onNewCluster(traffic, 1_500, async (load, simulation) => {
       const calls = load.play(timesOf(traffic, 1.5 * 6 * (await load.capacity()), 6_000));
       for (const slowdown of [1, 2, 1, 2, 1, 2, 1, 2]) {

@@ -13,8 +13,7 @@ import {
 import { CostlySimulation } from './costly-simulation.js';
 import { codesOf, Load, slowestMs, WORKLOADS, type Workload } from './spike.js';
 
-// In seed 47, the reads' limit grows at the cost of the writes, which then get the whole backlog and are refused.
-for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed, seed === 47 ? test.serial.failing : test.serial);
+for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
 
 for (let seed = 1; seed <= 12; seed += 1)
@@ -22,8 +21,7 @@ for (let seed = 1; seed <= 12; seed += 1)
     for (const delayMs of [40, 80]) testSlowNodes(seed, delay, delayMs);
 
 for (let seed = 1; seed <= 8; seed += 1) testLastingOverload(seed, { fastNode: 'n1' });
-// In seed 2, one commit takes over three times the node's estimate of its time in service, and ends unknown.
-for (let seed = 1; seed <= 8; seed += 1) testSlowdowns(seed, seed === 2 ? test.serial.failing : test.serial);
+for (let seed = 1; seed <= 28; seed += 1) testSlowdowns(seed);
 for (const seed of [1, 3]) testLastingOverload(seed, { kinds: ['counter commits'] });
 
 for (const workload of ['inserts', 'idempotent puts', 'commits', '8 KiB values'] as const)
