@@ -108,8 +108,6 @@ export class AdmissionQueue implements WorkOwner<Call> {
     if (call.items !== undefined) this.#contention.ended(call.items);
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
-    // A call that fails late has run out of time at a node.
-    if (hasFailed && nowMs - call.startedMs > call.deadlineMs - nowMs) call.flow!.isOverloaded = true;
     this.#queue.finish(call, call.flow!, this.#sampleOf(call, hasFailed, nowMs));
   }
 

@@ -43,9 +43,7 @@ export class WaitDeadlines {
 }
 
 function reserveMs({ flow, deadlineMs, startedMs }: Call): number {
-  const { serviceMs } = flow!.limit;
-  const timeoutMs = deadlineMs - startedMs;
-  return Math.max(Math.min(timeoutMs / 2, 2 * serviceMs), timeReserveMs(timeoutMs, serviceMs));
+  return timeReserveMs(deadlineMs - startedMs, flow!.limit.serviceMs);
 }
 
 /**

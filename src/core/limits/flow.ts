@@ -101,7 +101,7 @@ export class Flow<T extends Work> {
    */
   refusalOf({ startedMs, deadlineMs, isLaterStep, finishedBefore }: T, nowMs: number): Refusal | undefined {
     const [timeoutMs, waitedMs] = [deadlineMs - startedMs, nowMs - startedMs];
-    const { serviceMs, value } = this.limit;
+    const { serviceMs } = this.limit;
     // How long the rest of the queue takes at the rate of this request's wait, in which at least one round has run.
     const restMs = (waitedMs * this.waitingCost) / Math.max(this.finishedCost - finishedBefore, this.inFlightCost, 1);
     // The margin for a pause grows if younger requests could use the turn, and would otherwise wait longer still.
@@ -116,6 +116,6 @@ export class Flow<T extends Work> {
       return 'late';
     }
     const mayGiveWay = this.isOverloaded && !isLaterStep && waitedMs >= timeoutMs / 4;
-    return mayGiveWay && this.waitingCost > value && restMs > timeoutMs - reserveMs ? 'overloaded' : undefined;
+    return mayGiveWay && restMs > timeoutMs - reserveMs ? 'overloaded' : undefined;
   }
 }
