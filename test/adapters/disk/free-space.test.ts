@@ -110,7 +110,8 @@ test('a log with smaller segments returns the space of long ones after a checkpo
     Math.max(...(await readdir(folder)).map((name) => statSync(join(folder, name)).size));
   const [log] = await open(0);
   const append = promisify(log.append.bind(log));
-  await append(new Uint8Array(5 * MEBIBYTE));
+  // This entry ends far from the end of its file. A preallocation in progress would defer the erasure.
+  await append(new Uint8Array(5 * MEBIBYTE + 1));
   await append(new Uint8Array(100));
   log.release(1);
   t.true((await largest()) > 5 * MEBIBYTE, 'the entry at the checkpoint stays');
