@@ -115,7 +115,6 @@ export class Flow<T extends Work> {
       this.isOverloaded = true;
       return 'late';
     }
-    const mayGiveWay = this.isOverloaded && !isLaterStep && waitedMs >= timeoutMs / 4;
-    return mayGiveWay && restMs > timeoutMs - reserveMs ? 'overloaded' : undefined;
+    return this.isOverloaded && !isLaterStep && restMs > timeoutMs - reserveMs ? 'overloaded' : undefined;
   }
 }

@@ -194,13 +194,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (!hasFailed && item.request.kind === 'mutate') this.#lastWriteAtMs = nowMs;
     this.#leave(item);
     item.done(reply);
-    // A quick refusal is no evidence of spare capacity.
-    const isSample = !item.isHeld && (!hasFailed || queuedMs > targetMs);
-    this.#queueOf(item).finish(
-      item,
-      item.flow,
-      isSample ? { latencyMs, queuedMs, targetMs, serviceMs: latencyMs } : undefined,
-    );
+    const sample = item.isHeld ? undefined : { latencyMs, queuedMs, targetMs, serviceMs: latencyMs };
+    this.#queueOf(item).finish(item, item.flow, sample);
   }
 
   #endWait(item: ClientRequest, nowMs: number): void {

@@ -14,6 +14,8 @@ import { CostlySimulation } from './costly-simulation.js';
 import { codesOf, Load, slowestMs, WORKLOADS, type Workload } from './spike.js';
 
 for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed);
+// Pools of many clients, which fit only if the flow with the least in flight goes next.
+for (const seed of [60, 67]) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
 
 for (let seed = 1; seed <= 12; seed += 1)
