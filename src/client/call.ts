@@ -201,7 +201,7 @@ export abstract class Call extends ListEntry implements Work {
   get sendByMs(): number {
     const { flow, steps, deadlineMs } = this;
     if (steps === undefined || flow?.isOverloaded !== true || !this.mutates || this.unresolved > 0) return deadlineMs;
-    return deadlineMs - timeReserveMs(steps.timeoutMs, flow.limit.serviceMs);
+    return deadlineMs - timeReserveMs(steps.timeoutMs, flow.serviceMsOf(this));
   }
 
   get kind(): WorkKind {

@@ -8,7 +8,7 @@ import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-li
 import { Flow } from '../../core/limits/flow.js';
 import { LockContention } from '../../core/limits/lock-contention.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
-import type { WorkKind } from '../../core/limits/work-cost.js';
+import { STEPS } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
@@ -56,8 +56,9 @@ export interface AdmissionHandler {
 
 export class AdmissionQueue implements WorkOwner<Call> {
   readonly #queue: WorkQueue<Call>;
-  /** Each class of traffic has a flow with its own limit for each kind of work, so that none delays another. */
-  readonly #flows: Partial<Record<TrafficClass, Partial<Record<WorkKind | 'large' | 'contended', CallFlow>>>> = {};
+  /** Each flow has its own limit, so that none delays another. Writes and commits share one, to keep their order. */
+  readonly #flows: Partial<Record<TrafficClass, Partial<Record<'read' | 'write' | 'large' | 'contended', CallFlow>>>> =
+    {};
   readonly #contention = new LockContention();
   readonly #throttle: Throttle | undefined;
   #inFlightBytes = 0;
@@ -94,7 +95,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   enter(call: Call): void {
     const isContended = call.items !== undefined && this.#contention.started(call.items);
-    const name = isContended ? 'contended' : call.payloadBytes > LARGE_VALUE_BYTES ? 'large' : call.kind;
+    const kind = call.kind === 'read' ? 'read' : 'write';
+    const name = isContended ? 'contended' : call.payloadBytes > LARGE_VALUE_BYTES ? 'large' : kind;
     call.flow = (this.#flows[call.traffic] ??= {})[name] ??= new CallFlow();
     call.isLaterStep = !isContended && call.steps?.hasStarted === true;
     if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
@@ -223,7 +225,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
     const queuedMs = (flow.longestQueuedMs = Math.max(ownMs, flow.longestQueuedMs * (1 - cost / concurrency)));
     // The node refuses a call that its own queue makes late, and a long latency may have been a wait for a lock.
     const serviceMs = Math.min(latencyMs - Math.max(0, atNodeMs - targetMs), TOTAL_TIMEOUT_MS / 4);
-    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, serviceMs };
+    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, stepMs: serviceMs / STEPS[call.kind] };
   }
 }
 

@@ -42,8 +42,8 @@ export class WaitDeadlines {
   }
 }
 
-function reserveMs({ flow, deadlineMs, startedMs }: Call): number {
-  return timeReserveMs(deadlineMs - startedMs, flow!.limit.serviceMs);
+function reserveMs(call: Call): number {
+  return timeReserveMs(call.deadlineMs - call.startedMs, call.flow!.serviceMsOf(call));
 }
 
 /**

@@ -17,8 +17,8 @@ export interface LatencySample {
   readonly queuedMs: number;
   /** The queueing delay at which the limit holds steady. */
   readonly targetMs: number;
-  /** How much time the next such request needs once it starts. */
-  readonly serviceMs: number;
+  /** How much time the next such request needs once it starts, for each step of its kind. */
+  readonly stepMs: number;
 }
 
 /** Property 1: below this share of the target, the limit doubles in each round trip, however long that takes. */
@@ -29,8 +29,8 @@ export class AdaptiveLimit {
   inFlightCost = 0;
   /** The number of flows that have work in flight or waiting. */
   activeFlows = 0;
-  /** The average time in service, over about as much work as is in flight. */
-  serviceMs = 0;
+  /** The average time in service of one step, over about as much work as is in flight. */
+  stepMs = 0;
   #scale: number;
 
   constructor(
@@ -49,7 +49,7 @@ export class AdaptiveLimit {
 
   /** Records a request of this `cost` that started with `startedWith` units of work in flight. */
   record(cost: number, startedWith: number, sample: LatencySample): void {
-    const { latencyMs, queuedMs, targetMs, serviceMs } = sample;
+    const { latencyMs, queuedMs, targetMs, stepMs } = sample;
     const [initial, min] = [this.settings.initial * this.#scale, this.settings.min * this.#scale];
     const concurrency = Math.max(startedWith, this.inFlightCost);
     const isUncongested = queuedMs < UNCONGESTED_SHARE * targetMs;
@@ -61,7 +61,7 @@ export class AdaptiveLimit {
     const goal = isUncongested ? Math.max(initial, estimate) : estimate;
     const value = queuedMs > targetMs ? Math.min(this.value, concurrency) : this.value;
     this.value = Math.max(min, Math.min(Math.max(goal, value - cost), this.value + cost));
-    this.serviceMs += (serviceMs - this.serviceMs) * (this.serviceMs === 0 ? 1 : cost / concurrency);
+    this.stepMs += (stepMs - this.stepMs) * (this.stepMs === 0 ? 1 : cost / concurrency);
   }
 
   /** Called when no work is left, which ends any congestion. */

@@ -1,9 +1,11 @@
 /** The work of one sender in a work queue: how much is in flight, what waits, and what has waited too long. */
 import type { AdaptiveLimit } from './adaptive-limit.js';
 import { timeReserveMs } from './time-reserve.js';
+import { STEPS, type WorkKind } from './work-cost.js';
 
 /** A request as a work queue sees it. The queue manages the mutable fields. */
 export interface Work {
+  readonly kind: WorkKind;
   /** In the units of work-cost.ts. It is 0 for a request that needs no capacity, or no longer does. */
   cost: number;
   /** When the request's timeout began, and when it ends. */
@@ -58,6 +60,8 @@ export class Flow<T extends Work> {
   readonly #laterSteps = new Fifo<T>();
   readonly #firstSteps = new Fifo<T>();
   #newestDeadlineMs = 0;
+  /** The steps of the slowest kind that has waited since the queue was last empty. */
+  #stepsMax = 0;
   /** Whether a request has run out of time since a new call last found the queue empty. */
   isOverloaded = false;
 
@@ -78,8 +82,14 @@ export class Flow<T extends Work> {
     return this.#laterSteps.waiting.concat(this.#firstSteps.waiting);
   }
 
+  /** All kinds in the queue need the same time, or else the wait would settle where only the slowest is refused. */
+  serviceMsOf({ kind }: T): number {
+    return this.limit.stepMs * Math.max(STEPS[kind], this.#stepsMax);
+  }
+
   add(item: T): void {
     item.isWaiting = true;
+    this.#stepsMax = Math.max(this.#stepsMax, STEPS[item.kind]);
     if (!item.isLaterStep) this.#newestDeadlineMs = item.deadlineMs;
     item.finishedBefore = this.finishedCost;
     (item.isLaterStep ? this.#laterSteps : this.#firstSteps).push(item);
@@ -91,7 +101,8 @@ export class Flow<T extends Work> {
   remove(item: T): void {
     item.isWaiting = false;
     this.waitingCount -= 1;
-    this.waitingCost = this.first === undefined ? 0 : this.waitingCost - item.cost;
+    if (this.first === undefined) this.waitingCost = this.#stepsMax = 0;
+    else this.waitingCost -= item.cost;
   }
 
   /**
@@ -99,16 +110,18 @@ export class Flow<T extends Work> {
    * time, because the cluster may yet get faster. From then on, the oldest requests give way while the rest is enough to
    * use the capacity, so that the work that does start has ample time.
    */
-  refusalOf({ startedMs, deadlineMs, isLaterStep, finishedBefore }: T, nowMs: number): Refusal | undefined {
+  refusalOf(item: T, nowMs: number): Refusal | undefined {
+    const { startedMs, deadlineMs, isLaterStep, finishedBefore } = item;
     const [timeoutMs, waitedMs] = [deadlineMs - startedMs, nowMs - startedMs];
-    const { serviceMs } = this.limit;
+    const serviceMs = this.serviceMsOf(item);
     // How long the rest of the queue takes at the rate of this request's wait, in which at least one round has run.
     const restMs = (waitedMs * this.waitingCost) / Math.max(this.finishedCost - finishedBefore, this.inFlightCost, 1);
     // The margin for a pause grows if younger requests could use the turn, and would otherwise wait longer still.
     // A later step does not give way to them, because its call has already used capacity.
-    const youngerMs = isLaterStep ? 0 : this.#newestDeadlineMs - deadlineMs;
+    const youngerMs = isLaterStep ? 0 : Math.min(waitedMs, this.#newestDeadlineMs - deadlineMs);
     const growthMs = Math.max(0, Math.min(youngerMs, restMs - youngerMs));
-    const pauseMs = timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2);
+    const pauseMs =
+      timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2, this.isOverloaded ? Infinity : serviceMs);
     // The end of a queue has less work ahead of it, and needs the margin only if the queue has failed to fit.
     const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, Math.max(restMs, this.isOverloaded ? pauseMs : 0));
     if (nowMs >= deadlineMs - reserveMs) {

@@ -1,5 +1,5 @@
 /**
- * Admits the requests of clients by queueing delay, with one queue per kind of work and one flow per connection in each.
+ * Admits the requests of clients by queueing delay, with one flow per connection and kind of work.
  * Replication, heartbeats, forwarded requests and the steps of admitted requests never wait here. See
  * docs/internals/architecture.md, "Overload".
  */
@@ -7,7 +7,7 @@ import { AdaptiveLimit } from '../../core/limits/adaptive-limit.js';
 import { Flow, type Work } from '../../core/limits/flow.js';
 import { LockContention } from '../../core/limits/lock-contention.js';
 import { timeReserveMs } from '../../core/limits/time-reserve.js';
-import type { WorkKind } from '../../core/limits/work-cost.js';
+import { STEPS, type WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { isRangeRequest, sizeOf, type ErrorReply, type Reply, type Request } from '../../core/requests/request.js';
@@ -21,6 +21,16 @@ import type { Admission } from './load-shedding.js';
 import { costOf, itemsOf, kindOf, maintainsLock, stepsOf } from './request-cost.js';
 
 type Done = (reply: Reply) => void;
+/**
+ * Property 3: each has its own limit, because it waits for something that the others do not need. Property 4: other
+ * commits share the limit of writes, because of two limits on the same resources, one would take them all.
+ */
+type QueueName = 'read' | 'write' | 'contended';
+
+interface LimitedQueue {
+  readonly queue: WorkQueue<ClientRequest>;
+  readonly limit: AdaptiveLimit;
+}
 
 /** Property 2: a node is efficient only if this much work shares its frames and disk syncs. */
 const LIMIT_MIN = 64;
@@ -39,7 +49,7 @@ const TICK_MS = 50;
 const METRIC_PERIOD_MS = 1_000;
 
 class Connection {
-  /** A flow of their own lets lock renewals pass other writes, and other commits pass the contended ones. */
+  /** A flow of their own lets lock renewals pass other writes, and writes pass commits that wait for a lock. */
   readonly flows = new Map<WorkKind | 'lock' | 'contended', Flow<ClientRequest>>();
   requests = 0;
   /** The longest wait of a request that has left the queue since the last tick. */
@@ -54,6 +64,7 @@ class Connection {
 
 class ClientRequest implements Work {
   readonly isLaterStep = false;
+  readonly kind: WorkKind;
   cost: number;
   readonly deadlineMs: number;
   isWaiting = false;
@@ -68,9 +79,11 @@ class ClientRequest implements Work {
     readonly done: Done,
     readonly source: RequestSource,
     readonly connection: Connection,
+    readonly queue: WorkQueue<ClientRequest>,
     readonly flow: Flow<ClientRequest>,
     readonly startedMs: number,
   ) {
+    this.kind = kindOf(request);
     this.cost = costOf(request);
     this.deadlineMs = startedMs + request.timeoutMs;
   }
@@ -80,7 +93,7 @@ class ClientRequest implements Work {
   }
 
   isLate(nowMs: number): boolean {
-    return this.deadlineMs - nowMs < 2 * this.flow.limit.serviceMs + timeReserveMs(this.request.timeoutMs, 0);
+    return this.deadlineMs - nowMs < 2 * this.flow.serviceMsOf(this) + timeReserveMs(this.request.timeoutMs, 0);
   }
 }
 
@@ -96,7 +109,7 @@ interface ClientQueueDeps {
 }
 
 export class ClientQueue implements WorkOwner<ClientRequest> {
-  readonly #kinds: Record<WorkKind, { readonly queue: WorkQueue<ClientRequest>; readonly limit: AdaptiveLimit }>;
+  readonly #queues: Record<QueueName, LimitedQueue>;
   readonly #connections = new Map<string, Connection>();
   readonly #contention = new LockContention();
   readonly #floor: LimitFloor;
@@ -108,11 +121,11 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
 
   constructor(private readonly deps: ClientQueueDeps) {
     this.#floor = new LimitFloor(deps.context.links, deps.hasRestarted);
-    const create = (): { queue: WorkQueue<ClientRequest>; limit: AdaptiveLimit } => ({
+    const create = (): LimitedQueue => ({
       queue: new WorkQueue(deps.context.clock, this),
       limit: new AdaptiveLimit({ initial: LIMIT_MIN, min: LIMIT_MIN }, this.#floor.scale),
     });
-    this.#kinds = { read: create(), write: create(), commit: create() };
+    this.#queues = { read: create(), write: create(), contended: create() };
   }
 
   /** The longest time that a request has waited lately. */
@@ -131,15 +144,15 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const [kind, items] = [kindOf(request), itemsOf(request)];
     const isContended = items !== undefined && this.#contention.started(items);
     const name = isContended ? 'contended' : maintainsLock(request) ? 'lock' : kind;
-    const { queue, limit } = this.#kinds[kind];
+    const { queue, limit } = this.#queues[name === 'read' || name === 'contended' ? name : 'write'];
     if (source.onLoad !== undefined || limit.inFlightCost >= limit.value) this.#startTimer();
     let flow = connection.flows.get(name);
     if (flow === undefined) connection.flows.set(name, (flow = new Flow(limit)));
-    const item = new ClientRequest(request, done, source, connection, flow, nowMs);
+    const item = new ClientRequest(request, done, source, connection, queue, flow, nowMs);
     // The time in service of earlier work says nothing about the next.
-    if (limit.activeFlows === 0) limit.serviceMs = 0;
+    if (limit.activeFlows === 0) limit.stepMs = 0;
     // A write that has waited in its client can arrive with less time than a busy node needs.
-    const mayEndUnknown = name !== 'read' && name !== 'lock' && this.delayMs > 0 && limit.serviceMs > 0;
+    const mayEndUnknown = name !== 'read' && name !== 'lock' && this.delayMs > 0 && limit.stepMs > 0;
     if (mayEndUnknown && item.isLate(nowMs)) return this.#refuse(item, refusals.queuedTooLong(0));
     if (queue.tryStart(item, flow)) return;
     const full = this.deps.admission.take(item.bytes, source.connection);
@@ -148,7 +161,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   }
 
   mayStart(item: ClientRequest, fits: boolean): boolean {
-    return fits || this.#queueOf(item).inFlightCount < REQUESTS_MIN;
+    return fits || item.queue.inFlightCount < REQUESTS_MIN;
   }
 
   resume(item: ClientRequest, nowMs: number): boolean {
@@ -166,7 +179,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     item.isHeld = this.deps.gate.blocks(item);
     if (request.kind === 'mutate') this.#floor.writeStarted((TARGET_SHARE.busy * request.timeoutMs) / stepsOf(request));
     // The release is deferred, because other requests must not start inside a step of this one.
-    const onWait = (): void => this.deps.context.clock.defer(() => this.#queueOf(item).release(item, item.flow));
+    const onWait = (): void => this.deps.context.clock.defer(() => item.queue.release(item, item.flow));
     // Copy field by field: a spread that adds a field creates a new hidden class for each request.
     const { origin, connection, keepsOperationIds, onLoad } = item.source;
     const source: RequestSource = { origin, connection, keepsOperationIds, onLoad, onWait, waitedMs: item.waitedMs };
@@ -175,10 +188,6 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
 
   get #nowMs(): number {
     return this.deps.context.clock.monotonicMs();
-  }
-
-  #queueOf({ request }: ClientRequest): WorkQueue<ClientRequest> {
-    return this.#kinds[kindOf(request)].queue;
   }
 
   #finish(item: ClientRequest, reply: Reply): void {
@@ -194,8 +203,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (!hasFailed && item.request.kind === 'mutate') this.#lastWriteAtMs = nowMs;
     this.#leave(item);
     item.done(reply);
-    const sample = item.isHeld ? undefined : { latencyMs, queuedMs, targetMs, serviceMs: latencyMs };
-    this.#queueOf(item).finish(item, item.flow, sample);
+    const sample = item.isHeld ? undefined : { latencyMs, queuedMs, targetMs, stepMs: latencyMs / STEPS[item.kind] };
+    item.queue.finish(item, item.flow, sample);
   }
 
   #endWait(item: ClientRequest, nowMs: number): void {
@@ -221,7 +230,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (flow.waitingCount === 0) return 0;
     for (const item of flow.waiting) {
       if (!item.isWaiting || !item.isLate(nowMs)) continue;
-      this.#queueOf(item).remove(item, flow);
+      item.queue.remove(item, flow);
       this.#endWait(item, nowMs);
       this.#refuse(item, refusals.queuedTooLong(item.waitedMs));
     }
@@ -234,7 +243,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     this.#activeMs = this.deps.context.clock.activeMs?.() ?? 0;
     this.#timer = this.deps.context.clock.setTimer(TICK_MS, this.#tick);
     this.#floor.measureDistance();
-    for (const { limit } of Object.values(this.#kinds)) limit.setScale(this.#floor.scale);
+    for (const { limit } of Object.values(this.#queues)) limit.setScale(this.#floor.scale);
   }
 
   readonly #tick = (): void => {
@@ -251,14 +260,14 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       if (connection.requests === 0 && connection.reportedMs === 0) this.#connections.delete(name);
     }
     const activeMs = (this.deps.context.clock.activeMs?.() ?? 0) - this.#activeMs;
-    const kinds = Object.values(this.#kinds);
-    const isQueued = kinds.some(({ queue }) => queue.waitingCount > 0);
-    const isHigh = kinds.some(({ limit }) => 4 * limit.inFlightCost > LIMIT_MIN * this.#floor.scale);
+    const queues = Object.values(this.#queues);
+    const isQueued = queues.some(({ queue }) => queue.waitingCount > 0);
+    const isHigh = queues.some(({ limit }) => 4 * limit.inFlightCost > LIMIT_MIN * this.#floor.scale);
     this.#floor.adapt(lagMs, activeMs / (TICK_MS + lagMs), isQueued ? 'queued' : isHigh ? 'high' : 'low');
     this.#timer = undefined;
     if (this.#connections.size === 0) return;
     this.#startTimer();
-    for (const { queue } of kinds) queue.admit();
+    for (const { queue } of queues) queue.admit();
   };
 
   /** Reports each change of the delay, and at every other tick that the node is still working on a request. */

@@ -1,14 +1,12 @@
 /** What admission control needs to know about a client's request. */
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
-import { KEY_COST, pageWorkCost, type WorkKind } from '../../core/limits/work-cost.js';
+import { KEY_COST, pageWorkCost, STEPS, type WorkKind } from '../../core/limits/work-cost.js';
 import type { TransactionItem } from '../../core/register/transaction.js';
 import { isLockRecord, isLockQueue } from '../../core/requests/lock-queue.js';
 import { isRangeRequest, isTransaction, sizeOf, type Request } from '../../core/requests/request.js';
 
 /** Property 2: a value of this size costs a node about as much as a small write does. */
 const BYTES_PER_UNIT = 8 * 1024;
-/** Property 1: the steps of a request, each of which may take a round trip. */
-const STEPS: Readonly<Record<WorkKind, number>> = { read: 2, write: 3, commit: 8 };
 
 export function kindOf(request: Request): WorkKind {
   if (request.kind !== 'mutate') return 'read';

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { AdaptiveLimit } from '../../../src/core/limits/adaptive-limit.js';
 import { Flow, type Work } from '../../../src/core/limits/flow.js';
+import { STEPS } from '../../../src/core/limits/work-cost.js';
 import { WorkQueue } from '../../../src/core/limits/work-queue.js';
 import { seeded } from '../../client/resilience/seeded-random.js';
 
@@ -37,7 +38,16 @@ class Server {
   submit(flow: Flow<Job>, count = 1, { cost = 1, isLaterStep = false } = {}): Job[] {
     return Array.from({ length: count }, () => {
       const times = { startedMs: this.nowMs, deadlineMs: this.nowMs + TIMEOUT_MS, sentMs: 0, endedMs: 0 };
-      const job = { cost, flow, isLaterStep, isWaiting: false, concurrency: 0, finishedBefore: 0, ...times };
+      const job = {
+        kind: 'write' as const,
+        cost,
+        flow,
+        isLaterStep,
+        isWaiting: false,
+        concurrency: 0,
+        finishedBefore: 0,
+        ...times,
+      };
       if (!this.queue.tryStart(job, flow)) this.queue.enqueue(job, flow);
       return job;
     });
@@ -51,7 +61,7 @@ class Server {
       for (const job of jobs) {
         const ms = this.nowMs - job.sentMs;
         this.finished.push(Object.assign(job, { endedMs: this.nowMs }));
-        this.queue.finish(job, job.flow, { latencyMs: ms, queuedMs: ms, serviceMs: ms, targetMs: 100 });
+        this.queue.finish(job, job.flow, { latencyMs: ms, queuedMs: ms, stepMs: ms / STEPS.write, targetMs: 100 });
       }
       each(jobs.length);
     }

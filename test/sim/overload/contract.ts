@@ -78,7 +78,6 @@ async function onNewCluster<T>(
   return result;
 }
 
-type Declare = (title: string, body: (t: ExecutionContext) => Promise<void>) => void;
 type Offer = (load: Load, simulation: CostlySimulation) => Promise<Outcome[]>;
 
 /** Lets every node start every request at once while `body` runs. */
@@ -117,22 +116,25 @@ async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, ov
 }
 
 /** Property 1 on nodes that are limited by their CPU time. */
-export function testWorkThatFits(seed: number, declare: Declare = test.serial): void {
+export function testWorkThatFits(seed: number): void {
   const [traffic, random] = [drawTraffic(seed), new Prng(seed, 'fitting')];
   const backlogMs = random.pick([800, 2_000, 3_500]);
   const overMs = random.pick([0, 100, 500, 1_000, 2_000, 5_000]);
   const [isPool, slowdown] = [random.chance(0.2), random.pick([1, 1, 3, 8])];
   const arrivals = isPool ? 'from a fixed pool' : `${traffic.shape} over ${overMs} ms`;
-  declare(`${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`, async (t) => {
-    const perMs =
-      (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
-    const offer: Offer = (load, simulation) => {
-      void simulation.warmUp(slowdown, 4_000);
-      if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
-      return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
-    };
-    await checkFits(t, traffic, offer, overMs);
-  });
+  test.serial(
+    `${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`,
+    async (t) => {
+      const perMs =
+        (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
+      const offer: Offer = (load, simulation) => {
+        void simulation.warmUp(slowdown, 4_000);
+        if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
+        return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
+      };
+      await checkFits(t, traffic, offer, overMs);
+    },
+  );
 }
 
 /** Each makes the nodes slow without making them busy, so that fewer requests in flight would not be faster. */
@@ -171,17 +173,13 @@ export function testSlowNodes(seed: number, delay: keyof typeof DELAYS, delayMs:
 }
 
 /** Properties 2 and 4. */
-export function testLastingOverload(
-  seed: number,
-  changes: Partial<Traffic> = {},
-  declare: Declare = test.serial,
-): void {
+export function testLastingOverload(seed: number, changes: Partial<Traffic> = {}): void {
   const [traffic, random] = [{ ...drawTraffic(seed), ...changes }, new Prng(seed, 'lasting')];
   const [times, timeoutMs] = [random.pick([1.4, 2, 2, 5]), random.pick([1_500, 1_500, TOTAL_TIMEOUT_MS])];
   // Long enough for the wait to reach the timeout.
   const durationMs = Math.max(4_000, (1.6 * timeoutMs * times) / (times - 1));
   const title = `${titleOf(traffic)}, ${traffic.shape} at ${times} times capacity, with a timeout of ${timeoutMs} ms`;
-  declare(`${title}, are served or refused`, (t) =>
+  test.serial(`${title}, are served or refused`, (t) =>
     onNewCluster(traffic, timeoutMs, async (load, simulation) => {
       const [capacity, light] = [await load.capacity(), await lightLoad(simulation)];
       const lock = await load.clients[0]!.lock('lock', { ttlMs: 3_000 });

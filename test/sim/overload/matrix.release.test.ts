@@ -17,9 +17,9 @@ for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed);
 // Pools of many clients, which fit only if the flow with the least in flight goes next.
 for (const seed of [60, 67]) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
-// Known failures with mixed kinds of call: commits get a pool's whole backlog, and refusals outlast an overload.
-testWorkThatFits(52, test.serial.failing);
-testLastingOverload(31, {}, test.serial.failing);
+// Mixed writes and commits, which need one order in the SDK and one limit on the nodes.
+for (const seed of [52, 137]) testWorkThatFits(seed);
+testLastingOverload(31);
 
 for (let seed = 1; seed <= 12; seed += 1)
   for (const delay of Object.keys(DELAYS) as (keyof typeof DELAYS)[])
