@@ -5,7 +5,7 @@ import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Flow, Work } from '../core/limits/flow.js';
 import { timeReserveMs } from '../core/limits/time-reserve.js';
-import { KEY_COST, type WorkKind } from '../core/limits/work-cost.js';
+import { KEY_COST, STEPS, type WorkKind } from '../core/limits/work-cost.js';
 import type { Policy } from '../core/policy.js';
 import type { TransactionItem } from '../core/register/transaction.js';
 import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
@@ -206,6 +206,10 @@ export abstract class Call extends ListEntry implements Work {
 
   get kind(): WorkKind {
     return this.steps?.kind ?? (this.mutates ? 'write' : 'read');
+  }
+
+  get stepCount(): number {
+    return STEPS[this.kind];
   }
 
   /** The work that the call causes, apart from its bytes. A read with a reservation only waits for another client. */

@@ -8,7 +8,6 @@ import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-li
 import { Flow } from '../../core/limits/flow.js';
 import { LockContention } from '../../core/limits/lock-contention.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
-import { STEPS } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
@@ -24,6 +23,8 @@ import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 const LIMIT = { initial: 2_048, min: 8 };
 /** Property 2: the limit keeps the time that a call queues after it is sent near this share of its timeout. */
 const TARGET_SHARE = 0.05;
+/** Property 1: a longer time in service may have been a wait for a lock, and would leave no time for queueing. */
+const SERVICE_MAX_MS = TOTAL_TIMEOUT_MS / 4;
 /** Property 2: bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
 /** Property 4: each class of the SDK's own traffic may have this many calls in flight beyond the client's limits. */
@@ -223,9 +224,9 @@ export class AdmissionQueue implements WorkOwner<Call> {
     if (hasFailed && ownMs <= targetMs) return undefined;
     // Every call counts as queued at the busiest node, where the work in flight would otherwise pile up.
     const queuedMs = (flow.longestQueuedMs = Math.max(ownMs, flow.longestQueuedMs * (1 - cost / concurrency)));
-    // The node refuses a call that its own queue makes late, and a long latency may have been a wait for a lock.
-    const serviceMs = Math.min(latencyMs - Math.max(0, atNodeMs - targetMs), TOTAL_TIMEOUT_MS / 4);
-    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, stepMs: serviceMs / STEPS[call.kind] };
+    // The node refuses a call that its own queue makes late.
+    const serviceMs = Math.min(latencyMs - Math.max(0, atNodeMs - targetMs), SERVICE_MAX_MS);
+    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, stepMs: serviceMs / call.stepCount };
   }
 }
 
@@ -235,6 +236,10 @@ class CallFlow extends Flow<Call> {
 
   constructor() {
     super(new AdaptiveLimit(LIMIT));
+  }
+
+  override serviceMsOf(call: Call): number {
+    return Math.min(super.serviceMsOf(call), SERVICE_MAX_MS);
   }
 }
 

@@ -55,7 +55,7 @@ export class Retries {
     const leftMs = Math.min(this.waits.latestRetryMs(call), latestUnderOverloadMs(call, failure)) - nowMs;
     if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
-    const isExempt = isExemptFromBudget(call, failure, why);
+    const isExempt = isExemptFromBudget(call, why);
     const isWithinBudget = isExempt || this.#chargeBudget(call, causeOf(why, waits), inFlight);
     if (!isWithinBudget && !call.mayWaitForBudget && !waits) return undefined;
     call.awaitsRetryBudget = !isWithinBudget;
@@ -123,14 +123,12 @@ function isImmediate(why: FailureReason): boolean {
 /**
  * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, or
  * the node had no quorum or was not ready. The first retry after a lost connection is also exempt, because all calls
- * on the connection fail together and the budget would cover only a few. The same goes for a node's queue, where a
- * first attempt may have had only part of the call's time (property 1).
+ * on the connection fail together and the budget would cover only a few.
  * Lease renewals and outcome lookups are exempt, so that the application's failures cannot use up their retries.
  */
-function isExemptFromBudget({ tries, traffic, last }: Call, { code }: FulcrumError, why: FailureReason): boolean {
+function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boolean {
   if (why !== 'awaitingBudget' && (traffic === 'lease' || traffic === 'outcome')) return true;
   if (why === 'connectionLost') return tries === 1;
-  if (why === 'refused') return tries === 1 && code === 'OVERLOADED' && (last?.channel.queuedMs ?? 0) > 0;
   return why === 'unsent' || why === 'noNode' || why === 'cutOff' || why === 'notReady';
 }
 

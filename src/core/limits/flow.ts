@@ -1,11 +1,11 @@
 /** The work of one sender in a work queue: how much is in flight, what waits, and what has waited too long. */
 import type { AdaptiveLimit } from './adaptive-limit.js';
 import { timeReserveMs } from './time-reserve.js';
-import { STEPS, type WorkKind } from './work-cost.js';
 
 /** A request as a work queue sees it. The queue manages the mutable fields. */
 export interface Work {
-  readonly kind: WorkKind;
+  /** How many steps the request has, by which its time in service is estimated. */
+  readonly stepCount: number;
   /** In the units of work-cost.ts. It is 0 for a request that needs no capacity, or no longer does. */
   cost: number;
   /** When the request's timeout began, and when it ends. */
@@ -83,13 +83,13 @@ export class Flow<T extends Work> {
   }
 
   /** All kinds in the queue need the same time, or else the wait would settle where only the slowest is refused. */
-  serviceMsOf({ kind }: T): number {
-    return this.limit.stepMs * Math.max(STEPS[kind], this.#stepsMax);
+  serviceMsOf({ stepCount }: T): number {
+    return this.limit.stepMs * Math.max(stepCount, this.#stepsMax);
   }
 
   add(item: T): void {
     item.isWaiting = true;
-    this.#stepsMax = Math.max(this.#stepsMax, STEPS[item.kind]);
+    this.#stepsMax = Math.max(this.#stepsMax, item.stepCount);
     if (!item.isLaterStep) this.#newestDeadlineMs = item.deadlineMs;
     item.finishedBefore = this.finishedCost;
     (item.isLaterStep ? this.#laterSteps : this.#firstSteps).push(item);

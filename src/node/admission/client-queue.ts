@@ -7,7 +7,7 @@ import { AdaptiveLimit } from '../../core/limits/adaptive-limit.js';
 import { Flow, type Work } from '../../core/limits/flow.js';
 import { LockContention } from '../../core/limits/lock-contention.js';
 import { timeReserveMs } from '../../core/limits/time-reserve.js';
-import { STEPS, type WorkKind } from '../../core/limits/work-cost.js';
+import type { WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { isRangeRequest, sizeOf, type ErrorReply, type Reply, type Request } from '../../core/requests/request.js';
@@ -26,6 +26,7 @@ type Done = (reply: Reply) => void;
  * commits share the limit of writes, because of two limits on the same resources, one would take them all.
  */
 type QueueName = 'read' | 'write' | 'contended';
+type FlowName = WorkKind | 'lock' | 'contended';
 
 interface LimitedQueue {
   readonly queue: WorkQueue<ClientRequest>;
@@ -48,9 +49,18 @@ const TICK_MS = 50;
 /** The period over which the longest wait is remembered, for a metric and for property 2. */
 const METRIC_PERIOD_MS = 1_000;
 
+class ClientFlow extends Flow<ClientRequest> {
+  readonly queue: WorkQueue<ClientRequest>;
+
+  constructor({ queue, limit }: LimitedQueue) {
+    super(limit);
+    this.queue = queue;
+  }
+}
+
 class Connection {
   /** A flow of their own lets lock renewals pass other writes, and writes pass commits that wait for a lock. */
-  readonly flows = new Map<WorkKind | 'lock' | 'contended', Flow<ClientRequest>>();
+  readonly flows = new Map<FlowName, ClientFlow>();
   requests = 0;
   /** The longest wait of a request that has left the queue since the last tick. */
   waitedMs = 0;
@@ -64,7 +74,7 @@ class Connection {
 
 class ClientRequest implements Work {
   readonly isLaterStep = false;
-  readonly kind: WorkKind;
+  readonly stepCount: number;
   cost: number;
   readonly deadlineMs: number;
   isWaiting = false;
@@ -79,11 +89,10 @@ class ClientRequest implements Work {
     readonly done: Done,
     readonly source: RequestSource,
     readonly connection: Connection,
-    readonly queue: WorkQueue<ClientRequest>,
-    readonly flow: Flow<ClientRequest>,
+    readonly flow: ClientFlow,
     readonly startedMs: number,
   ) {
-    this.kind = kindOf(request);
+    this.stepCount = stepsOf(request);
     this.cost = costOf(request);
     this.deadlineMs = startedMs + request.timeoutMs;
   }
@@ -141,14 +150,13 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
       this.#connections.set(source.connection, (connection = new Connection(source, nowMs)));
     connection.source = source;
     connection.requests += 1;
-    const [kind, items] = [kindOf(request), itemsOf(request)];
+    const items = itemsOf(request);
     const isContended = items !== undefined && this.#contention.started(items);
-    const name = isContended ? 'contended' : maintainsLock(request) ? 'lock' : kind;
-    const { queue, limit } = this.#queues[name === 'read' || name === 'contended' ? name : 'write'];
+    const name = isContended ? 'contended' : maintainsLock(request) ? 'lock' : kindOf(request);
+    const flow = this.#flowOf(connection, name);
+    const { queue, limit } = flow;
     if (source.onLoad !== undefined || limit.inFlightCost >= limit.value) this.#startTimer();
-    let flow = connection.flows.get(name);
-    if (flow === undefined) connection.flows.set(name, (flow = new Flow(limit)));
-    const item = new ClientRequest(request, done, source, connection, queue, flow, nowMs);
+    const item = new ClientRequest(request, done, source, connection, flow, nowMs);
     // The time in service of earlier work says nothing about the next.
     if (limit.activeFlows === 0) limit.stepMs = 0;
     // A write that has waited in its client can arrive with less time than a busy node needs.
@@ -161,7 +169,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   }
 
   mayStart(item: ClientRequest, fits: boolean): boolean {
-    return fits || item.queue.inFlightCount < REQUESTS_MIN;
+    return fits || item.flow.queue.inFlightCount < REQUESTS_MIN;
   }
 
   resume(item: ClientRequest, nowMs: number): boolean {
@@ -177,9 +185,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   start(item: ClientRequest): void {
     const { request } = item;
     item.isHeld = this.deps.gate.blocks(item);
-    if (request.kind === 'mutate') this.#floor.writeStarted((TARGET_SHARE.busy * request.timeoutMs) / stepsOf(request));
+    if (request.kind === 'mutate') this.#floor.writeStarted((TARGET_SHARE.busy * request.timeoutMs) / item.stepCount);
     // The release is deferred, because other requests must not start inside a step of this one.
-    const onWait = (): void => this.deps.context.clock.defer(() => item.queue.release(item, item.flow));
+    const onWait = (): void => this.deps.context.clock.defer(() => item.flow.queue.release(item, item.flow));
     // Copy field by field: a spread that adds a field creates a new hidden class for each request.
     const { origin, connection, keepsOperationIds, onLoad } = item.source;
     const source: RequestSource = { origin, connection, keepsOperationIds, onLoad, onWait, waitedMs: item.waitedMs };
@@ -190,9 +198,15 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     return this.deps.context.clock.monotonicMs();
   }
 
+  #flowOf({ flows }: Connection, name: FlowName): ClientFlow {
+    if (!flows.has(name))
+      flows.set(name, new ClientFlow(this.#queues[name === 'read' || name === 'contended' ? name : 'write']));
+    return flows.get(name)!;
+  }
+
   #finish(item: ClientRequest, reply: Reply): void {
     const nowMs = this.#nowMs;
-    const steps = stepsOf(item.request);
+    const steps = item.stepCount;
     const latencyMs = nowMs - item.startedMs - item.waitedMs;
     const { timeoutMs } = item.request;
     const queuedMs = latencyMs - steps * this.#floor.roundTripMs;
@@ -203,8 +217,8 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (!hasFailed && item.request.kind === 'mutate') this.#lastWriteAtMs = nowMs;
     this.#leave(item);
     item.done(reply);
-    const sample = item.isHeld ? undefined : { latencyMs, queuedMs, targetMs, stepMs: latencyMs / STEPS[item.kind] };
-    item.queue.finish(item, item.flow, sample);
+    const sample = item.isHeld ? undefined : { latencyMs, queuedMs, targetMs, stepMs: latencyMs / steps };
+    item.flow.queue.finish(item, item.flow, sample);
   }
 
   #endWait(item: ClientRequest, nowMs: number): void {
@@ -230,7 +244,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     if (flow.waitingCount === 0) return 0;
     for (const item of flow.waiting) {
       if (!item.isWaiting || !item.isLate(nowMs)) continue;
-      item.queue.remove(item, flow);
+      item.flow.queue.remove(item, flow);
       this.#endWait(item, nowMs);
       this.#refuse(item, refusals.queuedTooLong(item.waitedMs));
     }

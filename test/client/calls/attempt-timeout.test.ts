@@ -113,14 +113,14 @@ test('a burst of calls does not extend the attempt timeout for an unresponsive n
 });
 
 /** Connects to nodes that send load reports, and makes n1 report every 100 ms. */
-async function withReports(isWriting: boolean, hasReceived = true): Promise<Connected> {
+async function withReports(isWriting: boolean, hasReceived = true, queuedMs = 0): Promise<Connected> {
   const here = createFixture();
   here.cluster.reportsLoad = true;
   const client = await settled(here, opening(here, undefined, { hedge: false }));
   here.cluster.script = (node, request) => (node === 'n1' ? undefined : mutated(request));
   const report = (): void => {
     const pipe = here.cluster.pipeTo('n1');
-    pipe.report({ queuedMs: 0, isWriting }, hasReceived ? (pipe.requests.at(-1)?.id ?? 0) : 0);
+    pipe.report({ queuedMs, isWriting }, hasReceived ? (pipe.requests.at(-1)?.id ?? 0) : 0);
     here.clock.setTimer(100, report);
   };
   report();
@@ -140,6 +140,25 @@ test('a write is not retried while its node reports that it is writing', async (
   t.is(breakerOf(here, 'n1'), 'closed');
   for (const { pipe, sent, request } of here.cluster.received) pipe.answer(sent, mutated(request));
   t.is((await Promise.all(puts)).length, 30);
+});
+
+test('a write may wait in a node’s queue for all of its time, even if there was no queue when it was sent', async (t) => {
+  const here = await withReports(true, true, 300);
+  const put = here.client.put(KEY, 1);
+  await here.clock.pass(4_500);
+  t.deepEqual(askedOf(here), { n1: 1 });
+  const { pipe, sent, request } = here.cluster.received[0]!;
+  t.true(request.timeoutMs > 4_500, `${request.timeoutMs}`);
+  pipe.answer(sent, mutated(request));
+  t.is((await put).key, KEY);
+});
+
+test('a write fails over in time from a node that works, has no queue, and yet does not answer it', async (t) => {
+  const here = await withReports(true);
+  const put = here.client.put(KEY, 1);
+  await here.clock.pass(4_000);
+  t.deepEqual(askedOf(here), { n1: 1, n2: 1 });
+  t.is((await put).key, KEY);
 });
 
 test('a write is not retried while its node answers other writes', async (t) => {

@@ -1,7 +1,6 @@
 import test from 'ava';
 import { AdaptiveLimit } from '../../../src/core/limits/adaptive-limit.js';
 import { Flow, type Work } from '../../../src/core/limits/flow.js';
-import { STEPS } from '../../../src/core/limits/work-cost.js';
 import { WorkQueue } from '../../../src/core/limits/work-queue.js';
 import { seeded } from '../../client/resilience/seeded-random.js';
 
@@ -39,7 +38,7 @@ class Server {
     return Array.from({ length: count }, () => {
       const times = { startedMs: this.nowMs, deadlineMs: this.nowMs + TIMEOUT_MS, sentMs: 0, endedMs: 0 };
       const job = {
-        kind: 'write' as const,
+        stepCount: 1,
         cost,
         flow,
         isLaterStep,
@@ -61,7 +60,7 @@ class Server {
       for (const job of jobs) {
         const ms = this.nowMs - job.sentMs;
         this.finished.push(Object.assign(job, { endedMs: this.nowMs }));
-        this.queue.finish(job, job.flow, { latencyMs: ms, queuedMs: ms, stepMs: ms / STEPS.write, targetMs: 100 });
+        this.queue.finish(job, job.flow, { latencyMs: ms, queuedMs: ms, stepMs: ms, targetMs: 100 });
       }
       each(jobs.length);
     }

@@ -40,10 +40,10 @@ export function checkRefusals(t: ExecutionContext, calls: readonly Outcome[]): v
 }
 
 /** The oracle: a first-in, first-out queue with a fixed limit, which refuses nothing. */
-function behindPlainQueue(workload: Workload, onServed: (ms: number) => void, nowMs: () => number): Workload {
+function plainQueue(onServed: (ms: number) => void, nowMs: () => number): (workload: Workload) => Workload {
   const waiting: (() => void)[] = [];
   let inFlight = 0;
-  return async (client, index) => {
+  return (workload) => async (client, index) => {
     if (inFlight < FIXED_LIMIT) inFlight += 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));
     const sentMs = nowMs();
@@ -55,6 +55,14 @@ function behindPlainQueue(workload: Workload, onServed: (ms: number) => void, no
       waiting.shift()?.();
     }
   };
+}
+
+function oracleOf(traffic: Traffic, onServed: (ms: number) => void, nowMs: () => number): Workload {
+  const behindWrites = plainQueue(onServed, nowMs);
+  const behindReads = traffic.readsApart === true ? plainQueue(onServed, nowMs) : behindWrites;
+  return workloadOf(traffic, (kind) =>
+    (kind === 'gets' || kind === 'pages' ? behindReads : behindWrites)(WORKLOADS[kind]),
+  );
 }
 
 /** @param onServed - if given, the calls pass the oracle's queue, and this receives their time in flight */
@@ -71,9 +79,8 @@ async function onNewCluster<T>(
     await prepare(clients[0]!, traffic.kinds);
     simulation.sdkSlowdown = traffic.sdkSlowdown;
     simulation.fastNode = traffic.fastNode;
-    const workload = workloadOf(traffic);
-    const queued = onServed && behindPlainQueue(workload, onServed, () => simulation.clock.monotonicMs());
-    result = await body(new Load(simulation, clients, queued ?? workload), simulation);
+    const workload = onServed ? oracleOf(traffic, onServed, () => simulation.clock.monotonicMs()) : workloadOf(traffic);
+    result = await body(new Load(simulation, clients, workload), simulation);
   });
   return result;
 }
@@ -116,8 +123,8 @@ async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, ov
 }
 
 /** Property 1 on nodes that are limited by their CPU time. */
-export function testWorkThatFits(seed: number): void {
-  const [traffic, random] = [drawTraffic(seed), new Prng(seed, 'fitting')];
+export function testWorkThatFits(seed: number, changes: Partial<Traffic> = {}): void {
+  const [traffic, random] = [{ ...drawTraffic(seed), ...changes }, new Prng(seed, 'fitting')];
   const backlogMs = random.pick([800, 2_000, 3_500]);
   const overMs = random.pick([0, 100, 500, 1_000, 2_000, 5_000]);
   const [isPool, slowdown] = [random.chance(0.2), random.pick([1, 1, 3, 8])];

@@ -32,6 +32,8 @@ export interface Traffic {
   /** See `CostlySimulation`. At 10, the clients' process limits the rate of cheap calls. */
   readonly sdkSlowdown: number;
   readonly fastNode?: string;
+  /** Whether the oracle has one queue for reads and one for writes, as the SDK does. */
+  readonly readsApart?: boolean;
 }
 
 export function drawTraffic(seed: number): Traffic {
@@ -49,9 +51,12 @@ export function timesOf({ seed, shape }: Traffic, count: number, durationMs: num
   return SHAPES[shape](Math.round(count), new Prng(seed, 'times')).map((share) => share * durationMs);
 }
 
-export function workloadOf({ seed, kinds }: Traffic): Workload {
+export function workloadOf(
+  { seed, kinds }: Traffic,
+  callOf = (kind: WorkloadName): Workload => WORKLOADS[kind],
+): Workload {
   const random = new Prng(seed, 'kinds');
-  return (client, index) => WORKLOADS[random.pick(kinds)](client, index);
+  return (client, index) => callOf(random.pick(kinds))(client, index);
 }
 
 export function titleOf({ seed, kinds, clients, sdkSlowdown, fastNode }: Traffic): string {
