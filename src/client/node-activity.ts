@@ -47,6 +47,11 @@ export class NodeActivity {
     return id <= this.#lastReceivedId ? Math.max(this.#writeAtMs, this.#reportedWritingAtMs) : this.#writeAtMs;
   }
 
+  /** Returns when the node last answered a write if the attempt is one, and otherwise a read. */
+  lastReplyMs({ call }: SentAttempt): number {
+    return call.mutates ? this.#writeAtMs : this.#readAtMs;
+  }
+
   /** Whether the node has been working since `sinceMs`, in which case the attempt's delay is not its failure. */
   isWorkingOn(attempt: SentAttempt, sinceMs: number): boolean {
     const reportedMs = attempt.id <= this.#lastReceivedId ? this.#reportedAtMs : -Infinity;

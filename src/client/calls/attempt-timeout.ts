@@ -41,9 +41,11 @@ export function hasAttemptTimedOut(attempt: CallAttempt, attemptTimeoutMs: numbe
   if (nowMs - sentMs < (channel.isSilent && !isLast ? attemptTimeoutMs : waitLimitMs)) return false;
   // The node is working, but not on this call. A write waits longer, because its retry would compete with it.
   const isOverdue = nowMs - sentMs >= patienceMs(attempt);
-  if (isOverdue && !call.waitsAtPrimary && channel.queuedMs === 0) return true;
   if ((isOverdue || !call.mutates) && channel.activity.wasOvertaken(attempt)) return true;
-  return nowMs - channel.activity.lastAnsweredMs(attempt) >= attemptTimeoutMs;
+  // Without a queue or a lock to explain the wait, only replies to such calls show that its turn is coming.
+  const isUnexplained = isOverdue && !call.waitsAtPrimary && channel.queuedMs === 0;
+  const signMs = isUnexplained ? channel.activity.lastReplyMs(attempt) : channel.activity.lastAnsweredMs(attempt);
+  return nowMs - signMs >= attemptTimeoutMs;
 }
 
 function patienceMs({ call, sentMs }: CallAttempt): number {
