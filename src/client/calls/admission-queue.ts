@@ -8,6 +8,7 @@ import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-li
 import { Flow } from '../../core/limits/flow.js';
 import { LockContention } from '../../core/limits/lock-contention.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
+import type { WorkKind } from '../../core/limits/work-cost.js';
 import { WorkQueue, type WorkOwner } from '../../core/limits/work-queue.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
@@ -57,9 +58,8 @@ export interface AdmissionHandler {
 
 export class AdmissionQueue implements WorkOwner<Call> {
   readonly #queue: WorkQueue<Call>;
-  /** Each flow has its own limit, so that none delays another. Writes and commits share one, to keep their order. */
-  readonly #flows: Partial<Record<TrafficClass, Partial<Record<'read' | 'write' | 'large' | 'contended', CallFlow>>>> =
-    {};
+  /** Each class of traffic has a flow for each kind of work, so that none delays another. */
+  readonly #flows: Partial<Record<TrafficClass, ReturnType<typeof createFlows>>> = {};
   readonly #contention = new LockContention();
   readonly #throttle: Throttle | undefined;
   #inFlightBytes = 0;
@@ -96,9 +96,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
   enter(call: Call): void {
     const isContended = call.items !== undefined && this.#contention.started(call.items);
-    const kind = call.kind === 'read' ? 'read' : 'write';
-    const name = isContended ? 'contended' : call.payloadBytes > LARGE_VALUE_BYTES ? 'large' : kind;
-    call.flow = (this.#flows[call.traffic] ??= {})[name] ??= new CallFlow();
+    const name = isContended ? 'contended' : call.payloadBytes > LARGE_VALUE_BYTES ? 'large' : call.kind;
+    call.flow = (this.#flows[call.traffic] ??= createFlows())[name];
     call.isLaterStep = !isContended && call.steps?.hasStarted === true;
     if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#admitOrEnqueue(call);
@@ -234,13 +233,16 @@ class CallFlow extends Flow<Call> {
   /** The longest queueing delay of about the last round of calls. */
   longestQueuedMs = 0;
 
-  constructor() {
-    super(new AdaptiveLimit(LIMIT));
-  }
-
   override serviceMsOf(call: Call): number {
     return Math.min(super.serviceMsOf(call), SERVICE_MAX_MS);
   }
+}
+
+/** Property 4: writes and commits get equal shares of one limit. With two limits, one kind could take nearly all. */
+function createFlows(): Record<WorkKind | 'large' | 'contended', CallFlow> {
+  const create = (limit = new AdaptiveLimit(LIMIT)): CallFlow => new CallFlow(limit);
+  const write = create();
+  return { read: create(), write, commit: create(write.limit), large: create(), contended: create() };
 }
 
 function targetMsOf({ startedMs, deadlineMs }: Call): number {

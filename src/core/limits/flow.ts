@@ -60,8 +60,6 @@ export class Flow<T extends Work> {
   readonly #laterSteps = new Fifo<T>();
   readonly #firstSteps = new Fifo<T>();
   #newestDeadlineMs = 0;
-  /** The steps of the slowest kind that has waited since the queue was last empty. */
-  #stepsMax = 0;
   /** Whether a request has run out of time since a new call last found the queue empty. */
   isOverloaded = false;
 
@@ -82,14 +80,12 @@ export class Flow<T extends Work> {
     return this.#laterSteps.waiting.concat(this.#firstSteps.waiting);
   }
 
-  /** All kinds in the queue need the same time, or else the wait would settle where only the slowest is refused. */
   serviceMsOf({ stepCount }: T): number {
-    return this.limit.stepMs * Math.max(stepCount, this.#stepsMax);
+    return this.limit.stepMs * stepCount;
   }
 
   add(item: T): void {
     item.isWaiting = true;
-    this.#stepsMax = Math.max(this.#stepsMax, item.stepCount);
     if (!item.isLaterStep) this.#newestDeadlineMs = item.deadlineMs;
     item.finishedBefore = this.finishedCost;
     (item.isLaterStep ? this.#laterSteps : this.#firstSteps).push(item);
@@ -101,8 +97,7 @@ export class Flow<T extends Work> {
   remove(item: T): void {
     item.isWaiting = false;
     this.waitingCount -= 1;
-    if (this.first === undefined) this.waitingCost = this.#stepsMax = 0;
-    else this.waitingCost -= item.cost;
+    this.waitingCost = this.first === undefined ? 0 : this.waitingCost - item.cost;
   }
 
   /**

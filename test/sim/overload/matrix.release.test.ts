@@ -17,13 +17,14 @@ for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed);
 // Pools of many clients, which fit only if the flow with the least in flight goes next.
 for (const seed of [60, 67]) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
-// Mixed writes and commits, which need one order in the SDK and one limit on the nodes.
-for (const seed of [52, 137, 216]) testWorkThatFits(seed);
+// Mixed writes and commits, which need a common limit.
+testWorkThatFits(216);
 testLastingOverload(31);
 // A pool whose first calls use more than 70 % of their time in the nodes' queues.
 testWorkThatFits(244);
-// These would fit a single queue, but only by making gets wait for writes, which property 3 rules out.
-for (const seed of [90, 118, 127]) testWorkThatFits(seed, { readsApart: true });
+// These fit a single queue only by making one kind of call wait for another, which property 3 rules out.
+testWorkThatFits(52, {}, test.serial.failing);
+for (const seed of [52, 90, 118, 127, 137]) testWorkThatFits(seed, { kindsApart: true });
 
 for (let seed = 1; seed <= 12; seed += 1)
   for (const delay of Object.keys(DELAYS) as (keyof typeof DELAYS)[])

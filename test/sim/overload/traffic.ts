@@ -32,8 +32,8 @@ export interface Traffic {
   /** See `CostlySimulation`. At 10, the clients' process limits the rate of cheap calls. */
   readonly sdkSlowdown: number;
   readonly fastNode?: string;
-  /** Whether the oracle has one queue for reads and one for writes, as the SDK does. */
-  readonly readsApart?: boolean;
+  /** Whether the oracle has a queue each for reads, writes and commits, as the SDK does. */
+  readonly kindsApart?: boolean;
 }
 
 export function drawTraffic(seed: number): Traffic {
@@ -59,7 +59,8 @@ export function workloadOf(
   return (client, index) => callOf(random.pick(kinds))(client, index);
 }
 
-export function titleOf({ seed, kinds, clients, sdkSlowdown, fastNode }: Traffic): string {
+export function titleOf({ seed, kinds, clients, sdkSlowdown, fastNode, kindsApart }: Traffic): string {
+  const queues = kindsApart === true ? ' in separate queues' : '';
   const cluster = fastNode === undefined ? '' : ', with one fast node';
-  return `seed ${seed}: ${kinds.join(' and ')} from ${clients} ${sdkSlowdown > 1 ? 'slow ' : ''}clients${cluster}`;
+  return `seed ${seed}: ${kinds.join(' and ')}${queues} from ${clients} ${sdkSlowdown > 1 ? 'slow ' : ''}clients${cluster}`;
 }
