@@ -19,6 +19,8 @@ for (const seed of [60, 67]) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
 // Mixed writes and commits, which need a common limit.
 testWorkThatFits(216);
+// A cold node overestimates the time of idempotent puts from that of its first inserts.
+testWorkThatFits(475, {}, test.serial.failing);
 testLastingOverload(31);
 // Pools whose first calls use more than 70 % of their time in the nodes' queues.
 for (const seed of [90, 244]) testWorkThatFits(seed);
