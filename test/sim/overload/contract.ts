@@ -90,7 +90,6 @@ async function onNewCluster<T>(
   return result;
 }
 
-type Declare = (title: string, body: (t: ExecutionContext) => Promise<void>) => void;
 type Offer = (load: Load, simulation: CostlySimulation) => Promise<Outcome[]>;
 
 /** Lets every node start every request at once while `body` runs. */
@@ -129,22 +128,25 @@ async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, ov
 }
 
 /** Property 1 on nodes that are limited by their CPU time. */
-export function testWorkThatFits(seed: number, changes: Partial<Traffic> = {}, declare: Declare = test.serial): void {
+export function testWorkThatFits(seed: number, changes: Partial<Traffic> = {}): void {
   const [traffic, random] = [{ ...drawTraffic(seed), ...changes }, new Prng(seed, 'fitting')];
   const backlogMs = random.pick([800, 2_000, 3_500]);
   const overMs = random.pick([0, 100, 500, 1_000, 2_000, 5_000]);
   const [isPool, slowdown] = [random.chance(0.2), random.pick([1, 1, 3, 8])];
   const arrivals = isPool ? 'from a fixed pool' : `${traffic.shape} over ${overMs} ms`;
-  declare(`${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`, async (t) => {
-    const perMs =
-      (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
-    const offer: Offer = (load, simulation) => {
-      void simulation.warmUp(slowdown, 4_000);
-      if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
-      return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
-    };
-    await checkFits(t, traffic, offer, overMs);
-  });
+  test.serial(
+    `${titleOf(traffic)}, ${arrivals}, on nodes ${slowdown} times slower at first, all succeed`,
+    async (t) => {
+      const perMs =
+        (await onNewCluster(traffic, LONGEST_TIMEOUT_MS, (load) => load.capacity())) / 1_000 / Math.sqrt(slowdown);
+      const offer: Offer = (load, simulation) => {
+        void simulation.warmUp(slowdown, 4_000);
+        if (isPool) return load.closedLoop(Math.round(perMs * backlogMs), 1.5 * backlogMs);
+        return load.play(timesOf(traffic, perMs * (backlogMs + overMs), overMs));
+      };
+      await checkFits(t, traffic, offer, overMs);
+    },
+  );
 }
 
 /** Each makes the nodes slow without making them busy, so that fewer requests in flight would not be faster. */

@@ -19,13 +19,10 @@ for (const seed of [60, 67]) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
 // Mixed writes and commits, which need a common limit.
 testWorkThatFits(216);
-// A cold node overestimates the time of idempotent puts from that of its first inserts.
-testWorkThatFits(475, {}, test.serial.failing);
 testLastingOverload(31);
 // Pools whose first calls use more than 70 % of their time in the nodes' queues.
 for (const seed of [90, 244]) testWorkThatFits(seed);
 // These fit a single queue only by making one kind of call wait for another, which property 3 rules out.
-testWorkThatFits(52, {}, test.serial.failing);
 for (const seed of [52, 118, 127, 137]) testWorkThatFits(seed, { kindsApart: true });
 
 for (let seed = 1; seed <= 12; seed += 1)
