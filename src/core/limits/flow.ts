@@ -112,6 +112,7 @@ export class Flow<T extends Work> {
     // How long the rest of the queue takes at the rate of this request's wait, in which at least one round has run.
     const restMs = (waitedMs * this.waitingCost) / Math.max(this.finishedCost - finishedBefore, this.inFlightCost, 1);
     // The margin for a pause grows if younger requests could use the turn, and would otherwise wait longer still.
+    // Property 1: until a request has run out of time, it grows by at most one time in service.
     // A later step does not give way to them, because its call has already used capacity.
     const youngerMs = isLaterStep ? 0 : Math.min(waitedMs, this.#newestDeadlineMs - deadlineMs);
     const growthMs = Math.max(0, Math.min(youngerMs, restMs - youngerMs));

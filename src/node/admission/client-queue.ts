@@ -23,7 +23,7 @@ import { costOf, itemsOf, kindOf, maintainsLock, stepsOf } from './request-cost.
 type Done = (reply: Reply) => void;
 /**
  * Property 3: each has its own limit, because it waits for something that the others do not need. Property 4: other
- * commits share the limit of writes, because of two limits on the same resources, one would take them all.
+ * commits share the limit of writes, because with separate limits, one kind could starve the other.
  */
 type QueueName = 'read' | 'write' | 'contended';
 type FlowName = WorkKind | 'lock' | 'contended';
