@@ -197,6 +197,7 @@ class PlanRun {
       events: this.history,
       replicas: this.#plan.replicas,
       lasting,
+      stored: this.#watch.storedValues,
       discarded,
       hasLost: this.#watch.hasLost,
     });

@@ -1,7 +1,7 @@
 /** Regression tests: seeds that exposed bugs, each with the node settings under which it did. */
 import test from 'ava';
-import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
-import { withPinnedSettings, type NodeSettings } from './plan/node-settings.js';
+import { drawClockPlan, drawMemberPlan, drawPlan } from './plan/draw-plan.js';
+import { PRODUCTION_SETTINGS, withPinnedSettings, type NodeSettings } from './plan/node-settings.js';
 import type { Plan } from './plan/plan.js';
 import { runPlan, type RunResult } from './run-plan.js';
 import { withTransactions } from './transactions/draw-transaction-plan.js';
@@ -142,4 +142,8 @@ test('a node that is removed and added again includes its old membership record 
 
 test('a commit that only checks keys does not fail definitely while its decision may be in flight', (t) => {
   t.is(runPlan(withPinnedSettings(withTransactions(drawPlan(6_620_005)))).violation, undefined);
+});
+
+test('the checker tells apart two operations of a restarted client that have the same time', (t) => {
+  t.is(runPlan(withPinnedSettings(drawClockPlan(9_970_605), PRODUCTION_SETTINGS)).violation, undefined);
 });

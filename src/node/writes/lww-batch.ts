@@ -60,6 +60,6 @@ export class LwwBatch extends RequestBatch<BatchedLwwWrite, WriteContext> {
   }
 
   protected runIndividually({ pending, required }: BatchedLwwWrite): void {
-    new LwwCall(this.context, pending, { required, degraded: false }, this.hintSender).start();
+    new LwwCall(this.context, pending, { required, degraded: false, mayHaveApplied: true }, this.hintSender).start();
   }
 }

@@ -39,6 +39,8 @@ interface LwwPlan {
   /** Number of replicas that must have the write on disk before it is acknowledged. */
   readonly required: number;
   readonly degraded: boolean;
+  /** Whether a batch has already stored the write, so that no failure is definite (rule 7f). */
+  readonly mayHaveApplied: boolean;
 }
 
 export class LwwCall implements ReplySink, TickListener {
@@ -78,7 +80,7 @@ export class LwwCall implements ReplySink, TickListener {
       // Only consensus can count a TTL from another time than the ID's (rule 30g). A write that has lost needs no TTL.
       const needsTtlStart = operation.ttlStart !== undefined && base.time < ballot.time;
       if ((needsTtlStart || this.#isFutureDated(base)) && reachesMajority(this.#context, replicas))
-        return this.#runWithConsensus(false);
+        return this.#runWithConsensus(this.#plan.mayHaveApplied);
       const sink = this.#startLatencySample()?.around(this, 0, ballot) ?? this;
       sendToReplicas(this.#context, replicas, { kind: 'accept', key, ballot, state, base }, sink, 0);
       if (this.#plan.degraded) this.#sendHints(state);
@@ -128,8 +130,12 @@ export class LwwCall implements ReplySink, TickListener {
     }
   }
 
+  get #mayHaveApplied(): boolean {
+    return this.#plan.mayHaveApplied || this.#write.mayHaveApplied;
+  }
+
   /** Runs the write with two-phase consensus, which needs a majority of replicas. */
-  #runWithConsensus(mayHaveApplied = this.#write.mayHaveApplied): void {
+  #runWithConsensus(mayHaveApplied = this.#mayHaveApplied): void {
     this.#isOnSlowPath = true;
     this.#context.calls.ends(this);
     new MutationCall(this.#context, { pending: this.#pending, degraded: this.#plan.degraded, mayHaveApplied }).start();
@@ -180,7 +186,7 @@ export class LwwCall implements ReplySink, TickListener {
     const shortfall = { level, required: this.#plan.required, received, missing };
     if (this.#write.acceptedMask !== 0)
       return refusals.levelNotMet(shortfall, versionOf(this.#pending.request.operation.id, 0), why);
-    if (this.#write.mayHaveApplied || this.#write.superseded) return refusals.outcomeUnknown(why, shortfall);
+    if (this.#mayHaveApplied || this.#write.superseded) return refusals.outcomeUnknown(why, shortfall);
     return refusals.unavailable(shortfall);
   }
 
@@ -205,7 +211,7 @@ interface LwwReplicationStatus {
 export function lwwReceipt(
   { shapes, self }: WriteContext,
   pending: PendingRequest,
-  { required, degraded }: LwwPlan,
+  { required, degraded }: Pick<LwwPlan, 'required' | 'degraded'>,
   { accepted, acknowledged, superseded, hinted }: LwwReplicationStatus,
 ): ReceiptShape {
   const { replicas } = pending;

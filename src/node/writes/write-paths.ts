@@ -112,7 +112,8 @@ export class WritePaths {
   #startLwwAlone(pending: PendingWrite): void {
     const degraded = isDegraded(pending);
     const required = degraded ? reachableReplicas(pending) : requiredReplicas(pending.level, pending.replicas.length);
-    new LwwCall(this.deps.context(), pending, { required, degraded }, this.deps.hintSender()).start();
+    const plan = { required, degraded, mayHaveApplied: false };
+    new LwwCall(this.deps.context(), pending, plan, this.deps.hintSender()).start();
   }
 
   #tryFirstWrite(pending: PendingWrite): boolean {

@@ -11,6 +11,8 @@ export interface FinishedRun {
   readonly replicas: number;
   /** The values on disk at the end of the run. */
   readonly lasting: ReadonlySet<string>;
+  /** The values that were on a disk at any time. */
+  readonly stored: ReadonlySet<string>;
   /** The acknowledged writes that nodes logged as overwritten by a concurrent write. */
   readonly discarded: readonly DiscardedWrite[];
   /**
@@ -21,9 +23,9 @@ export interface FinishedRun {
 }
 
 /** Checks a run's operation history and throws the first consistency violation found. */
-export function checkRunHistory({ events, replicas, lasting, discarded, hasLost }: FinishedRun): void {
+export function checkRunHistory({ events, replicas, lasting, stored, discarded, hasLost }: FinishedRun): void {
   const operations = pairOperations(events);
-  failuresNeverShow(operations, lasting);
+  failuresNeverShow(operations, lasting, stored);
   oneVersionPerWrite(operations);
   for (const { checker, violations, undecidedKeys } of check(events, { replicas, discarded }).verdicts) {
     if (violations.length > 0 && !(hasLost && checker === 'lost-writes'))
@@ -33,13 +35,21 @@ export function checkRunHistory({ events, replicas, lasting, discarded, hasLost 
   }
 }
 
-/** Checks that no definitely failed write is on disk (invariant 7). Relies on each operation writing a unique value. */
-function failuresNeverShow(operations: readonly Operation[], lasting: ReadonlySet<string>): void {
+/**
+ * Checks that no definitely failed write has reached a disk (invariant 7). Consensus decides a failed condition, so a
+ * minority may hold that write for a while. Relies on each operation writing a unique value.
+ */
+function failuresNeverShow(
+  operations: readonly Operation[],
+  lasting: ReadonlySet<string>,
+  stored: ReadonlySet<string>,
+): void {
   for (const { kind, outcome, value, code, process } of operations) {
-    if (kind === 'get' || outcome !== 'fail' || value == null || !lasting.has(value)) continue;
+    if (kind === 'get' || outcome !== 'fail' || value == null) continue;
+    if (!lasting.has(value) && (code === 'CONDITION_FAILED' || !stored.has(value))) continue;
     throw new Violation(
       'a definitely failed write is never stored',
-      `${process} received ${code ?? 'fail'} for ${kind} ${value}, but the value is on disk`,
+      `${process} received ${code ?? 'fail'} for ${kind} ${value}, but the value reached a disk`,
     );
   }
 }

@@ -70,6 +70,8 @@ export class InvariantChecker implements Observer {
   /** Nodes that were unreachable from the node that committed their removal. */
   readonly #unreached = new Set<string>();
   highestBallotTime = 0;
+  /** Every value that has been on a disk, as text. */
+  readonly storedValues = new Set<string>();
 
   use(diskOf: (node: string) => Durable, placement: ReplicaPlacement): void {
     this.#diskOf = diskOf;
@@ -102,7 +104,7 @@ export class InvariantChecker implements Observer {
     this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
     this.lineage.synced(node, key, before, after);
     if (key === MEMBERSHIP_KEY && after.accepted.node === node) this.#membershipWritten(node, before, after);
-    if (after.state !== null) this.#oneState(key, after.accepted, after.state);
+    if (after.state !== null) this.#stored(key, after.accepted, after.state);
     if (isNoBallot(after.accepted) !== (after.state === null)) {
       throw new Violation('every accepted ballot has a state', `${node} ${key}: ${formatBallot(after.accepted)}`);
     }
@@ -110,6 +112,11 @@ export class InvariantChecker implements Observer {
     // (docs/protocol.md rule 18d).
     if (votes && !this.#nodesWithLostDisk.has(node) && isNoBallot(before?.accepted ?? NO_BALLOT))
       isAboveFloor(node, key, after.accepted, floors.before);
+  }
+
+  #stored(key: string, ballot: Ballot, state: State): void {
+    this.#oneState(key, ballot, state);
+    if (state.value !== null) this.storedValues.add(Buffer.from(state.value).toString());
   }
 
   #dropped(node: string, key: string, record: ReplicaRecord, votes: boolean): void {

@@ -183,8 +183,9 @@ function describeRequest(request: Request, label: string): Described {
   };
 }
 
-function opName(id: Ballot): string {
-  return `${id.time}@${id.node}`;
+/** A restarted client can use a time again, so only its incarnation tells the two operations apart. */
+export function opName(id: Ballot): string {
+  return `${id.time}@${id.node}/${id.incarnation}`;
 }
 
 function weighted<T extends string>(weights: Readonly<Record<T, number>>, random: Prng): T {

@@ -156,4 +156,11 @@ export const TIME_MUTANTS: readonly (Mutant & { readonly scenario: string })[] =
     find: '|| this.#isFutureDated(base)',
     by: '',
   },
+  {
+    name: 'a stored LWW write that fails definitely on the slow path',
+    scenario: 'D42',
+    file: 'node/writes/lww-batch',
+    find: 'mayHaveApplied: true',
+    by: 'mayHaveApplied: false',
+  },
 ];

@@ -6,6 +6,7 @@ import type { Ring } from '../../../src/core/placement/ring.js';
 import type { Plan } from './plan.js';
 import { Prng } from './prng.js';
 import type { Recorder } from '../checkers/recorder.js';
+import { opName } from '../cluster/sim-client.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import { SimListing } from '../cluster/sim-listing.js';
 import type { SimNode } from '../cluster/sim-node.js';
@@ -54,7 +55,7 @@ function writeLasting(key: string, deps: ScanDeps): boolean {
   const { id } = request.operation;
   const call = { process: `first ${key}`, key, kind: 'put' } as const;
   const history = plan.keys.includes(key) ? recorder : undefined;
-  history?.invoke({ ...call, value: label, op: `${id.time}@${id.node}` });
+  history?.invoke({ ...call, value: label, op: opName(id) });
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const reply = ask(node, request);
     if (reply?.kind === 'mutated') {

@@ -167,6 +167,24 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'D42',
+    title: 'a stored last-writer-wins write does not fail definitely after the clocks are set back',
+    text: `
+      policy PC/EL
+      cut write:n1>n2
+      cut write:n1>n3
+      cut prepare:n1>n2
+      cut prepare:n1>n3
+      a: put x 1 within 3s via n1           => waiting
+      clock n1 -60s
+      clock n2 -60s
+      clock n3 -60s
+      run 4s
+      disks                                 => n1 1, n2 none, n3 none
+      a                                     => OUTCOME_UNKNOWN (unknown)
+    `,
+  },
+  {
     name: 'D39',
     title: 'a tombstone that a slow clock has dated is kept for the whole grace period',
     text: `
