@@ -122,7 +122,7 @@ export abstract class Call extends ListEntry implements Work {
   context: AsyncContext | null = null;
   /** Attempts made so far, whether they were sent or not. */
   tries = 0;
-  /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
+  /** The attempts that were uploaded and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
   last: CallAttempt | null = null;
   /**
@@ -197,11 +197,16 @@ export abstract class Call extends ListEntry implements Work {
     return false;
   }
 
-  /** Under overload, a later step keeps its reserve even if the first step or a busy event loop has used up its time. */
+  /** While other calls could use its turn, a later step keeps its reserve, whatever has used up its time. */
   get sendByMs(): number {
     const { flow, steps, deadlineMs } = this;
-    if (steps === undefined || flow?.isOverloaded !== true || !this.mutates || this.unresolved > 0) return deadlineMs;
+    if (steps === undefined || flow?.hasBacklog !== true || !this.mutates || this.unresolved > 0) return deadlineMs;
     return deadlineMs - timeReserveMs(steps.timeoutMs, flow.serviceMsOf(this));
+  }
+
+  /** The timeout of the whole call, of which this may be one step. */
+  get timeoutMs(): number {
+    return this.steps?.timeoutMs ?? this.deadlineMs - this.startedMs;
   }
 
   get kind(): WorkKind {
@@ -310,7 +315,7 @@ export abstract class Call extends ListEntry implements Work {
 export class CallAttempt implements PipeRequest {
   /** The request ID, assigned by the connection. */
   id = 0;
-  /** When the attempt was sent, on the monotonic clock; 0 while it is queued. */
+  /** When the attempt joined the send queue, on the monotonic clock; 0 while it waits for its frame. */
   sentMs = 0;
   /** The circuit breaker's permit for this attempt, or null once the outcome has been reported. */
   lease: Lease | null = null;
@@ -324,9 +329,10 @@ export class CallAttempt implements PipeRequest {
   constructor(
     readonly call: Call,
     readonly channel: AttemptChannel,
-    /** Its timeout is shortened when the attempt is sent. */
+    /** Its timeout is shortened when the attempt is uploaded. */
     public request: Request & { timeoutMs: number },
     readonly previous: CallAttempt | null,
+    readonly beganMs: number,
   ) {}
 }
 
@@ -368,9 +374,11 @@ export function oldestSentMs(call: Call): number {
 
 /** The callbacks through which a connection reports the progress of attempts. */
 export interface AttemptListener {
-  /** Called when the attempt is written to the stream, in a batch of `calls` requests with `bytes` of large values. */
+  /** Called when the attempt joins the send queue, in a batch of `calls` requests with `bytes` of large values. */
   sent(attempt: CallAttempt, calls: number, bytes: number): void;
-  /** Called when the attempt is discarded unsent because its call's deadline has passed. */
+  /** Called when the attempt is written to the stream, from which it cannot be taken back. */
+  uploading(attempt: CallAttempt, nowMs: number): void;
+  /** Called when the attempt is discarded before that, because its time is up or it is no longer needed. */
   expired(attempt: CallAttempt): void;
   replied(attempt: CallAttempt, reply: Reply): void;
   /**

@@ -56,8 +56,8 @@ export interface Pipe {
   echo(batch: readonly { readonly id: number; readonly key: string; readonly value: Uint8Array }[]): void;
   /** The bytes waiting in the send queue. */
   readonly queuedBytes: number;
-  /** How long requests wait in the send queue, because the link or the node is slow to take them. */
-  readonly sendDelayMs?: number;
+  /** The part of them in the stream for large or for other requests. Omitted by a pipe that never has a backlog. */
+  queuedBytesOf?(isLarge: boolean): number;
   close(): void;
 }
 
@@ -70,6 +70,8 @@ export interface PipeEvents {
   draining?(): void;
   /** Called repeatedly while a slow frame is moving, in either direction. */
   progressed?(): void;
+  /** Called when requests have left the send queue. */
+  uploaded?(): void;
   /** Called with each load report. `lastReceivedId` is the newest request that the node had when it sent the report. */
   reported?(report: LoadReport, lastReceivedId: number): void;
   opened(hello: Hello): void;

@@ -54,15 +54,14 @@ export class ClientStreams {
     return this.#smallValueStream.queuedBytes + this.#largeValueStream.queuedBytes;
   }
 
-  /** How long frames wait to be sent. */
-  get sendDelayMs(): number {
-    return Math.max(this.#smallValueStream.delayMs, this.#largeValueStream.delayMs);
+  queuedBytesOf(bulk: boolean): number {
+    return (bulk ? this.#largeValueStream : this.#smallValueStream).queuedBytes;
   }
 
-  send(frame: Buffer, bulk: boolean): void {
+  send(frame: Buffer, bulk: boolean, taken?: () => void): void {
     if (this.#isClosed) return;
     this.#hasSent = true;
-    (bulk ? this.#largeValueStream : this.#smallValueStream).send(frame);
+    (bulk ? this.#largeValueStream : this.#smallValueStream).send(frame, taken);
   }
 
   close(): void {

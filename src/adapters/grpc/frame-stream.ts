@@ -9,13 +9,9 @@ import { CodecError } from '../wire/codec-error.js';
 /** High-water marks of the send queue. Above either one, a server stops sending replies and reading requests. */
 const STREAM_QUEUE_BYTES_HIGH = 1024 * 1024;
 const STREAM_QUEUE_FRAMES_HIGH = 16;
-/** Less than one flow control window in the send queue is no sign that the receiver is behind. */
-const BACKLOG_BYTES_MIN = 64 * 1024;
 
 /** Sends frames on one stream and tracks the size of its send queue. */
 export class FrameSender {
-  /** When each frame that waits behind a backlog was queued. */
-  readonly #backlogTimesMs: number[] = [];
   #queuedBytes = 0;
   #queuedFrames = 0;
   #isBackedUp = false;
@@ -34,19 +30,12 @@ export class FrameSender {
     return this.#isBackedUp;
   }
 
-  /** How long the oldest frame has waited behind a backlog. */
-  get delayMs(): number {
-    return this.#backlogTimesMs.length === 0 ? 0 : performance.now() - this.#backlogTimesMs[0]!;
-  }
-
-  send(frame: Buffer): void {
-    const isBehindBacklog = this.#queuedBytes > Math.max(BACKLOG_BYTES_MIN, frame.length);
-    if (isBehindBacklog) this.#backlogTimesMs.push(performance.now());
+  send(frame: Buffer, taken?: () => void): void {
     this.#queuedBytes += frame.length;
     this.#queuedFrames += 1;
     this.duplex.write(frame, () => {
-      if (isBehindBacklog) this.#backlogTimesMs.shift();
       this.#onFrameSent(frame.length);
+      taken?.();
     });
     if (this.#queuedFrames >= STREAM_QUEUE_FRAMES_HIGH || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH)
       this.#isBackedUp = true;

@@ -3,7 +3,7 @@
  */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { hostOf } from '../../core/cluster-file/address.js';
-import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { isLargeRequest } from '../../core/requests/request.js';
 import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
 import type { Credentials } from '../../ports/tls.js';
@@ -11,7 +11,7 @@ import { requiredLookup } from '../system/host-lookup.js';
 import { systemClock } from '../system/system-clock.js';
 import { CodecError } from '../wire/codec-error.js';
 import { ClientStreams } from './client-streams.js';
-import { splitIntoFrameBatches, requestBytes, valueBytes } from '../wire/frame-splitting.js';
+import { splitIntoFrameBatches, requestBytes } from '../wire/frame-splitting.js';
 import { PIPE_PATH } from './frame-stream.js';
 import {
   decodeNodeFrame,
@@ -80,26 +80,22 @@ class GrpcPipe implements Pipe {
     return this.#streams.queuedBytes;
   }
 
-  get sendDelayMs(): number {
-    return this.#streams.sendDelayMs;
+  queuedBytesOf(isLarge: boolean): number {
+    return this.#streams.queuedBytesOf(isLarge);
   }
 
   send(batch: readonly PipeRequest[]): void {
-    const isLarge = batch.some(({ request }) => valueBytes(request) > LARGE_VALUE_BYTES);
-    if (!isLarge) return this.#sendFrames(batch, false);
-    this.#sendFrames(
-      batch.filter(({ request }) => valueBytes(request) <= LARGE_VALUE_BYTES),
-      false,
-    );
-    this.#sendFrames(
-      batch.filter(({ request }) => valueBytes(request) > LARGE_VALUE_BYTES),
-      true,
-    );
+    if (!batch.some(({ request }) => isLargeRequest(request))) return this.#sendFrames(batch, false);
+    for (const isLarge of [false, true])
+      this.#sendFrames(
+        batch.filter(({ request }) => isLargeRequest(request) === isLarge),
+        isLarge,
+      );
   }
 
   echo(batch: readonly Echo[]): void {
     for (const part of splitIntoFrameBatches(batch, (item) => item.value.length))
-      this.#streams.send(encodeEcho(part), false);
+      this.#streams.send(encodeEcho(part), false, this.#onUploaded);
   }
 
   close(): void {
@@ -108,9 +104,11 @@ class GrpcPipe implements Pipe {
 
   #sendFrames(batch: readonly PipeRequest[], bulk: boolean): void {
     for (const part of splitIntoFrameBatches(batch, ({ request }) => requestBytes(request))) {
-      this.#streams.send(encodeRequests(part, this.#wireVersion), bulk);
+      this.#streams.send(encodeRequests(part, this.#wireVersion), bulk, this.#onUploaded);
     }
   }
+
+  readonly #onUploaded = (): void => this.#events.uploaded?.();
 
   #onFrame(bytes: Buffer): void {
     const startedMs = systemClock.monotonicMs();

@@ -48,7 +48,7 @@ export function requestBytes(request: Request): number {
 }
 
 /** Returns the size of a write's values, or 0 for other requests. */
-export function valueBytes(request: Request): number {
+function valueBytes(request: Request): number {
   return request.kind === 'mutate' ? payloadBytes(request.operation.mutation) : 0;
 }
 

@@ -2,10 +2,10 @@
  * Client-side admission control. Limits the rate of calls, and the work in flight by the queueing delay in the nodes
  * and in this process. The other calls wait here, where a failure is definite.
  */
-import { LARGE_VALUE_BYTES, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { AdaptiveLimit, type LatencySample } from '../../core/limits/adaptive-limit.js';
-import { Flow } from '../../core/limits/flow.js';
+import { Flow, SERVICE_MAX_MS } from '../../core/limits/flow.js';
 import { LockContention } from '../../core/limits/lock-contention.js';
 import { keysCost, pageCost, reservePage } from '../../core/limits/page-cost.js';
 import type { WorkKind } from '../../core/limits/work-cost.js';
@@ -24,8 +24,6 @@ import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 const LIMIT = { initial: 2_048, min: 8 };
 /** Property 2: the limit keeps the time that a call queues after it is sent near this share of its timeout. */
 const TARGET_SHARE = 0.05;
-/** Property 1: a longer time in service may have been a wait for a lock, and would leave no time for queueing. */
-const SERVICE_MAX_MS = TOTAL_TIMEOUT_MS / 4;
 /** Property 2: bytes count more than on a node, so that a slow link starts with at most 4 MiB in flight. */
 const BYTES_PER_UNIT = 2_048;
 /** Property 4: each class of the SDK's own traffic may have this many calls in flight beyond the client's limits. */
@@ -217,12 +215,16 @@ export class AdmissionQueue implements WorkOwner<Call> {
     // A node reports the longest of its queues, which need not be the one that this call was in.
     const atNodeMs = Math.min(latencyMs, last.channel.queuedMs);
     // Older nodes report no queue, and no node reports one in the network, so the limit grows only for early replies.
-    const earlyMs = last.channel.activity.reportsLoad ? last.request.timeoutMs / 2 - targetMs : 0;
+    const earlyMs = last.channel.activity.reportsLoad ? last.request.timeoutMs / 4 - targetMs : 0;
     const lateMs = concurrency > LIMIT.initial ? latencyMs - earlyMs : 0;
     const ownMs = Math.max(atNodeMs, lateMs, Math.min(latencyMs, this.processLoad.queuedMs(nowMs)));
-    if (hasFailed && ownMs <= targetMs) return undefined;
+    if (call.mutates) flow.lastWriteAtMs = nowMs;
+    // Property 2: the quick read of an update shows neither room for more writes nor how long a write takes.
+    // Property 1: a transaction's reads do count, because commits alone would give it too large a reserve.
+    const isBesideWrites = call.kind === 'write' && !call.mutates && nowMs - flow.lastWriteAtMs < targetMs;
+    if ((hasFailed || isBesideWrites) && ownMs <= targetMs) return undefined;
     // Every call counts as queued at the busiest node, where the work in flight would otherwise pile up.
-    const queuedMs = (flow.longestQueuedMs = Math.max(ownMs, flow.longestQueuedMs * (1 - cost / concurrency)));
+    const queuedMs = flow.longestQueuedMs(call, ownMs);
     // The node refuses a call that its own queue makes late.
     const serviceMs = Math.min(latencyMs - Math.max(0, atNodeMs - targetMs), SERVICE_MAX_MS);
     return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, stepMs: serviceMs / call.stepCount };
@@ -230,11 +232,16 @@ export class AdmissionQueue implements WorkOwner<Call> {
 }
 
 class CallFlow extends Flow<Call> {
-  /** The longest queueing delay of about the last round of calls. */
-  longestQueuedMs = 0;
+  lastWriteAtMs = -Infinity;
+  #longestMs = 0;
+  #longestConcurrency = 0;
 
-  override serviceMsOf(call: Call): number {
-    return Math.min(super.serviceMsOf(call), SERVICE_MAX_MS);
+  /** Returns the longest queueing delay of about the last round of calls, scaled down if less work is now in flight. */
+  longestQueuedMs({ cost, concurrency }: Call, queuedMs: number): number {
+    this.#longestMs *= 1 - cost / concurrency;
+    const earlierMs = this.#longestMs * Math.min(1, concurrency / this.#longestConcurrency);
+    if (queuedMs >= earlierMs) [this.#longestMs, this.#longestConcurrency] = [queuedMs, concurrency];
+    return Math.max(queuedMs, earlierMs);
   }
 }
 

@@ -13,15 +13,21 @@ const NODE_TIME_FRACTION = 0.7;
 const NODE_TIME_MAX_MS = 8_000;
 
 /**
- * Sets the timeouts of an attempt as it is sent. The node needs longer for a frame with many `calls` or `bytes`, and
+ * Sets the timeout of an attempt as it is sent. The node needs longer for a frame with many `calls` or `bytes`, and
  * the last attempt gets all of the call's remaining time.
  */
-export function setTimeouts(attempt: CallAttempt, attemptTimeoutMs: number, calls: number, bytes: number): void {
-  const { call, channel, sentMs } = attempt;
+export function setWaitLimit(attempt: CallAttempt, attemptTimeoutMs: number, calls: number, bytes: number): void {
+  const { call, sentMs } = attempt;
   const leftMs = call.deadlineMs - sentMs;
   const scaledMs = call.tries < RETRY_ATTEMPTS ? scaledTimeoutMs(attemptTimeoutMs, calls, bytes) : leftMs;
   const usualMs = Math.max(attemptTimeoutMs, Math.min(scaledMs, leftMs));
   attempt.waitLimitMs = call.waitsAtPrimary ? Math.max(usualMs, patienceMs(attempt)) : usualMs;
+}
+
+/** Sets how much time the node has for an attempt that is being uploaded. */
+export function setNodeTimeout(attempt: CallAttempt, nowMs: number): void {
+  const { call, channel } = attempt;
+  const leftMs = call.deadlineMs - nowMs;
   // Property 1: a call may wait in a node's queue for all of its time. But a node that does not report its load shows
   // that it is alive only by answering, and a read's timeout also bounds its wait for a reservation.
   const mayQueue = channel.activity.reportsLoad && (call.mutates || !call.waitsAtPrimary);

@@ -34,7 +34,7 @@ import {
   classifyReply,
   type AttemptOutcome,
 } from './attempt-outcomes.js';
-import { hasAttemptTimedOut, nextCheckMs, setTimeouts } from './attempt-timeout.js';
+import { hasAttemptTimedOut, nextCheckMs, setNodeTimeout, setWaitLimit } from './attempt-timeout.js';
 import { CallGate } from './call-gate.js';
 import { FailureQueue } from './failure-queue.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
@@ -185,9 +185,13 @@ export class Engine implements AttemptListener, AdmissionHandler {
   }
 
   sent(attempt: CallAttempt, calls: number, bytes: number): void {
-    setTimeouts(attempt, this.#attemptTimeoutMs, calls, bytes);
-    attempt.call.unresolved += 1;
+    setWaitLimit(attempt, this.#attemptTimeoutMs, calls, bytes);
     this.#scheduleTimer(attempt.call);
+  }
+
+  uploading(attempt: CallAttempt, nowMs: number): void {
+    setNodeTimeout(attempt, nowMs);
+    attempt.call.unresolved += 1;
   }
 
   replied(attempt: CallAttempt, reply: Reply): void {
@@ -223,8 +227,11 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#attemptFailed(call, failure, counts ? 'connectionLost' : 'unsent');
   }
 
-  expired({ call }: CallAttempt): void {
-    if (call.phase !== 'ended') this.#reject(call, failures.finalCallError(call, failures.queueTimeoutError(call)));
+  expired(attempt: CallAttempt): void {
+    const { call } = attempt;
+    attempt.hasEnded = true;
+    if (this.#recordOutcome(attempt, 'nothing') && call.phase !== 'ended')
+      this.#reject(call, failures.finalCallError(call, failures.queueTimeoutError(call)));
   }
 
   /** @param granted - the node at which the call's turn has come, after a wait for its rate limit */
@@ -484,7 +491,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
 
 /** Builds a call's next attempt, and registers it with the node's breaker and load score. */
 function beginAttempt(call: Call, channel: AttemptChannel, now: number, clock: ClusterClock): CallAttempt {
-  const attempt = new CallAttempt(call, channel, call.request(call.deadlineMs - now, now, clock), call.last);
+  const attempt = new CallAttempt(call, channel, call.request(call.deadlineMs - now, now, clock), call.last, now);
   if (call.hasCountedError) attempt.request = { ...attempt.request, isRetry: true };
   call.hasCountedError = false;
   const permit = channel.breaker.tryAcquire(now);

@@ -137,7 +137,7 @@ function isExemptFromBudget({ tries, traffic }: Call, why: FailureReason): boole
  * unknown. It is therefore repeated only in the first half of its timeout.
  */
 function latestUnderOverloadMs(call: Call, { code }: FulcrumError): number {
-  const { mutates, unresolved, wasQueued, steps, startedMs, deadlineMs } = call;
+  const { mutates, unresolved, wasQueued, timeoutMs, deadlineMs } = call;
   const wasRefused = mutates && unresolved === 0 && (code === 'OVERLOADED' || (code === 'TIMEOUT' && wasQueued));
-  return wasRefused ? deadlineMs - (steps?.timeoutMs ?? deadlineMs - startedMs) / 2 : Infinity;
+  return wasRefused ? deadlineMs - timeoutMs / 2 : Infinity;
 }

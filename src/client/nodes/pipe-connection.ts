@@ -1,6 +1,7 @@
 /** One multiplexed stream to a node, from open to close. Tracks its queued and unanswered attempts. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES, LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
+import { isLargeRequest } from '../../core/requests/request.js';
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
@@ -11,6 +12,7 @@ import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
 import { setConnectTimer } from './connect-timer.js';
 import { LivenessTracker, StaleConnectionDetector } from './heartbeat.js';
 import type { FrameBatcher } from './frame-batcher.js';
+import { SendQueue } from './send-queue.js';
 
 /** The minimum ping timeout after a long pause of this process. Twice the handshake time is used if that is longer. */
 const STALE_TIMEOUT_MIN_MS = 2 * PIPE_HEARTBEAT_MS;
@@ -66,6 +68,8 @@ export class PipeConnection implements PipeEvents {
   #startedAtMs = 0;
   #connectTimer: Timer | undefined;
   #queue: CallAttempt[] = [];
+  readonly #small = new SendQueue();
+  readonly #large = new SendQueue();
   #congested = false;
   #nextId = 1;
   readonly #livenessTracker = new LivenessTracker();
@@ -130,7 +134,7 @@ export class PipeConnection implements PipeEvents {
   beat(awakeMs: number): void {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
     const wasSilent = this.#livenessTracker.isSilent;
-    const liveness = this.#livenessTracker.beat(awakeMs, this.#pipe.queuedBytes);
+    const liveness = this.#livenessTracker.beat(awakeMs, this.#queuedBytes);
     const wasPaused = this.#staleCheck!.detectPause();
     if (wasPaused) this.#processResumedAtMs = awakeMs;
     if (liveness === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
@@ -148,8 +152,10 @@ export class PipeConnection implements PipeEvents {
     return this.#queue.length;
   }
 
+  /** How long attempts wait for room in their stream, because the link, the node or this process is slow. */
   get sendDelayMs(): number {
-    return this.#pipe?.sendDelayMs ?? 0;
+    const sentMs = Math.min(this.#small.oldestSentMs, this.#large.oldestSentMs);
+    return sentMs === Infinity ? 0 : this.deps.clock.monotonicMs() - sentMs;
   }
 
   /** Queues the attempt for the next frame. */
@@ -217,6 +223,10 @@ export class PipeConnection implements PipeEvents {
     this.#closeIfIdle();
   }
 
+  uploaded(): void {
+    if (this.#hasBacklog) this.#upload(this.deps.clock.monotonicMs());
+  }
+
   progressed(): void {
     this.#recordActivity();
     this.owner.progressed();
@@ -244,7 +254,7 @@ export class PipeConnection implements PipeEvents {
     this.#staleCheck?.detectPause();
     const wasStale = this.#staleCheck?.isStale === true;
     this.owner.closed(reason);
-    const unsent = this.#queue;
+    const unsent = this.#small.clear().concat(this.#large.clear(), this.#queue);
     const unanswered = this.#unanswered.entries();
     this.#queue = [];
     this.#unanswered.clear();
@@ -259,7 +269,7 @@ export class PipeConnection implements PipeEvents {
     const nowMs = this.deps.clock.monotonicMs();
     // Skip queued requests whose call has timed out, or was completed by a late reply to an earlier attempt.
     const batch = queue.filter((attempt) => isCallInFlight(attempt) && nowMs < attempt.call.sendByMs);
-    if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
+    if (batch.length > 0) this.#transmit(batch, nowMs);
     if (batch.length === queue.length) return;
     // Select them first, because failing one call can move the time limit of the others, which have no timer yet.
     for (const attempt of queue.filter(({ call }) => nowMs >= call.sendByMs)) this.deps.sink.expired(attempt);
@@ -275,25 +285,48 @@ export class PipeConnection implements PipeEvents {
   }
 
   #closeIfIdle(): void {
-    if (this.#closesWhenIdle && this.#queue.length === 0 && this.#unanswered.size === 0)
+    if (this.#closesWhenIdle && this.#queue.length === 0 && !this.#hasBacklog && this.#unanswered.size === 0)
       this.close(new Error('the connection was drained'));
   }
 
-  #transmit(pipe: Pipe, batch: readonly CallAttempt[], sentMs: number): void {
+  #transmit(batch: readonly CallAttempt[], sentMs: number): void {
     let largeBytes = 0;
     for (const attempt of batch) {
       const isLarge = attempt.call.payloadBytes > LARGE_VALUE_BYTES;
       if (isLarge) largeBytes += attempt.call.payloadBytes;
       attempt.sentMs = sentMs;
-      this.#unanswered.add(attempt.id, attempt);
+      (isLarge && isLargeRequest(attempt.request) ? this.#large : this.#small).add(attempt);
       this.deps.sink.sent(attempt, batch.length, isLarge ? largeBytes : 0);
     }
+    this.#upload(sentMs);
+  }
+
+  /** Gives each stream as many waiting attempts as it has room for. */
+  #upload(nowMs: number): void {
+    const [pipe, { sink }] = [this.#pipe!, this.deps];
+    const [batch, discarded]: [CallAttempt[], CallAttempt[]] = [[], []];
+    this.#small.take(pipe.queuedBytesOf?.(false) ?? -Infinity, nowMs, batch, discarded);
+    this.#large.take(pipe.queuedBytesOf?.(true) ?? -Infinity, nowMs, batch, discarded);
+    for (const attempt of batch) {
+      this.#unanswered.add(attempt.id, attempt);
+      sink.uploading(attempt, nowMs);
+    }
     try {
-      pipe.send(batch);
+      if (batch.length > 0) pipe.send(batch);
       this.#congested = this.#isCongested();
     } catch (error) {
       this.close(error as Error);
     }
+    for (const attempt of discarded) sink.expired(attempt);
+    this.#closeIfIdle();
+  }
+
+  get #hasBacklog(): boolean {
+    return this.#small.oldestSentMs < Infinity || this.#large.oldestSentMs < Infinity;
+  }
+
+  get #queuedBytes(): number {
+    return (this.#pipe?.queuedBytes ?? 0) + this.#small.bytes + this.#large.bytes;
   }
 
   /**
@@ -315,7 +348,7 @@ export class PipeConnection implements PipeEvents {
   }
 
   #isCongested(): boolean {
-    return (this.#pipe?.queuedBytes ?? 0) > LINK_QUEUE_BYTES_MAX;
+    return this.#queuedBytes > LINK_QUEUE_BYTES_MAX;
   }
 
   #hasEnded(): boolean {

@@ -1,9 +1,20 @@
 /** The work of one sender in a work queue: how much is in flight, what waits, and what has waited too long. */
+import { TOTAL_TIMEOUT_MS } from '../defaults.js';
 import type { AdaptiveLimit } from './adaptive-limit.js';
 import { timeReserveMs } from './time-reserve.js';
+import type { WorkKind } from './work-cost.js';
+
+/**
+ * Property 1: a longer time in service may have been a wait for a lock or for a cold node, and would leave no time for
+ * queueing. A timeout above the default allows for more.
+ */
+export const SERVICE_MAX_MS = TOTAL_TIMEOUT_MS / 4;
+/** Properties 1 and 4: a flow has fallen behind once a request has waited for this share of its timeout. */
+const BEHIND_SHARE = 0.1;
 
 /** A request as a work queue sees it. The queue manages the mutable fields. */
 export interface Work {
+  readonly kind: WorkKind;
   /** How many steps the request has, by which its time in service is estimated. */
   readonly stepCount: number;
   /** In the units of work-cost.ts. It is 0 for a request that needs no capacity, or no longer does. */
@@ -70,6 +81,11 @@ export class Flow<T extends Work> {
     return this.inFlightCount + this.waitingCount === 0;
   }
 
+  /** Whether new calls are waiting, or have run out of time. */
+  get hasBacklog(): boolean {
+    return this.isOverloaded || this.#firstSteps.first !== undefined;
+  }
+
   /** The request whose turn is next. */
   get first(): T | undefined {
     return this.#laterSteps.first ?? this.#firstSteps.first;
@@ -80,8 +96,22 @@ export class Flow<T extends Work> {
     return this.#laterSteps.waiting.concat(this.#firstSteps.waiting);
   }
 
-  serviceMsOf({ stepCount }: T): number {
-    return this.limit.stepMs * stepCount;
+  serviceMsOf({ stepCount, startedMs, deadlineMs }: T): number {
+    return Math.min(this.limit.stepMs * stepCount, Math.max(SERVICE_MAX_MS, (deadlineMs - startedMs) / 4));
+  }
+
+  /** When the next request must start, less the margin that all requests have. */
+  get latestStartMs(): number {
+    const item = this.first!;
+    return item.deadlineMs - 2 * this.serviceMsOf(item);
+  }
+
+  /** Whether an equal share is too little for this flow, whose work may yet fit. */
+  isBehind(nowMs: number): boolean {
+    const { startedMs, deadlineMs } = this.first!;
+    return (
+      !this.isOverloaded && this.limit.activeFlows > 1 && nowMs - startedMs > BEHIND_SHARE * (deadlineMs - startedMs)
+    );
   }
 
   add(item: T): void {
@@ -119,7 +149,9 @@ export class Flow<T extends Work> {
     const pauseMs =
       timeReserveMs(timeoutMs, 0) + Math.min(timeoutMs / 4, growthMs / 2, this.isOverloaded ? Infinity : serviceMs);
     // The end of a queue has less work ahead of it, and needs the margin only if the queue has failed to fit.
-    const reserveMs = serviceMs + Math.min(serviceMs + pauseMs, Math.max(restMs, this.isOverloaded ? pauseMs : 0));
+    const marginMs = Math.min(serviceMs + pauseMs, Math.max(restMs, this.isOverloaded ? pauseMs : 0));
+    // Property 1: a read cannot end unknown, so only its goodput under overload needs a margin.
+    const reserveMs = serviceMs + (item.kind === 'read' && !this.isOverloaded ? 0 : marginMs);
     if (nowMs >= deadlineMs - reserveMs) {
       this.isOverloaded = true;
       return 'late';

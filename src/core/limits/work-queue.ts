@@ -1,7 +1,7 @@
 /**
  * Admission control for the SDK and the nodes. Work within its limit starts at once, and the rest waits in one queue per
- * flow. The flow with the least in flight goes next. The numbered properties in this folder and its users are those of
- * docs/operations/load.md.
+ * flow. Flows get equal shares, except that those that have fallen behind share one order. The numbered properties
+ * in this folder and its users are those of docs/operations/load.md.
  */
 import type { LatencySample } from './adaptive-limit.js';
 import type { Flow, Work } from './flow.js';
@@ -32,7 +32,7 @@ export class WorkQueue<T extends Work> {
 
   /** Starts the request and returns true, unless it has to wait. */
   tryStart(item: T, flow: Flow<T>): boolean {
-    if (flow.waitingCount > 0 || !this.#hasRoomFor(item, flow)) return false;
+    if (flow.waitingCount > 0 || !this.#hasRoomFor(item, flow, isWithinShare(item, flow))) return false;
     flow.isOverloaded &&= item.isLaterStep;
     if (flow.limit.activeFlows === 0) flow.limit.restore();
     this.#start(item, flow);
@@ -90,21 +90,26 @@ export class WorkQueue<T extends Work> {
   }
 
   #nextFlow(): Flow<T> | undefined {
-    let next: Flow<T> | undefined;
+    const nowMs = this.clock.monotonicMs();
+    // Flows with a claim to their share come first, by their work in flight. The others follow by their latest start.
+    let [claimant, oldest]: (Flow<T> | undefined)[] = [];
     let candidates = 0;
     for (const flow of this.#waitingFlows) {
-      if ((next === undefined || flow.inFlightCost < next.inFlightCost) && this.#hasRoomFor(flow.first!, flow))
-        next = flow;
+      const item = flow.first!;
+      const hasShare = isWithinShare(item, flow) && (flow.inFlightCount === 0 || !flow.isBehind(nowMs));
+      if (flow.inFlightCount === 0 || hasShare) {
+        if (flow.inFlightCost < (claimant?.inFlightCost ?? Infinity) && this.#hasRoomFor(item, flow, hasShare))
+          claimant = flow;
+      } else if (flow.latestStartMs < (oldest?.latestStartMs ?? Infinity) && this.#hasRoomFor(item, flow, false))
+        oldest = flow;
       if (++candidates === CANDIDATES_MAX) break;
     }
-    return next;
+    return chooseFlow(claimant, oldest);
   }
 
-  /** A flow may always use its equal share of the limit, so it never waits for what other flows hold. */
-  #hasRoomFor(item: T, flow: Flow<T>): boolean {
-    const { value, inFlightCost, activeFlows } = flow.limit;
-    const share = value / (activeFlows + (flow.isIdle ? 1 : 0));
-    return this.owner.mayStart(item, inFlightCost < value || flow.inFlightCost + item.cost <= share);
+  /** A flow with a claim to its equal share of the limit never waits for what other flows hold. */
+  #hasRoomFor(item: T, { limit }: Flow<T>, hasShare: boolean): boolean {
+    return this.owner.mayStart(item, hasShare || limit.inFlightCost < limit.value);
   }
 
   #start(item: T, flow: Flow<T>): void {
@@ -115,4 +120,14 @@ export class WorkQueue<T extends Work> {
     item.concurrency = flow.limit.inFlightCost += item.cost;
     this.owner.start(item);
   }
+}
+
+/** A share of one limit is no claim on the owner's own limits, for which all flows compete. */
+function chooseFlow<T extends Work>(claimant: Flow<T> | undefined, oldest: Flow<T> | undefined): Flow<T> | undefined {
+  if (claimant === undefined || oldest === undefined) return claimant ?? oldest;
+  return oldest.limit !== claimant.limit && oldest.inFlightCost < claimant.inFlightCost ? oldest : claimant;
+}
+
+function isWithinShare<T extends Work>({ cost }: T, { limit, inFlightCost, isIdle }: Flow<T>): boolean {
+  return inFlightCost + cost <= limit.value / (limit.activeFlows + (isIdle ? 1 : 0));
 }

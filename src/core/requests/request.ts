@@ -239,6 +239,11 @@ export function isLargeReply(reply: Reply): boolean {
   return readsIn(reply).reduce((sum, { value }) => sum + value!.length, 0) > LARGE_VALUE_BYTES;
 }
 
+/** The same for a request. */
+export function isLargeRequest(request: Request): boolean {
+  return request.kind === 'mutate' && payloadBytes(request.operation.mutation) > LARGE_VALUE_BYTES;
+}
+
 /** Returns an error message if the request's key, value or range is invalid. */
 export function requestProblem(request: Request): string | undefined {
   if (isRangeRequest(request)) return rangeProblem(request);

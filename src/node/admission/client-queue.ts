@@ -74,6 +74,7 @@ class Connection {
 
 class ClientRequest implements Work {
   readonly isLaterStep = false;
+  readonly kind: WorkKind;
   readonly stepCount: number;
   cost: number;
   readonly deadlineMs: number;
@@ -92,6 +93,7 @@ class ClientRequest implements Work {
     readonly flow: ClientFlow,
     readonly startedMs: number,
   ) {
+    this.kind = kindOf(request);
     this.stepCount = stepsOf(request);
     this.cost = costOf(request);
     this.deadlineMs = startedMs + request.timeoutMs;
@@ -101,8 +103,11 @@ class ClientRequest implements Work {
     return isRangeRequest(this.request) ? 0 : sizeOf(this.request);
   }
 
+  /** A read cannot end unknown, so it needs the margin only for its refusal to arrive in time. */
   isLate(nowMs: number): boolean {
-    return this.deadlineMs - nowMs < 2 * this.flow.serviceMsOf(this) + timeReserveMs(this.request.timeoutMs, 0);
+    const [workMs, marginMs] = [2 * this.flow.serviceMsOf(this), timeReserveMs(this.request.timeoutMs, 0)];
+    const leftMs = this.deadlineMs - nowMs;
+    return this.kind === 'read' ? leftMs <= Math.max(workMs, marginMs) : leftMs < workMs + marginMs;
   }
 }
 

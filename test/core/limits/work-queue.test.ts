@@ -38,6 +38,7 @@ class Server {
     return Array.from({ length: count }, () => {
       const times = { startedMs: this.nowMs, deadlineMs: this.nowMs + TIMEOUT_MS, sentMs: 0, endedMs: 0 };
       const job = {
+        kind: 'write' as const,
         stepCount: 1,
         cost,
         flow,
