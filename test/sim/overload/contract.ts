@@ -59,15 +59,9 @@ function plainQueue(onServed: (ms: number) => void, nowMs: () => number): (workl
 
 function oracleOf(traffic: Traffic, onServed: (ms: number) => void, nowMs: () => number): Workload {
   const writes = plainQueue(onServed, nowMs);
-  if (traffic.kindsApart !== true) return writes(workloadOf(traffic));
-  const [reads, commits] = [plainQueue(onServed, nowMs), plainQueue(onServed, nowMs)];
-  const queues: Partial<Record<WorkloadName, typeof writes>> = {
-    gets: reads,
-    pages: reads,
-    commits,
-    transactions: commits,
-  };
-  return workloadOf(traffic, (kind) => (queues[kind] ?? writes)(WORKLOADS[kind]));
+  if (traffic.readsApart !== true) return writes(workloadOf(traffic));
+  const reads = plainQueue(onServed, nowMs);
+  return workloadOf(traffic, (kind) => (kind === 'gets' || kind === 'pages' ? reads : writes)(WORKLOADS[kind]));
 }
 
 /** @param onServed - if given, the calls pass the oracle's queue, and this receives their time in flight */
@@ -105,7 +99,7 @@ export async function withoutNodeLimits<T>(body: () => Promise<T>): Promise<T> {
 
 /**
  * Property 1. The timeout is the time of the oracle's slowest call plus the documented reserve, and allows for a
- * throughput that is a tenth lower, and for the documented unevenness of many clients. The 90th percentile of the time
+ * throughput that is a tenth lower, and for the documented unevenness of many clients in a saturated process. The 90th percentile of the time
  * in flight stands for the slowest kind of call.
  */
 async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, overMs: number): Promise<void> {
@@ -115,7 +109,8 @@ async function checkFits(t: ExecutionContext, traffic: Traffic, offer: Offer, ov
   );
   t.deepEqual(codesOf(plain), ['ok']);
   const reserveMs = 2 * ninetiethPercentileOf(inFlightMs) + 500;
-  const timeoutMs = Math.round((traffic.clients > 8 ? 1.4 : 1.1) * slowestMs(plain) + 0.1 * overMs + reserveMs);
+  const allowance = traffic.clients > 8 && traffic.sdkSlowdown > 1 ? 1.4 : 1.1;
+  const timeoutMs = Math.round(allowance * slowestMs(plain) + 0.1 * overMs + reserveMs);
   const calls = await onNewCluster(traffic, timeoutMs, offer);
   t.log({
     calls: calls.length,

@@ -74,6 +74,12 @@ export class CostlySimulation extends SdkSimulation {
     this.slowdown = 1;
   }
 
+  /** Blocks every node, as a garbage collection would. */
+  pauseNodes(ms: number): Promise<void> {
+    for (const node of this.cluster.nodes) this.#charge(node, ms);
+    return this.sleep(ms);
+  }
+
   #charge(process: Process, ms: number): void {
     const owedMs = this.#owedMs.get(process) ?? 0;
     this.#owedMs.set(process, owedMs + ms);

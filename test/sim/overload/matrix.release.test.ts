@@ -14,16 +14,16 @@ import { CostlySimulation } from './costly-simulation.js';
 import { codesOf, Load, slowestMs, WORKLOADS, type Workload } from './spike.js';
 
 for (let seed = 1; seed <= 50; seed += 1) testWorkThatFits(seed);
-// Pools of many clients, which fit only if the flow with the least in flight goes next.
-for (const seed of [60, 67]) testWorkThatFits(seed);
+// Pools of many clients and mixed kinds of write, which fit only if flows that have fallen behind share one order.
+for (const seed of [52, 60, 67, 127, 137, 203, 219, 267, 462]) testWorkThatFits(seed);
 for (let seed = 1; seed <= 30; seed += 1) testLastingOverload(seed);
 // Mixed writes and commits, which need a common limit.
-testWorkThatFits(216);
+for (const seed of [216, 475]) testWorkThatFits(seed);
 testLastingOverload(31);
 // Pools whose first calls use more than 70 % of their time in the nodes' queues.
 for (const seed of [90, 244]) testWorkThatFits(seed);
-// These fit a single queue only by making one kind of call wait for another, which property 3 rules out.
-for (const seed of [52, 118, 127, 137]) testWorkThatFits(seed, { kindsApart: true });
+// These fit a single queue only by making reads wait behind writes, which property 3 rules out.
+for (const seed of [118, 292, 432]) testWorkThatFits(seed, { readsApart: true });
 
 for (let seed = 1; seed <= 12; seed += 1)
   for (const delay of Object.keys(DELAYS) as (keyof typeof DELAYS)[])

@@ -32,8 +32,8 @@ export interface Traffic {
   /** See `CostlySimulation`. At 10, the clients' process limits the rate of cheap calls. */
   readonly sdkSlowdown: number;
   readonly fastNode?: string;
-  /** Whether the oracle has a queue each for reads, writes and commits, as the SDK does. */
-  readonly kindsApart?: boolean;
+  /** Whether the oracle has a second queue for reads, as the SDK does. */
+  readonly readsApart?: boolean;
 }
 
 export function drawTraffic(seed: number): Traffic {
@@ -59,8 +59,8 @@ export function workloadOf(
   return (client, index) => callOf(random.pick(kinds))(client, index);
 }
 
-export function titleOf({ seed, kinds, clients, sdkSlowdown, fastNode, kindsApart }: Traffic): string {
-  const queues = kindsApart === true ? ' in separate queues' : '';
+export function titleOf({ seed, kinds, clients, sdkSlowdown, fastNode, readsApart }: Traffic): string {
+  const queues = readsApart === true ? ' with a queue for reads' : '';
   const cluster = fastNode === undefined ? '' : ', with one fast node';
   return `seed ${seed}: ${kinds.join(' and ')}${queues} from ${clients} ${sdkSlowdown > 1 ? 'slow ' : ''}clients${cluster}`;
 }

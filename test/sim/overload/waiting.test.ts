@@ -62,3 +62,25 @@ for (const seed of [1, 2]) {
     seed,
   );
 }
+
+for (const workload of ['inserts', 'commits'] as const)
+  simulate(`gets do not wait behind the same client's burst of ${workload}`, async (t, simulation) => {
+    const clients = [await simulation.connect()];
+    const [writes, reads] = [workload, 'gets' as const].map((name) => new Load(simulation, clients, WORKLOADS[name]));
+    const burst = writes!.openLoop([20 * (await writes!.capacity()), 100]);
+    await simulation.sleep(200);
+    const gets = await reads!.openLoop([500, 1_000]);
+    t.deepEqual(codesOf([...gets, ...(await burst)]), ['ok']);
+    t.true(slowestMs(gets) < slowestMs(await burst) / 2, `${slowestMs(gets)} ms and ${slowestMs(await burst)} ms`);
+  });
+
+simulate("a burst of puts keeps half of its client's maxInFlight beside a pool of gets", async (t, simulation) => {
+  const clients = await connectAll(simulation, 1, { maxInFlight: 16 });
+  const [writes, reads] = [
+    new Load(simulation, clients, WORKLOADS.inserts),
+    new Load(simulation, clients, WORKLOADS.gets),
+  ];
+  const [puts, gets] = await Promise.all([writes.closedLoop(1_500, 1), reads.closedLoop(50, 4_000)]);
+  t.true(slowestMs(puts) < 3_000, `${slowestMs(puts)} ms`);
+  t.deepEqual(codesOf([...puts, ...gets]), ['ok']);
+});
