@@ -147,3 +147,8 @@ test('a commit that only checks keys does not fail definitely while its decision
 test('the checker tells apart two operations of a restarted client that have the same time', (t) => {
   t.is(runPlan(withPinnedSettings(drawClockPlan(9_970_605), PRODUCTION_SETTINGS)).violation, undefined);
 });
+
+test("a node restored from a learner's disk copy checks its WAL before it records that the cluster is not new", (t) => {
+  const settings = { ...PRODUCTION_SETTINGS, counterfactualShare: 0.2 };
+  t.is(runPlan(withPinnedSettings(drawPlan(31_004_195), settings)).violation, undefined);
+});

@@ -148,11 +148,12 @@ export class MemberLifecycle {
     return this.#isNewCluster;
   }
 
-  /** Records that the cluster is not new, and has the other peers told. */
-  #markUpgraded(): void {
+  /** Records that the cluster is not new, and has the other peers told. `reported` came in the same message. */
+  #markUpgraded(reported: MembershipConfig): void {
     if (!this.#isNewCluster) return;
     this.#isNewCluster = false;
-    if (!this.#needsWalCheck(this.config)) this.#deps.context.replica.writeMetadata(newClusterEntry(false));
+    const newest = reported.epoch > this.config.epoch ? reported : this.config;
+    if (!this.#needsWalCheck(newest)) this.#deps.context.replica.writeMetadata(newClusterEntry(false));
     this.#reports.statusChanged();
     if (this.votes) this.#poll();
   }
@@ -195,7 +196,7 @@ export class MemberLifecycle {
     { config, votes, isNewCluster }: RepairRequestOf<'membership'>,
     done: ReplyCallback,
   ): void {
-    if (!isNewCluster) this.#markUpgraded();
+    if (!isNewCluster) this.#markUpgraded(config);
     this.adopt(config, () => {
       const { links } = this.#deps.context;
       // A voter stays a voter until it restarts, so ignore `votes: false`: from a known voter it can only be a delayed
@@ -261,7 +262,7 @@ export class MemberLifecycle {
     const request = { kind: 'membership', config, votes, ...(isNew && { isNewCluster: isNew }) } as const;
     requestFromPeer(context, peer, request, 'membership', (reply) => {
       if (reply === undefined || this.#stopped) return;
-      if (!reply.isNewCluster) this.#markUpgraded();
+      if (!reply.isNewCluster) this.#markUpgraded(reply.config);
       this.adopt(reply.config, () => {
         // Ignore a reply from an older epoch. The next poll queries the peer again.
         if (reply.config.epoch !== this.config.epoch) return;
