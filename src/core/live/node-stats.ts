@@ -3,6 +3,7 @@ import type { DiskLevel } from '../storage/disk-space.js';
 import type { ErrorCode } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
+import type { SlowNode } from '../peers/slow-node.js';
 import type { Layout } from '../members/rebalance-plan.js';
 import type { MemberStatus } from '../members/member-status.js';
 import type { OperationKind } from '../receipt.js';
@@ -25,6 +26,8 @@ export interface NodeState {
   readonly inFlightRequests: number;
   readonly policyState: Omit<LivePolicy, 'defaultLevel'>;
   readonly peers: readonly PeerStats[];
+  /** The reachable node, possibly this one, that a majority finds slow. */
+  readonly slowNode?: SlowNode | undefined;
   readonly repair: RepairStats;
 }
 
