@@ -20,13 +20,14 @@ export type ClientEvent =
   | { readonly kind: 'hedge'; readonly operation: string; readonly node: string; readonly afterMs: number }
   /**
    * A call for a key whose primary is `node` went to `to` instead. `why` is `unreachable` (no working connection),
-   * `breaker` (circuit breaker open) or `minority` (the node has no quorum). Emitted once until the next `failback`.
+   * `breaker` (circuit breaker open), `minority` (the node has no quorum) or `slow` (the node, or this client's link to
+   * it, is slow). Emitted once until the next `failback`.
    */
   | {
       readonly kind: 'failover';
       readonly node: string;
       readonly to: string;
-      readonly why: 'unreachable' | 'breaker' | 'minority';
+      readonly why: 'unreachable' | 'breaker' | 'minority' | 'slow';
     }
   /** `node` has recovered, so calls for its keys are no longer redirected to other replicas. */
   | { readonly kind: 'failback'; readonly node: string }

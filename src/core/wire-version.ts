@@ -9,7 +9,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 14;
+export const WIRE_VERSION_MAX = 15;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
@@ -57,6 +57,8 @@ const FEATURE_VERSIONS = {
   retainedOutcomes: 13,
   /** An error carries its cause and its reason beside its message. */
   errorCauses: 14,
+  /** Heartbeats carry loads and votes for a slow node. A node tells its clients the result, and its lag. */
+  slowNodes: 15,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -24,6 +24,8 @@ export function nodeStats(components: NodeComponents): NodeStats {
 /** Returns the part of the statistics that each live sample repeats. */
 export function nodeState({ readiness, membership, admission, context, background }: NodeComponents): NodeState {
   const { members, changes, rebalancer, gate } = membership;
+  const { links, self } = context;
+  const { slowNode } = links.detector;
   return {
     ...readiness.state,
     memberStatus: members.memberStatus,
@@ -35,7 +37,8 @@ export function nodeState({ readiness, membership, admission, context, backgroun
       transactions: gate.status,
     },
     inFlightRequests: admission.requests,
-    peers: context.links.stats().map((link) => ({ ...link, ...background.peerStats(link.id) })),
+    ...(slowNode && (slowNode.node === self.node || links.reachable(slowNode.node)) && { slowNode }),
+    peers: links.stats().map((link) => ({ ...link, ...background.peerStats(link.id) })),
     ...background.state(members.learnt),
   };
 }

@@ -29,6 +29,8 @@ interface LaterComponents {
   readonly execute: Kv['execute'];
   readonly recover: IntentWaits['recover'];
   readonly hintSender: () => HintSender;
+  /** Returns the number of client requests answered so far. */
+  readonly calls: () => number;
 }
 
 export function createNodeContext(
@@ -36,16 +38,18 @@ export function createNodeContext(
   heard: PeerWalPositions,
   ring: Ring,
   admission: Admission,
-  { execute, recover, hintSender }: LaterComponents,
+  { execute, recover, hintSender, calls }: LaterComponents,
 ): CoordinatorContext {
   const { self, random, memory, firstWriteLoadMin } = options;
   const { policyState, floor, membershipConfig } = memory;
   const { addresses } = membershipConfig.layout ?? options.cluster;
-  const links = new PeerLinks({
+  const links: PeerLinks = new PeerLinks({
     ...options,
     self: self.node,
     heard,
     addresses,
+    ring,
+    work: () => ({ ...context.replica.syncTimes, calls: calls() }),
     isFull: () => space.isFull,
     clockVoters: () => (options.trustsOwnClock === true ? [self.node] : ring.survivingNodes),
     onTimeJump: options.onLayout,

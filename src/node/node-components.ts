@@ -62,6 +62,7 @@ export class NodeComponents {
       execute: this.executeInternal,
       recover: (key, { attempt }, done) => this.router.transactions.releases.recover(attempt, [key], done),
       hintSender: () => this.background,
+      calls: () => this.live.calls,
     });
     this.live = new LiveStatsCollector({
       cluster: cluster.name ?? '',

@@ -63,6 +63,8 @@ export interface NodeOptions {
   readonly isWalIntact: boolean;
   /** Called when clients need a new handshake: the placement of keys may have changed, or the time has jumped. */
   readonly onLayout?: () => void;
+  /** Called when a node has been set aside as slow, or has returned, which clients must learn too. */
+  readonly onSlowNode?: () => void;
   /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
   readonly onRemoved: () => void;
   /** Called when this node becomes a voter. */

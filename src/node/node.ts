@@ -135,6 +135,14 @@ export class Node implements Kv {
     return this.#components.context.links.reachable(peer);
   }
 
+  /** The node that a majority has set aside as slow, which may be this one. */
+  get slowNode(): string | undefined {
+    return this.#components.context.links.detector.slowNode?.node;
+  }
+
+  /** Returns how late this node's timers run, so that a client can tell a slow link from a busy node. */
+  readonly lagMs = (): number => this.#components.context.links.detector.load.lagMs;
+
   stats(): NodeStats {
     return nodeStats(this.#components);
   }

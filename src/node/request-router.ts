@@ -1,4 +1,5 @@
 /** Decides which node coordinates an admitted request, and starts it there. */
+import { READ_REPAIR_WAIT_MS } from '../core/defaults.js';
 import * as refusals from '../core/requests/refusals.js';
 import type { GetRequest, MutateRequest } from '../core/requests/request.js';
 import type { Kv } from '../ports/kv.js';
@@ -97,8 +98,8 @@ export class RequestRouter {
   #isFirstUsableReplica({ replicas, request }: PendingRequest): boolean {
     const { context } = this.deps;
     const { self, links } = context;
-    const isUsable = (id: string): boolean => links.coordinates(id) && canForwardTo(context, id, request);
-    return replicas.find((id) => id === self.node || isUsable(id)) === self.node;
+    const isUsable = (id: string): boolean => id === self.node || canForwardTo(context, id, request);
+    return links.ranking.coordinator(replicas, isUsable) === self.node;
   }
 
   #coordinateWrite(pending: PendingRequest<MutateRequest>): void {
@@ -126,15 +127,16 @@ export class RequestRouter {
     });
   }
 
-  /** New writes skip a replica whose disk is full, so its data grows stale. A stalled disk would delay the read. */
+  /** New writes skip a replica whose disk is full, so its data grows stale. A slow disk would delay the read. */
   #isBetterReadElsewhere({ key, replicas }: PendingRequest): boolean {
-    const { space, replica, links } = this.deps.context;
-    return space.isBypassed(key) || (replica.awaitsStalledDisk(key) && replicas.some((id) => links.reachable(id)));
+    const { space, replica, links, self } = this.deps.context;
+    const isSlow = links.ranking.isSetAside(self.node) || replica.syncTimes.syncingMs > READ_REPAIR_WAIT_MS;
+    return space.isBypassed(key) || (isSlow && replica.awaitsDisk(key) && replicas.some((id) => links.reachable(id)));
   }
 
   #forward(pending: PendingRequest): void {
     if (pending.source.origin === 'peer') return pending.answer(refusals.notReplica());
     this.forwarded += 1;
-    new ForwardCall(this.deps.context, pending, () => this.#dispatch(pending)).start();
+    new ForwardCall(this.deps.context, pending, (again) => this.#dispatch(again)).start();
   }
 }

@@ -1,5 +1,6 @@
 import type { Micros, ProcessId } from '../core/register/ballot.js';
 import type { MemberAddress } from '../core/members/rebalance-plan.js';
+import type { SlowNode } from '../core/peers/slow-node.js';
 import type { WalPosition } from '../core/members/wal-position.js';
 import type {
   AcceptMessage,
@@ -74,6 +75,20 @@ export interface Heartbeat {
   readonly isFull?: true;
   /** Set once the sender is stopping, so that it gets no more forwarded requests. */
   readonly isStopping?: true;
+  /** The peer that the sender finds slow, from wire version 15. */
+  readonly suspect?: SlowNode;
+}
+
+/** What a node measures about itself. */
+export interface NodeLoad {
+  /** How late its last heartbeat timer ran. */
+  readonly lagMs: number;
+  /** The duration of a WAL sync that has just ended, and the age of one that has not. */
+  readonly syncMs: number;
+  readonly syncingMs: number;
+  /** The share of the time for which its event loop works. */
+  readonly utilization: number;
+  readonly callsPerSecond: number;
 }
 
 /** What a node knows about the sender of a heartbeat. */
@@ -95,6 +110,8 @@ export interface HeartbeatReply {
   readonly users: number;
   /** Absent before wire version 13. */
   readonly view?: PeerView;
+  /** Absent before wire version 15. */
+  readonly load?: NodeLoad;
 }
 
 export type ReplyFrame =

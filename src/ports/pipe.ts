@@ -24,6 +24,8 @@ export interface Hello extends Pick<Membership, 'zones' | 'placement'> {
   /** If two nodes report different memberships, the higher epoch is current. */
   readonly membersEpoch: number;
   readonly clock: Micros;
+  /** The node that a majority has set aside as slow. */
+  readonly slowNode?: string | undefined;
   /** The wire version of the connection. Omitted by a back end that is not a Fulcrum node. */
   readonly wireVersion?: number | undefined;
 }
@@ -79,8 +81,8 @@ export interface PipeEvents {
   changed(hello: Hello): void;
   /** Called with each batch of replies. `clock` is the node's time when it sent the batch. */
   replied(batch: readonly PipeReply[], clock: Micros, decodeMs?: number): void;
-  /** `clock` is the node's time, if the echo answers a {@link PING} and the node's release reports it. */
-  echoed(ids: readonly number[], clock?: Micros): void;
+  /** The answer to a {@link PING} has the node's time and the lag of its timers, if its release reports them. */
+  echoed(ids: readonly number[], clock?: Micros, lagMs?: number): void;
   /** Called once when the stream closes or fails to open. */
   closed(reason: Error): void;
 }

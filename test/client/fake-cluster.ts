@@ -81,7 +81,8 @@ export class FakePipe implements Pipe {
   echo(batch: readonly { readonly id: number }[]): void {
     this.echoes += 1;
     if (this.cluster.frozen.has(this.cluster.nodeAt(this.address)!)) return;
-    this.events.echoed(batch.map(({ id }) => id));
+    if (this.cluster.onPing === undefined) this.events.echoed(batch.map(({ id }) => id));
+    else this.cluster.onPing(this);
   }
 
   /** Like the real adapter, reports `closed` even if the client closed the stream. */
@@ -122,6 +123,11 @@ export class FakeCluster implements PipeTransport {
   reportsLoad = false;
   /** Returns a node's immediate reply to a request, or undefined for no reply. */
   script: ((node: string, request: Request) => Reply | undefined) | undefined;
+  /** Answers a ping in place of the immediate echo. */
+  onPing: ((pipe: FakePipe) => void) | undefined;
+  isStopped = (_node: string): boolean => false;
+  /** The node that each node reports as set aside. */
+  readonly slowNodes = new Map<string, string | undefined>();
   /** A node's clock offset from the fake clock, in microseconds. */
   readonly clockAhead = new Map<string, number>();
   /** The new process ID of each node that has restarted. */
@@ -197,7 +203,11 @@ export class FakeCluster implements PipeTransport {
 
   #answerOpening(pipe: FakePipe): void {
     const node = this.nodeAt(pipe.address);
-    if (pipe.isClosed || (node !== undefined && (this.silent.has(node) || this.frozen.has(node)))) return;
+    if (
+      pipe.isClosed ||
+      (node !== undefined && (this.silent.has(node) || this.frozen.has(node) || this.isStopped(node)))
+    )
+      return;
     if (node === undefined || this.down.has(node)) return pipe.lose('connection refused');
     if (this.#rejection !== undefined) return pipe.lose(this.#rejection);
     pipe.events.opened(this.#hello(node, pipe.address));
@@ -215,6 +225,7 @@ export class FakeCluster implements PipeTransport {
       move: null,
       membersEpoch: this.membersEpoch,
       clock: this.clockOf(address),
+      slowNode: this.slowNodes.get(node),
       ...(this.wireVersions.has(node) && { wireVersion: this.wireVersions.get(node)! }),
     };
   }

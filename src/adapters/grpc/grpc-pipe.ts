@@ -119,7 +119,7 @@ class GrpcPipe implements Pipe {
       this.#events.replied(frame.replies, frame.clock, systemClock.monotonicMs() - startedMs);
     else if (frame.kind === 'load') this.#events.reported?.(frame.report, frame.lastReceivedId);
     else if (frame.ids[0] === PROGRESS_ECHO_ID) this.#events.progressed?.();
-    else this.#events.echoed(frame.ids, frame.clock);
+    else this.#events.echoed(frame.ids, frame.clock, frame.lagMs);
   }
   /**
    * Handles a node's handshake message. The first one marks the connection as open; later ones update the client's

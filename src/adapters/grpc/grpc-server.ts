@@ -35,6 +35,8 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   /** host:port to listen on; port 0 takes a free one. */
   readonly address: string;
   /** Enables mutual TLS, which requires a client certificate signed by the CA. Undefined for plaintext. */
+  /** Returns how late the node's timers run. */
+  readonly lagMs?: () => number;
   readonly tls?: Tls | undefined;
   readonly kv: Kv;
   /** Shrinks the limits on uploads and unread replies, for a small container. Default: 1. */

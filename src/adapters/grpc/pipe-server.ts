@@ -33,6 +33,7 @@ import { ServerStream, type ServerStreamEvents } from './server-stream.js';
 interface PipeServerOptions extends ReplyQueueDeps {
   readonly kv: Kv;
   readonly hello: () => Hello;
+  readonly lagMs?: (() => number) | undefined;
   readonly versions: () => SoftwareVersion;
   readonly guard: AuthGuard;
   readonly clock: Clock;
@@ -180,7 +181,7 @@ class PipeSession {
   }
 
   echo(echoes: readonly Echo[], call: ServerStream): void {
-    call.send(encodeEchoReply(echoes, this.#options.now));
+    call.send(encodeEchoReply(echoes, this.#options.now, this.#options.lagMs));
     if (call.isBackedUp) this.#pauseReading();
   }
 

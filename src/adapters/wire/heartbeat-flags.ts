@@ -1,39 +1,58 @@
-/** Encodes the optional bit flags at the end of a heartbeat and of a heartbeat reply. */
+/** Encodes the optional fields at the end of a heartbeat and of a heartbeat reply. */
+import { SLOW_CAUSES } from '../../core/peers/slow-node.js';
 import { supportsFeature } from '../../core/wire-version.js';
 import type { Heartbeat, HeartbeatReply } from '../../ports/peers.js';
+import { readNodeName } from './columns/ballot-column.js';
+import { readEnum, writeEnum } from './columns/reply-fields.js';
 import type { FrameReader } from './frame-reader.js';
 import type { FrameWriter } from './frame-writer.js';
 
 const IS_STOPPING = 1;
 const IS_FULL = 2;
+const HAS_SUSPECT = 4;
 
 const VOTES = 1;
 const REACHES_CALLER = 2;
 const HAS_RELEASED_CALLER = 4;
 
-export function writeHeartbeatFlags(writer: FrameWriter, { isStopping, isFull }: Heartbeat, wireVersion: number): void {
-  const flags = (isStopping ? IS_STOPPING : 0) | (isFull ? IS_FULL : 0);
+export function writeHeartbeatFlags(writer: FrameWriter, heartbeat: Heartbeat, wireVersion: number): void {
+  const suspect = supportsFeature('slowNodes', wireVersion) ? heartbeat.suspect : undefined;
+  const flags =
+    (heartbeat.isStopping ? IS_STOPPING : 0) | (heartbeat.isFull ? IS_FULL : 0) | (suspect ? HAS_SUSPECT : 0);
   if (flags !== 0 && supportsFeature('heartbeatFlags', wireVersion)) writer.number(flags);
+  if (suspect === undefined) return;
+  writer.text(suspect.node);
+  writeEnum(writer, SLOW_CAUSES, suspect.cause);
 }
 
-export function readHeartbeatFlags(reader: FrameReader): Pick<Heartbeat, 'isStopping' | 'isFull'> {
-  const flags = reader.isAtEnd ? 0 : reader.uint(IS_STOPPING | IS_FULL);
-  return { ...((flags & IS_STOPPING) !== 0 && { isStopping: true }), ...((flags & IS_FULL) !== 0 && { isFull: true }) };
+export function readHeartbeatFlags(reader: FrameReader): Pick<Heartbeat, 'isStopping' | 'isFull' | 'suspect'> {
+  const flags = reader.isAtEnd ? 0 : reader.uint(IS_STOPPING | IS_FULL | HAS_SUSPECT);
+  return {
+    ...((flags & IS_STOPPING) !== 0 && { isStopping: true }),
+    ...((flags & IS_FULL) !== 0 && { isFull: true }),
+    ...((flags & HAS_SUSPECT) !== 0 && {
+      suspect: { node: readNodeName(reader), cause: readEnum(reader, SLOW_CAUSES) },
+    }),
+  };
 }
 
-export function writePeerView(writer: FrameWriter, { view }: HeartbeatReply, wireVersion: number): void {
+export function writePeerView(writer: FrameWriter, { view, load }: HeartbeatReply, wireVersion: number): void {
   if (view === undefined || !supportsFeature('heartbeatFlags', wireVersion)) return;
   const { votes, reachesCaller, hasReleasedCaller } = view;
   writer.number(
     (votes ? VOTES : 0) | (reachesCaller ? REACHES_CALLER : 0) | (hasReleasedCaller ? HAS_RELEASED_CALLER : 0),
   );
+  if (load === undefined || !supportsFeature('slowNodes', wireVersion)) return;
+  for (const value of [load.lagMs, load.syncMs, load.syncingMs, load.utilization, load.callsPerSecond])
+    writer.number(value);
 }
 
-export function readPeerView(reader: FrameReader): Pick<HeartbeatReply, 'view'> {
+export function readPeerView(reader: FrameReader): Pick<HeartbeatReply, 'view' | 'load'> {
   if (reader.isAtEnd) return {};
   const flags = reader.uint(VOTES | REACHES_CALLER | HAS_RELEASED_CALLER);
   const has = (flag: number): boolean => (flags & flag) !== 0;
-  return {
-    view: { votes: has(VOTES), reachesCaller: has(REACHES_CALLER), hasReleasedCaller: has(HAS_RELEASED_CALLER) },
-  };
+  const view = { votes: has(VOTES), reachesCaller: has(REACHES_CALLER), hasReleasedCaller: has(HAS_RELEASED_CALLER) };
+  if (reader.isAtEnd) return { view };
+  const [lagMs, syncMs, syncingMs] = [reader.number(), reader.number(), reader.number()];
+  return { view, load: { lagMs, syncMs, syncingMs, utilization: reader.number(), callsPerSecond: reader.number() } };
 }

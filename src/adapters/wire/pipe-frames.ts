@@ -61,7 +61,7 @@ type ClientFrame =
 type NodeFrame =
   | { readonly kind: 'hello'; readonly hello: Hello }
   | { readonly kind: 'replies'; readonly replies: readonly PipeReply[]; readonly clock: Micros }
-  | { readonly kind: 'echo'; readonly ids: readonly number[]; readonly clock?: Micros }
+  | { readonly kind: 'echo'; readonly ids: readonly number[]; readonly clock?: Micros; readonly lagMs?: number }
   | { readonly kind: 'load'; readonly report: LoadReport; readonly lastReceivedId: number };
 
 const writer = new FrameWriter();
@@ -93,9 +93,11 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
   return writer.finish();
 }
 
-/** Encodes the answer to an echo request. A ping's answer has the time as a second ID, which needs no new wire version. */
-export function encodeEchoReply(batch: readonly Echo[], now: () => Micros): Buffer {
-  return encodeEcho(batch[0]?.id === PING.id ? [PING, { ...PING, id: now() }] : batch);
+/** Encodes the answer to an echo request. A ping's answer has the time and the lag as further IDs, which older SDKs ignore. */
+export function encodeEchoReply(batch: readonly Echo[], now: () => Micros, lagMs?: () => number): Buffer {
+  if (batch[0]?.id !== PING.id) return encodeEcho(batch);
+  const ids = [PING.id, now(), ...(lagMs ? [Math.ceil(lagMs())] : [])];
+  return encodeEcho(ids.map((id) => ({ ...PING, id })));
 }
 
 /** Encodes a load report as an echo whose IDs are its fields, so that it needs no new wire version. */
@@ -123,6 +125,7 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   writeRebalanceStep(hello.move);
   writer.number(hello.membersEpoch);
   writer.number(hello.clock);
+  if (supportsFeature('slowNodes', wireVersion)) writer.text(hello.slowNode ?? '');
   if (hasZones(hello) && supportsFeature('zones', wireVersion)) writeZones(hello);
   else if (hello.lost?.length && supportsFeature('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
   return writer.finish();
@@ -168,7 +171,8 @@ function readNodeFrame(reader: FrameReader): NodeFrame {
 
 function nodeEchoOf(ids: readonly number[]): NodeFrame {
   const [first, queuedMs = 0, isWriting = 0, lastReceivedId = 0] = ids;
-  if (first === PING.id) return { kind: 'echo', ids: [first], clock: ids[1] };
+  if (first === PING.id)
+    return { kind: 'echo', ids: [first], clock: ids[1], ...(ids[2] !== undefined && { lagMs: ids[2] }) };
   if (first !== LOAD_ECHO_ID) return { kind: 'echo', ids };
   return { kind: 'load', report: { queuedMs, isWriting: isWriting === 1 }, lastReceivedId };
 }
@@ -205,7 +209,9 @@ function readNodeHello(reader: FrameReader): Hello {
     move: readRebalanceStep(reader),
     membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER),
   };
-  const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX), wireVersion };
+  const clock = reader.uint(BALLOT_TIME_MAX);
+  const slow = supportsFeature('slowNodes', wireVersion) && !reader.emptyText() && { slowNode: readNodeName(reader) };
+  const hello = { cluster, process, policy, policyEpoch, ...members, clock, ...slow, wireVersion };
   return reader.isAtEnd ? hello : withOptionalFields(reader, hello);
 }
 

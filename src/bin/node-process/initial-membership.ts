@@ -97,7 +97,7 @@ function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
 
 /** Builds the handshake message for clients: the members, their addresses and the policy. */
 export function buildClientHello(
-  { lost, epochs, policyState, now }: Node,
+  { lost, epochs, policyState, now, slowNode }: Node,
   layout: Layout,
   self: ProcessId,
   topology: Topology,
@@ -116,5 +116,6 @@ export function buildClientHello(
     move,
     lost: lost(),
     membersEpoch: epochs.config,
+    slowNode,
   };
 }

@@ -111,7 +111,9 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#hedging = new Hedging(options.hedge);
     this.#frameBatcher = new FrameBatcher(options.lingerMs, deps.clock);
     const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#frameBatcher };
-    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#clusterClock);
+    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#clusterClock, (slow) =>
+      this.#hedgeAll(slow.attempts),
+    );
   }
 
   /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */
@@ -405,11 +407,35 @@ export class Engine implements AttemptListener, AdmissionHandler {
     const delayMs = this.#hedging.delayMs(call, now);
     const waitedMs = now - oldestSentMs(call);
     if (delayMs === undefined || waitedMs < delayMs) return;
-    const channel = this.nodes.routeHedge(call, now);
     call.hedges += 1;
-    if (channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)) return;
-    if (channel.queuedMs > 0 || !this.#retries.tryHedge(call, this.#admission.inFlight)) return;
-    this.#observers.hedged(this.events, call, channel.name, waitedMs);
+    const channel = this.#hedgeChannel(call, now);
+    if (channel !== undefined && this.#retries.tryHedge(call, this.#admission.inFlight))
+      this.#sendHedge(call, channel, now);
+  }
+
+  /**
+   * Sends the calls that wait at a slow node to the next replica too, before any newer call can push a write out of its
+   * key's deduplication window. This happens once for each verdict, so it needs no budget.
+   */
+  #hedgeAll(attempts: readonly CallAttempt[]): void {
+    const now = this.exactNow();
+    for (const attempt of attempts) {
+      const { call } = attempt;
+      if (call.phase !== 'inFlight' || call.last !== attempt || call.target !== null || !isPending(attempt)) continue;
+      const channel = this.#hedgeChannel(call, now);
+      if (channel !== undefined) this.#sendHedge(call, channel, now);
+    }
+  }
+
+  /** Returns another replica that can take the call at once. */
+  #hedgeChannel(call: Call, now: number): AttemptChannel | undefined {
+    const channel = this.nodes.routeHedge(call, now);
+    if (channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)) return undefined;
+    return channel.queuedMs > 0 ? undefined : channel;
+  }
+
+  #sendHedge(call: Call, channel: AttemptChannel, now: number): void {
+    this.#observers.hedged(this.events, call, channel.name, Math.max(0, now - oldestSentMs(call)));
     this.#send(call, channel, now).isHedge = true;
   }
 

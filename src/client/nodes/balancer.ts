@@ -1,6 +1,6 @@
 /** Chooses the node for a call: one of the key's replicas, or any other node if no replica is usable. */
 import type { ClientEvent, Events } from '../events.js';
-import { isHealthy, isUsable } from './node-health.js';
+import { isHealthy, isPrompt, isUsable } from './node-health.js';
 import type { FrameBatcher } from './frame-batcher.js';
 import type { NodeChannel } from './node-channel.js';
 import { RecentWrites } from './recent-writes.js';
@@ -68,7 +68,7 @@ export class Balancer {
   }
 
   /**
-   * Returns a usable node, preferring one that the call has not tried. `replicas` are the key's replicas in ring order.
+   * Returns a usable node, preferring one that the call has not tried. `replicas` are the key's replicas in ring order, with a slow one last.
    */
   pick(
     call: Call,
@@ -94,11 +94,12 @@ export class Balancer {
     if (replica !== undefined) return replica;
     let asked: NodeChannel | undefined;
     for (const pipe of all) {
-      if (!isHealthy(pipe, nowMs)) continue;
+      if (!isPrompt(pipe, nowMs)) continue;
       if (!hasTriedNode(call, pipe)) return pipe;
       asked ??= pipe;
     }
     return (
+      all.find((pipe) => isHealthy(pipe, nowMs) && !hasTriedNode(call, pipe)) ??
       firstMatching(isHealthy, replicas, nowMs) ??
       asked ??
       firstMatching(isUsable, replicas, nowMs) ??
@@ -117,7 +118,7 @@ export class Balancer {
     }
     if (this.#localNodeId !== undefined && call.level === 'ONE') {
       const own = replicas.find(({ name }) => name === this.#localNodeId);
-      if (own !== undefined && isEligible(call, own, nowMs)) return own;
+      if (own !== undefined && isEligible(call, own, nowMs, isHealthy)) return own;
     }
     return this.#pickByStrategy(call, replicas, nowMs);
   }
@@ -170,8 +171,8 @@ export class Balancer {
 }
 
 /** Returns whether the node is healthy, has no pending `retryAfterMs`, and has not been tried by this call. */
-function isEligible(call: Call, pipe: NodeChannel, nowMs: number): boolean {
-  return nowMs >= pipe.heldUntilMs && isHealthy(pipe, nowMs) && !hasTriedNode(call, pipe);
+function isEligible(call: Call, pipe: NodeChannel, nowMs: number, isFit = isPrompt): boolean {
+  return nowMs >= pipe.heldUntilMs && isFit(pipe, nowMs) && !hasTriedNode(call, pipe);
 }
 
 function firstMatching(is: typeof isHealthy, pipes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
@@ -179,7 +180,7 @@ function firstMatching(is: typeof isHealthy, pipes: readonly NodeChannel[], nowM
 }
 
 function firstUntriedReplica(call: Call, replicas: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
-  for (const pipe of replicas) if (isHealthy(pipe, nowMs) && !hasTriedNode(call, pipe)) return pipe;
+  for (const pipe of replicas) if (isPrompt(pipe, nowMs) && !hasTriedNode(call, pipe)) return pipe;
   return undefined;
 }
 
@@ -201,7 +202,7 @@ export function reportFailover(
 ): void {
   if (primary === undefined || primary.isBypassed === (picked !== primary)) return;
   // Skipping a healthy primary for load balancing is not a failover.
-  if (picked !== primary && isHealthy(primary, nowMs)) return;
+  if (picked !== primary && isPrompt(primary, nowMs)) return;
   // Do not report a primary that had lost its quorum as recovered until it has served a call.
   if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
   primary.isBypassed = picked !== primary;
@@ -213,5 +214,6 @@ export function reportFailover(
 
 function bypassReason(pipe: NodeChannel, nowMs: number): Extract<ClientEvent, { kind: 'failover' }>['why'] {
   if (!pipe.ready || pipe.isSilent) return 'unreachable';
-  return pipe.breaker.isAvailable(nowMs) ? 'minority' : 'breaker';
+  if (!pipe.breaker.isAvailable(nowMs)) return 'breaker';
+  return isHealthy(pipe, nowMs) ? 'slow' : 'minority';
 }

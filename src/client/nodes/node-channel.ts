@@ -49,6 +49,7 @@ export interface NodeChannelOwner {
   /** The node's breaker opened, closed, or became half-open. */
   breakerChanged(pipe: NodeChannel): void;
   onRoundTrip(pipe: NodeChannel, exchange: ClockRoundTrip): void;
+  measuredLink(pipe: NodeChannel, roundTripMs: number): void;
 }
 
 /** A back end that is not a Fulcrum node applies operations in this process, with this release's code. */
@@ -73,6 +74,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   cutOffUntilMs = -Infinity;
   activity = new NodeActivity();
   progressMs = -Infinity;
+  /** The node that this one last reported as set aside. */
+  reportedSlowNode: string | undefined;
+  /** True while this node or the link to it is slow, so that it is used last. */
+  isSlow = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isBypassed = false;
   /** The state reported in the last `connection` event. */
@@ -140,6 +145,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /** The number of attempts queued for the next frame. */
   get queued(): number {
     return this.#connection?.queued ?? 0;
+  }
+
+  get attempts(): readonly CallAttempt[] {
+    return this.#connection?.attempts ?? [];
   }
 
   get queuedMs(): number {
@@ -262,6 +271,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.problem = undefined;
     this.activity = new NodeActivity();
     this.#wireVersion = hello.wireVersion;
+    this.reportedSlowNode = hello.slowNode;
     this.#isConnected = true;
     this.#connectFailureCount = 0;
     this.breaker.heard(exchange.receivedMs);
@@ -275,6 +285,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   changed(hello: Hello): void {
+    this.reportedSlowNode = hello.slowNode;
     this.#owner.changed(this, hello);
   }
 
@@ -317,6 +328,10 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
 
   onRoundTrip(exchange: ClockRoundTrip): void {
     this.#owner.onRoundTrip(this, exchange);
+  }
+
+  measuredLink(roundTripMs: number): void {
+    this.#owner.measuredLink(this, roundTripMs);
   }
 
   #replaceWith(successor: PipeConnection): void {

@@ -14,6 +14,10 @@ export function isHealthy(pipe: NodeChannel, nowMs: number): boolean {
   return !pipe.isSilent && nowMs >= pipe.cutOffUntilMs && isUsable(pipe, nowMs);
 }
 
+export function isPrompt(pipe: NodeChannel, nowMs: number): boolean {
+  return !pipe.isSlow && isHealthy(pipe, nowMs);
+}
+
 /**
  * Returns whether an unsent call should wait for open breakers instead of failing with `refusal`. A burst can open the
  * breakers of healthy nodes, so the call waits if the nodes are connected, and it was queued or they have restarted or

@@ -2,6 +2,7 @@
 import { ISOLATED_NODE_RETRY_MS } from '../../core/defaults.js';
 import { quoteThrown, type ErrorDetails, type FulcrumError } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
+import { coordinatorOrder } from '../../core/peers/slow-node.js';
 import { Ring } from '../../core/placement/ring.js';
 import type { Policy } from '../../core/policy.js';
 import type { Hello } from '../../ports/pipe.js';
@@ -17,6 +18,7 @@ import { PipeHeartbeat } from './heartbeat.js';
 import { InitialConnection } from './initial-connection.js';
 import { NodeChannel, type NodeChannelOwner, type NodeChannelDeps, type NodeEndpoint } from './node-channel.js';
 import { openBreakersOf, describeProblems, isHealthy, isUsable, retryAfterMs } from './node-health.js';
+import { SlowChannels } from './slow-channels.js';
 import * as failures from '../failures.js';
 
 export interface SeedNode {
@@ -49,6 +51,7 @@ export class NodePool implements NodeChannelOwner {
   readonly #channels: NodeChannel[] = [];
   readonly #channelsByNodeId = new Map<string, NodeChannel>();
   readonly #balancer: Balancer;
+  readonly #slowChannels: SlowChannels;
   readonly #heartbeat: PipeHeartbeat;
   readonly #initialConnection: InitialConnection;
   /** Caches the connections of each replica set, keyed by the identity of the array that the ring returns. */
@@ -59,13 +62,27 @@ export class NodePool implements NodeChannelOwner {
   #clusterInfo: Hello | undefined;
   #ring = new Ring({ nodes: [], replicas: 0 });
 
-  constructor(options: NodesSettings, deps: NodeChannelDeps, time: ClusterClock) {
+  /** @param onSetAside - called when the nodes have set one of them aside, after routing has changed */
+  constructor(
+    options: NodesSettings,
+    deps: NodeChannelDeps,
+    time: ClusterClock,
+    onSetAside: (pipe: NodeChannel) => void,
+  ) {
     this.#options = options;
     this.#deps = deps;
     this.#clusterClock = time;
     this.#balancer = new Balancer(options, deps.random, deps.linger);
     this.#initialConnection = new InitialConnection(deps.clock, () => this.#channels);
-    this.#heartbeat = new PipeHeartbeat(deps.clock, () => [time, ...this.#channels]);
+    this.#slowChannels = new SlowChannels({
+      clock: deps.clock,
+      zone: options.zone,
+      ring: () => this.#ring,
+      channels: this.#channels,
+      onChange: () => this.#channelsByReplicaSet.clear(),
+      onSetAside,
+    });
+    this.#heartbeat = new PipeHeartbeat(deps.clock, () => [time, this.#slowChannels, ...this.#channels]);
     for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });
   }
 
@@ -133,7 +150,9 @@ export class NodePool implements NodeChannelOwner {
     const replicas = this.#replicasOf(call);
     if (this.#isBreakerTripped && this.#findReplicaShortage(call, nowMs) !== undefined) return undefined;
     const picked = this.#balancer.pick(call, replicas, this.#channels, nowMs);
-    if (call.last === null && picked !== undefined) reportFailover(this.#deps.events, replicas[0], picked, nowMs);
+    const isReordered = replicas.at(-1)?.isSlow === true && replicas.at(-1)!.id === this.#ring.replicasOf(call.key)[0];
+    if (call.last === null && picked !== undefined)
+      reportFailover(this.#deps.events, replicas.at(isReordered ? -1 : 0), picked, nowMs);
     return picked;
   }
 
@@ -245,6 +264,10 @@ export class NodePool implements NodeChannelOwner {
     if (pipe.id !== undefined) this.#clusterClock.learn(pipe.id, exchange);
   }
 
+  measuredLink(pipe: NodeChannel, roundTripMs: number): void {
+    this.#slowChannels.measured(pipe.name, roundTripMs);
+  }
+
   /**
    * Registers a connection under its node's ID. If the node is already connected, closes the new one and returns false.
    */
@@ -279,6 +302,7 @@ export class NodePool implements NodeChannelOwner {
 
   /** Runs after a connection opens or fails: discovers more nodes and updates the pending `connect` call. */
   #onConnectionChange(): void {
+    this.#slowChannels.update();
     this.#discover();
     this.#initialConnection.check();
   }
@@ -328,12 +352,14 @@ export class NodePool implements NodeChannelOwner {
     return this.#channels.find((pipe) => pipe.problem !== undefined)?.problem;
   }
 
-  /** Returns the connections to the replicas of the call's key, in ring order. */
+  /** Returns the connections to the replicas of the call's key, in the order in which they coordinate. */
   #replicasOf(call: Call): readonly NodeChannel[] {
     const ids = this.#ring.replicasOf(call.key);
     let replicas = this.#channelsByReplicaSet.get(ids);
     if (replicas === undefined) {
-      replicas = ids.map((id) => this.#channelsByNodeId.get(id)).filter((pipe) => pipe !== undefined);
+      replicas = coordinatorOrder(ids, this.#slowChannels.slow?.id)
+        .map((id) => this.#channelsByNodeId.get(id))
+        .filter((pipe) => pipe !== undefined);
       this.#channelsByReplicaSet.set(ids, replicas);
     }
     return replicas;

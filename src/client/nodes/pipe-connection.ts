@@ -2,6 +2,7 @@
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES, LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { isLargeRequest } from '../../core/requests/request.js';
+import { supportsFeature } from '../../core/wire-version.js';
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
@@ -41,6 +42,8 @@ export interface ConnectionOwner {
   progressed(): void;
   /** Called with a sample of the node's clock, taken from a reply or a ping. */
   onRoundTrip(exchange: ClockRoundTrip): void;
+  /** Called with a ping's round trip, less the lag of the node's process. */
+  measuredLink(roundTripMs: number): void;
   /** Called when the open stream should be replaced, because the server or a proxy is draining it. */
   draining(): void;
 }
@@ -56,6 +59,7 @@ export const NO_OP_CONNECTION_OWNER: ConnectionOwner = {
   responsiveAgain: ignore,
   progressed: ignore,
   onRoundTrip: ignore,
+  measuredLink: ignore,
   draining: ignore,
 };
 
@@ -83,6 +87,10 @@ export class PipeConnection implements PipeEvents {
   #timeoutMs = 0;
   #neededDnsLookup = false;
   #wantsDrain = false;
+  /** Whether the node is pinged even while it answers calls, to measure the link. */
+  #measuresLink = false;
+  /** Whether requests were waiting to be uploaded when the last ping was sent. */
+  #isPingQueued = false;
   #closesWhenIdle = false;
 
   constructor(
@@ -142,7 +150,8 @@ export class PipeConnection implements PipeEvents {
     if (this.#staleCheck!.isStale && quietMs >= this.#staleTimeoutMs)
       return this.close(new Error('the connection has not responded since a pause of this process'));
     if (liveness === 'silent' && !wasSilent) this.owner.silent();
-    if (!wasPaused && (liveness === 'heard' || this.#pingsSentMs.length > 0)) return;
+    if (!wasPaused && ((liveness === 'heard' && !this.#measuresLink) || this.#pingsSentMs.length > 0)) return;
+    this.#isPingQueued = this.#queuedBytes > 0;
     this.#pingsSentMs.push(this.deps.clock.monotonicMs());
     this.#pipe.echo([PING]);
   }
@@ -150,6 +159,14 @@ export class PipeConnection implements PipeEvents {
   /** The number of attempts queued for the next frame. */
   get queued(): number {
     return this.#queue.length;
+  }
+
+  /** The attempts that are queued or unanswered, oldest first. */
+  get attempts(): CallAttempt[] {
+    const unanswered = this.#unanswered.entries().map(([, attempt]) => attempt);
+    return [...unanswered, ...this.#small.attempts, ...this.#large.attempts, ...this.#queue].sort(
+      (a, b) => a.id - b.id,
+    );
   }
 
   /** How long attempts wait for room in their stream, because the link, the node or this process is slow. */
@@ -194,6 +211,7 @@ export class PipeConnection implements PipeEvents {
   opened(hello: Hello): void {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
+    this.#measuresLink = supportsFeature('slowNodes', hello.wireVersion ?? 0);
     this.#connectTimer?.cancel();
     const exchange = this.#measureRoundTrip(this.#startedAtMs, hello.clock);
     this.#staleCheck = new StaleConnectionDetector(this.deps.clock);
@@ -237,8 +255,10 @@ export class PipeConnection implements PipeEvents {
     this.owner.reported(report, lastReceivedId);
   }
 
-  echoed(_ids?: readonly number[], clock?: Micros): void {
+  echoed(_ids?: readonly number[], clock?: Micros, lagMs?: number): void {
     const sentMs = this.#pingsSentMs.shift();
+    if (sentMs !== undefined && lagMs !== undefined && !this.#isPingQueued)
+      this.owner.measuredLink(Math.max(0, this.deps.clock.monotonicMs() - sentMs - lagMs));
     if (this.#pingsSentMs.length === 0) this.#staleCheck?.confirm();
     if (sentMs !== undefined && clock !== undefined && this.#phase === 'open')
       this.owner.onRoundTrip(this.#measureRoundTrip(sentMs, clock));

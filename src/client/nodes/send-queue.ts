@@ -22,6 +22,10 @@ export class SendQueue {
     return this.#attempts[0]?.sentMs ?? Infinity;
   }
 
+  get attempts(): readonly CallAttempt[] {
+    return this.#attempts;
+  }
+
   add(attempt: CallAttempt): void {
     this.#attempts.push(attempt);
     this.bytes += attempt.call.payloadBytes;

@@ -13,3 +13,13 @@ export interface SlowNode {
   readonly node: string;
   readonly cause: SlowCause;
 }
+
+/** With fewer replicas, one node is not a minority, and every quorum needs it. */
+export const SLOW_NODE_REPLICAS_MIN = 3;
+
+/** Returns a key's replicas in the order in which they coordinate: ring order, but with the slow node last. */
+export function coordinatorOrder(replicas: readonly string[], slowNode: string | undefined): readonly string[] {
+  if (slowNode === undefined || replicas.length < SLOW_NODE_REPLICAS_MIN || !replicas.includes(slowNode))
+    return replicas;
+  return [...replicas.filter((id) => id !== slowNode), slowNode];
+}

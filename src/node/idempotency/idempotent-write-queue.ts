@@ -22,6 +22,7 @@ export class IdempotentWriteQueue {
       clusterTime: () => context.links.now(),
       newAttemptId: () => context.random.hex64(),
       newOperationId: (time) => context.mint.backdated(time),
+      hasSlowPrimary: (key) => context.links.ranking.isSetAside(context.ring.replicasOf(key)[0]),
     };
     this.#deps = { context, sources, execute, deferred: new DeferredOutcomes(context), onEnd: this.#onEnd };
   }

@@ -42,11 +42,13 @@ const NOT_APPLIED: RecordedOutcome = {
   accepted: NO_BALLOT,
 };
 
-/** The sources of cluster time and of unique IDs. */
+/** The sources of cluster time, of unique IDs and of the state of nodes. */
 export interface IdempotentWriteSources {
   clusterTime(): Micros;
   newAttemptId(): string;
   newOperationId(time: Micros): Ballot;
+  /** Whether the key's primary is set aside, so that an attempt there is not worth waiting for. */
+  hasSlowPrimary(key: string): boolean;
 }
 
 /** An action that the attempt returns for idempotent-call.ts to perform. */
@@ -221,7 +223,8 @@ export class IdempotentWrite {
   }
 
   /** Whether to wait for an attempt that is probably in flight. Half of the timeout is kept for running the write. */
-  #isOtherAttemptInFlight({ operation }: IdempotencyRecord, nowMs: number): boolean {
+  #isOtherAttemptInFlight({ key, operation }: IdempotencyRecord, nowMs: number): boolean {
+    if (this.sources.hasSlowPrimary(key)) return false;
     const isRecent = Math.abs(this.sources.clusterTime() - operation.time) < IN_FLIGHT_MS * 1_000;
     return isRecent && this.#timeLeftMs(nowMs) > this.request.timeoutMs / 2;
   }

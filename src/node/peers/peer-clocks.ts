@@ -1,13 +1,12 @@
 /** Estimates each peer's clock offset and round-trip time from heartbeats, and derives the node's time from them. */
 import { CLOCK_BOUND_MS, CLOCK_WARN_MS } from '../../core/defaults.js';
+import { LinkDistances } from '../../core/peers/link-distances.js';
 import { MajorityClock, type MajorityTime } from '../../core/peers/majority-clock.js';
 import { discardTime } from '../../core/peers/time-rules.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 
-/** Heartbeats per peer from which the lowest round-trip time is taken: one second under load. */
-const ROUND_TRIPS_KEPT = 10;
 const STEADY_SAMPLES_MIN = 3;
 const STEADY_RATIO_MAX = 1.25;
 
@@ -30,10 +29,10 @@ export interface PeerClocksOptions {
 export class PeerClocks {
   /** The machine's clock, with the majority's time in place of a wrong wall clock (docs/protocol.md rule 30a). */
   readonly corrected: Clock;
+  readonly distances = new LinkDistances();
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #majority: MajorityClock;
-  readonly #roundTripsMs = new Map<string, readonly number[]>();
   readonly #baseRoundTripsMs = new Map<string, number>();
   readonly #measured = new Map<string, ClockMeasurement>();
   /** Peers whose last clock offset exceeded the warning threshold. */
@@ -62,8 +61,8 @@ export class PeerClocks {
     const clockOffsetMs = (peerClock - physical) / 1_000 + roundTripMs / 2;
     this.#majority.heard(peer, { sentMs, receivedMs: monotonicMs, clock: peerClock, wallClock: physical });
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
-    this.#roundTripsMs.set(peer, [...(this.#roundTripsMs.get(peer) ?? []), roundTripMs].slice(-ROUND_TRIPS_KEPT));
-    this.#baseRoundTripsMs.set(peer, Math.min(...this.#roundTripsMs.get(peer)!));
+    this.distances.add(peer, roundTripMs);
+    this.#baseRoundTripsMs.set(peer, Math.min(...this.distances.recentMs(peer)));
     // The offset is only accurate to within half the round-trip time.
     const isOff = Math.abs(clockOffsetMs) - roundTripMs / 2 > CLOCK_WARN_MS;
     if (!isOff) this.#skewedPeers.delete(peer);
@@ -120,7 +119,7 @@ export class PeerClocks {
 
   /** Whether most recent round trips took about the lowest time. Those to a saturated peer vary widely. */
   isRoundTripSteady(peer: string): boolean {
-    const timesMs = this.#roundTripsMs.get(peer) ?? [];
+    const timesMs = this.distances.recentMs(peer);
     const boundMs = STEADY_RATIO_MAX * this.baseRoundTripMs(peer);
     return timesMs.filter((ms) => ms <= boundMs).length > Math.max(STEADY_SAMPLES_MIN - 1, timesMs.length / 2);
   }

@@ -3,7 +3,7 @@
  * applies backpressure when a peer's send queue is full.
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { LINK_QUEUE_BYTES_MAX, SLOW_START_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
+import { HEARTBEAT_MS, LINK_QUEUE_BYTES_MAX, SLOW_START_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
 import { PauseAwareClock } from '../../core/peers/pause-aware-clock.js';
 import { heartbeatPeriodMs } from '../../core/peers/peer-liveness.js';
 import type { MemberAddress } from '../../core/members/rebalance-plan.js';
@@ -32,11 +32,13 @@ import { INITIAL_PEER_PROCESS_STATE, newPeer, recordHeartbeat, type Peer } from 
 import { PeerClocks, type PeerClocksOptions } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { InFlightFrames } from './in-flight-frames.js';
+import { NodeRanking } from './node-ranking.js';
+import { SlowNodeDetector, type SlowNodeDetectorOptions } from './slow-node-detector.js';
 
 /** Builds an outgoing frame from its assigned ID and the current policy and membership epochs. */
 export type FrameFactory = (id: number, epochs: Epochs) => SingleReplyFrame;
 
-interface PeerLinksOptions extends PeerClocksOptions {
+interface PeerLinksOptions extends PeerClocksOptions, SlowNodeDetectorOptions {
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
   readonly transport: PeerTransport;
   /** The highest wire version that this node uses. Default: the newest. */
@@ -57,6 +59,8 @@ export class PeerLinks implements LinkReceiver {
   /** A clock that excludes pauses of this process, so that a local stall does not make peers look dead. */
   readonly #pauseAwareClock: PauseAwareClock;
   readonly clocks: PeerClocks;
+  readonly detector: SlowNodeDetector;
+  readonly ranking: NodeRanking;
   readonly #outbox = new Outbox();
   readonly #inFlightFrames = new InFlightFrames();
   /** Handles incoming peer requests. Set by `start`. */
@@ -72,6 +76,12 @@ export class PeerLinks implements LinkReceiver {
     this.#options = options;
     this.#pauseAwareClock = new PauseAwareClock(SUSPECT_AFTER_MS / 2);
     this.clocks = new PeerClocks(options);
+    this.ranking = new NodeRanking(this, options);
+    const onSlowNode = (): void => {
+      this.ranking.slowNodeChanged();
+      options.onSlowNode?.();
+    };
+    this.detector = new SlowNodeDetector({ ...options, onSlowNode }, this.clocks.distances);
     for (const id of Object.keys(options.addresses)) this.#add(id);
   }
 
@@ -108,16 +118,9 @@ export class PeerLinks implements LinkReceiver {
     return [...this.#peers.values()];
   }
 
-  /** Whether the peer is reachable and not stopping, so that requests can be forwarded to it. */
-  coordinates(id: string): boolean {
-    return this.reachable(id) && this.#peers.get(id)!.stoppingUntilMs <= this.#options.clock.monotonicMs();
-  }
-
-  /** Records a `stopping` refusal. It counts only briefly, because the peer may have passed it on from another node. */
-  refusedAsStopping(id: string): void {
-    const peer = this.#peers.get(id);
-    const untilMs = this.#options.clock.monotonicMs() + SUSPECT_AFTER_MS;
-    if (peer !== undefined) peer.stoppingUntilMs = Math.max(peer.stoppingUntilMs, untilMs);
+  /** Whether the peer has announced its stop. */
+  isStopping(id: string): boolean {
+    return this.#peers.get(id)?.isStopping === true;
   }
 
   /** Whether the peer is connected, even if it does not vote. */
@@ -147,7 +150,14 @@ export class PeerLinks implements LinkReceiver {
     const { clock, transport, isFull } = this.#options;
     const ids = [...peers].filter((id) => this.isUp(id));
     const space = isFull?.() === true && { isFull: true as const };
-    const heartbeat = { kind: 'heartbeat', sentMs: clock.monotonicMs(), ...space } as const;
+    const { suspect } = this.detector;
+    const heartbeat = {
+      kind: 'heartbeat',
+      sentMs: clock.monotonicMs(),
+      ...space,
+      ...(suspect && { suspect }),
+    } as const;
+    for (const id of ids) this.#peers.get(id)!.delays.unansweredMs.push(heartbeat.sentMs);
     // A frame for several peers is encoded for the oldest of them, which would drop the flag.
     if (this.#isStopping) for (const id of ids) transport.send([id], { ...heartbeat, isStopping: true });
     else if (ids.length > 0) transport.send(ids, heartbeat);
@@ -277,6 +287,7 @@ export class PeerLinks implements LinkReceiver {
     const peer = this.#peers.get(id);
     if (peer === undefined || !this.met(end)) return;
     peer.linkUp = true;
+    peer.delays.unansweredMs = [];
     peer.lastHeardMs = this.#options.clock.monotonicMs();
     peer.liveness.linkUp(this.#pauseAwareNowMs());
     this.#options.log.info({ peer: id, incarnation: end.process.incarnation }, 'link up');
@@ -319,6 +330,7 @@ export class PeerLinks implements LinkReceiver {
     if (frame.kind === 'heartbeat') {
       peer.liveness.heartbeat(this.#pauseAwareNowMs());
       peer.view = frame.view;
+      peer.delays.answered(frame.sentMs, peer.lastHeardMs, frame.load);
       this.clocks.heard(id, frame.sentMs, frame.clock);
       this.#service.users.heard(frame.users);
       return;
@@ -346,14 +358,39 @@ export class PeerLinks implements LinkReceiver {
     const { clock } = this.#options;
     const { members, users } = this.#service;
     const peer = this.#peers.get(id);
+    const hasNewVote = peer?.suspect?.node !== heartbeat.suspect?.node;
     if (peer !== undefined) recordHeartbeat(peer, heartbeat, clock.monotonicMs());
+    if (hasNewVote) this.#countVotes();
     if (peer !== undefined && heartbeat.isStopping && peer.owesReplies === undefined) {
       this.#flush();
       peer.owesReplies = this.outstanding(id);
     }
     const hasReleasedCaller = peer?.owesReplies?.() === false;
     const view = { votes: members.votes, reachesCaller: this.reachable(id), hasReleasedCaller };
-    return { kind: 'heartbeat', sentMs: heartbeat.sentMs, clock: clock.physicalMicros(), users: users.epoch, view };
+    const { load } = this.detector;
+    return {
+      kind: 'heartbeat',
+      sentMs: heartbeat.sentMs,
+      clock: clock.physicalMicros(),
+      users: users.epoch,
+      view,
+      load,
+    };
+  }
+
+  /** Returns whether this node's vote for a slow node has changed. */
+  #vote(): boolean {
+    const voters = this.peers.filter(({ linkUp, votes }) => linkUp && votes);
+    const hasChanged = this.detector.vote(new Map(voters.map(({ id, delays }) => [id, delays])));
+    this.#countVotes();
+    return hasChanged;
+  }
+
+  /** No node is set aside while an older one is connected, because that one would choose another coordinator. */
+  #countVotes(): void {
+    const ids = [...this.#peers.keys()];
+    const votes = this.peers.filter(({ id }) => this.reachable(id)).map(({ suspect }) => suspect);
+    this.detector.count(this.hasOlderPeer(ids, 'slowNodes') ? undefined : votes);
   }
 
   #queue(kind: FrameKind, targets: readonly string[], message: LinkMessage, sink: ReplySink, token: number): void {
@@ -393,6 +430,12 @@ export class PeerLinks implements LinkReceiver {
     this.#pauseAwareClock.tick(nowMs);
     this.clocks.tick();
     const up = Array.from(this.#peers.values()).filter((peer) => peer.linkUp);
+    this.#vote();
+    // An overdue reply is checked again before the next heartbeat, so that a frozen peer is set aside sooner.
+    if (up.some(({ delays }) => delays.unansweredMs.length === 1))
+      clock.setTimer(HEARTBEAT_MS / 2, () => {
+        if (!this.#stopped && this.#vote()) this.announce();
+      });
     this.announce();
     for (const peer of up) {
       if (nowMs - Math.max(peer.lastHeardMs, peer.resetAtMs) < RESET_AFTER_MS) continue;
@@ -407,6 +450,7 @@ export class PeerLinks implements LinkReceiver {
     const areAllPeersReachable = [...this.#peers.values()].every(({ id }) => this.reachable(id));
     const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, areAllPeersReachable, isQuiet: this.#isQuiet });
     this.#isQuiet = true;
+    this.detector.tick(periodMs);
     this.#pauseAwareClock.limitStep(periodMs + TIMER_DELAY_MAX_MS);
     this.#timer = clock.setTimer(periodMs, () => this.#sendHeartbeats());
   }

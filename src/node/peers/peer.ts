@@ -1,7 +1,9 @@
 /** Connection and liveness state of one peer. */
 import { PeerLiveness } from '../../core/peers/peer-liveness.js';
+import type { SlowNode } from '../../core/peers/slow-node.js';
 import { TransferProgress } from '../../core/peers/transfer-progress.js';
 import type { Heartbeat, LinkEnd, PeerView } from '../../ports/peers.js';
+import { PeerDelays } from './slow-node-detector.js';
 
 export interface Peer {
   readonly id: string;
@@ -24,8 +26,10 @@ export interface Peer {
   /** When the first and the last heartbeat of the peer's latest process arrived, on its link to this node. */
   firstCallMs: number;
   lastCallMs: number;
-  /** The peer counts as stopping until this time. Infinity once it has announced its stop. */
-  stoppingUntilMs: number;
+  readonly delays: PeerDelays;
+  /** The node that the peer's last heartbeat named as slow. */
+  suspect: SlowNode | undefined;
+  isStopping: boolean;
   /**
    * Set when the peer announces that it is stopping. Returns whether any request sent to the peer before then is still
    * unanswered.
@@ -40,7 +44,8 @@ export const INITIAL_PEER_PROCESS_STATE = {
   votes: false,
   firstCallMs: Infinity,
   lastCallMs: -Infinity,
-  stoppingUntilMs: -Infinity,
+  suspect: undefined,
+  isStopping: false,
   owesReplies: undefined,
 } as const;
 
@@ -49,6 +54,7 @@ export function newPeer(id: string, nowMs: number): Peer {
     id,
     liveness: new PeerLiveness(nowMs),
     progress: new TransferProgress(),
+    delays: new PeerDelays(),
     linkUp: false,
     end: undefined,
     isFull: false,
@@ -61,9 +67,10 @@ export function newPeer(id: string, nowMs: number): Peer {
 }
 
 /** Records a heartbeat that the peer has sent on its link to this node. */
-export function recordHeartbeat(peer: Peer, { isFull, isStopping }: Heartbeat, nowMs: number): void {
+export function recordHeartbeat(peer: Peer, { isFull, isStopping, suspect }: Heartbeat, nowMs: number): void {
   peer.isFull = isFull === true;
   peer.firstCallMs = Math.min(peer.firstCallMs, nowMs);
   peer.lastCallMs = nowMs;
-  if (isStopping) peer.stoppingUntilMs = Infinity;
+  peer.suspect = suspect;
+  if (isStopping) peer.isStopping = true;
 }

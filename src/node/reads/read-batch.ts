@@ -16,7 +16,7 @@ import { serverMicros } from '../requests/server-time.js';
 import type { ReadContext } from './context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/requests/value-reply.js';
-import { nearestFirst, quorumDistanceMs } from '../requests/replica-distance.js';
+import { quorumDistanceMs } from '../requests/replica-distance.js';
 
 interface BatchedRead extends BatchedRequest<GetRequest> {
   /** The local durable record. */
@@ -72,10 +72,7 @@ export class ReadBatch extends RequestBatch<BatchedRead, ReadContext> {
     row.lost = unconfirmedReplicaMask(row);
   }
 
-  /**
-   * Sends the reads to as few peers as possible. Prefers the peers that replicate the most keys, and uses recently
-   * restarted peers last.
-   */
+  /** Sends the reads to as few peers as possible. Within a tier, it prefers the peers that replicate the most keys. */
   protected send(): void {
     const { links, random, ring, self } = this.context;
     for (const row of this.rows) {
@@ -89,11 +86,10 @@ export class ReadBatch extends RequestBatch<BatchedRead, ReadContext> {
     const asked = new Map<string, BatchedRead[]>();
     // Start at a random peer, so that ties spread the load.
     for (
-      let left = nearestFirst(this.context, [...others.slice(first), ...others.slice(0, first)]);
+      let left = links.ranking.bestFirst([...others.slice(first), ...others.slice(0, first)]);
       this.rows.some((row) => this.#mayAsk(row));
     ) {
-      const warm = this.#pickBestPeer(left.filter((id) => !links.isCold(id)));
-      const [peer, rows] = warm[1].length > 0 ? warm : this.#pickBestPeer(left.filter((id) => links.isCold(id)));
+      const [peer, rows] = this.#pickBestPeer(left);
       if (rows.length === 0) break;
       for (const row of rows) row.lost &= ~replicaBitOf(row, peer);
       asked.set(peer, rows);
@@ -109,12 +105,14 @@ export class ReadBatch extends RequestBatch<BatchedRead, ReadContext> {
     });
   }
 
-  /** Returns the peer that can serve the most reads that still need another replica, together with those reads. */
+  /** Returns the peer of the best useful tier that can serve the most reads that need another replica, and those reads. */
   #pickBestPeer(peers: readonly string[]): [peer: string, rows: BatchedRead[]] {
     const unsatisfied = this.rows.filter((row) => this.#mayAsk(row));
+    const { ranking } = this.context.links;
     let max: [string, BatchedRead[]] = ['', []];
     for (const peer of peers) {
       if (max[1].length === unsatisfied.length) break;
+      if (max[1].length > 0 && ranking.tierOf(peer) !== ranking.tierOf(max[0])) break;
       const rows = unsatisfied.filter((row) => replicaBitOf(row, peer) !== 0);
       if (rows.length > max[1].length) max = [peer, rows];
     }

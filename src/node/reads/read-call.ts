@@ -18,7 +18,7 @@ import { serverMicros } from '../requests/server-time.js';
 import type { ReadContext } from './context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/requests/value-reply.js';
-import { nearestFirst, quorumDistanceMs } from '../requests/replica-distance.js';
+import { quorumDistanceMs } from '../requests/replica-distance.js';
 import { sameIntent, type Intent } from '../../core/register/intent.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import { BLOCKED_REPLY } from '../../core/transaction/transaction-replies.js';
@@ -93,9 +93,7 @@ export class ReadCall implements ReplySink, TickListener {
     if (!ring.isAt(this.#pending.key, this.#pending.replicas))
       return this.#end(refusals.unavailable(this.#shortfall()));
     const usable = this.#read.unasked.filter((id) => links.canSend(id));
-    const targets = nearestFirst(this.#context, usable)
-      .sort((a, b) => Number(links.reachable(b)) - Number(links.reachable(a)))
-      .slice(0, count);
+    const targets = links.ranking.bestFirst(usable).slice(0, count);
     this.#read.ask(targets);
     this.#askAllReplicasAtMs =
       count === Infinity ? Infinity : clock.monotonicMs() + this.#quorumRoundTripMs + READ_FAN_OUT_AFTER_MS;

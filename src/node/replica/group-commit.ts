@@ -3,7 +3,7 @@
  * that changes several times in a batch is written once.
  */
 import type { Clock } from '../../ports/clock.js';
-import { READ_REPAIR_WAIT_MS } from '../../core/defaults.js';
+import { HEARTBEAT_MS } from '../../core/defaults.js';
 import { failInvariant } from '../../core/invariants.js';
 import { buildsOn, compareBallots, isNoBallot, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -84,6 +84,7 @@ export class GroupCommit {
   #nextCommitWaiters: (() => void)[] = [];
   #writing = false;
   #writeStartedAtMs = 0;
+  #lastSync = { ms: 0, endedAtMs: -Infinity };
   #isWriteScheduled = false;
   #failed = false;
   #idleWaiters: (() => void)[] = [];
@@ -166,9 +167,13 @@ export class GroupCommit {
     else this.#idleWaiters.push(run);
   }
 
-  /** Whether the disk has been busy with one commit for so long that another replica would answer a read sooner. */
-  get isStalled(): boolean {
-    return this.#writing && this.options.clock.monotonicMs() - this.#writeStartedAtMs > READ_REPAIR_WAIT_MS;
+  /** The duration of a commit that has ended since about the last heartbeat, and the age of the one in flight. */
+  get syncTimes(): { readonly syncMs: number; readonly syncingMs: number } {
+    const nowMs = this.options.clock.monotonicMs();
+    return {
+      syncMs: nowMs - this.#lastSync.endedAtMs < HEARTBEAT_MS ? this.#lastSync.ms : 0,
+      syncingMs: this.#writing ? nowMs - this.#writeStartedAtMs : 0,
+    };
   }
 
   get #hasChanges(): boolean {
@@ -239,6 +244,8 @@ export class GroupCommit {
   }
 
   #onWritten(number: number, records: number): void {
+    const endedAtMs = this.options.clock.monotonicMs();
+    this.#lastSync = { ms: endedAtMs - this.#writeStartedAtMs, endedAtMs };
     this.commits += 1;
     this.recordsCommitted += records;
     this.options.cache.durable = number;

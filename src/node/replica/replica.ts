@@ -390,9 +390,13 @@ export class Replica {
     return entry?.commit === 0 && !isDamaged(entry.record) ? entry.record : undefined;
   }
 
-  /** Whether a read of the key would have to wait for a stalled disk. */
-  awaitsStalledDisk(key: string): boolean {
-    return this.#commit.isStalled && (this.#recordLoader.cached(key, 'windowless')?.commit ?? 0) > 0;
+  /** Whether a read of the key would have to wait for a disk sync. */
+  awaitsDisk(key: string): boolean {
+    return (this.#recordLoader.cached(key, 'windowless')?.commit ?? 0) > 0;
+  }
+
+  get syncTimes(): GroupCommit['syncTimes'] {
+    return this.#commit.syncTimes;
   }
 
   /** Returns the key's newest record, which may not be durable yet, if it is cached and intact. */

@@ -1,5 +1,5 @@
-/** Forwards a request to its key's first reachable replica that is not stopping (docs/protocol.md rule 25f). */
-import type { Reply } from '../../core/requests/request.js';
+/** Forwards a request to its key's coordinator, and again if that is stopping or slow (docs/protocol.md rules 25f and 32d). */
+import type { ErrorReply, GetRequest, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
@@ -7,19 +7,22 @@ import type { TickListener } from './calls-in-progress.js';
 import type { CoordinatorContext, PeerContext } from './coordinator-context.js';
 import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
+import { isInconclusive, Takeover } from './takeover.js';
 
-type ForwardContext = PeerContext & Pick<CoordinatorContext, 'calls'>;
+type ForwardContext = PeerContext & Pick<CoordinatorContext, 'calls' | 'clock' | 'ring'>;
 
 export class ForwardCall implements ReplySink, TickListener {
   readonly #context: ForwardContext;
   readonly #pending: PendingRequest;
-  readonly #routeAgain: () => void;
+  readonly #route: (pending: PendingRequest) => void;
+  readonly #takeover: Takeover<GetRequest | MutateRequest>;
   #target = '';
-  /** Whether the target was already known to be stopping, so that no better one is left. */
+  /** Whether the target was already known to be stopping or slow, so that no better one is left. */
   #isLastResort = false;
 
-  constructor(context: ForwardContext, pending: PendingRequest, routeAgain: () => void) {
-    this.#routeAgain = routeAgain;
+  constructor(context: ForwardContext, pending: PendingRequest, route: (pending: PendingRequest) => void) {
+    this.#route = route;
+    this.#takeover = new Takeover(context, pending, (reply) => this.#end(reply));
     this.#context = context;
     this.#pending = pending;
   }
@@ -30,12 +33,14 @@ export class ForwardCall implements ReplySink, TickListener {
     const isUsable = (id: string): boolean => links.reachable(id) && canForwardTo(this.#context, id, request);
     // A replica with a full disk may lack recent writes.
     const isPlainRead = request.kind === 'get' && request.reservation === undefined;
-    const isStaying = (id: string): boolean => isUsable(id) && links.coordinates(id);
-    const withSpace = isPlainRead ? replicas.find((id) => isStaying(id) && !links.isFull(id)) : undefined;
-    const target = withSpace ?? replicas.find(isStaying) ?? replicas.find(isUsable);
+    const hasSpace = (id: string): boolean => isUsable(id) && !links.isFull(id);
+    const best =
+      links.ranking.coordinator(replicas, isPlainRead ? hasSpace : isUsable) ??
+      links.ranking.coordinator(replicas, isUsable);
+    const target = best ?? replicas.find(isUsable);
     if (target !== undefined) {
       this.#target = target;
-      this.#isLastResort = !links.coordinates(target);
+      this.#isLastResort = best === undefined || links.ranking.isSetAside(target);
       calls.begins(this);
       links.forward(target, request, this, 0);
     } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(unsupportedReply(request));
@@ -45,16 +50,25 @@ export class ForwardCall implements ReplySink, TickListener {
   onReply(_token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind !== 'forwarded')
       return this.#fail(`the request was forwarded to ${from}, but the link to it was lost`);
+    if (this.#takeover.hasStarted && isInconclusive(reply.reply)) return this.#forwardFailed(reply.reply);
     const isRefused = reply.reply.kind === 'error' && reply.reply.error.reason === 'stopping';
     if (!isRefused || this.#isLastResort || this.#pending.isAnswered) return this.#end(reply.reply);
     this.#context.calls.ends(this);
-    this.#context.links.refusedAsStopping(from);
-    this.#routeAgain();
+    this.#context.links.ranking.failed(from);
+    this.#route(this.#pending);
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#pending.deadlineMs && !this.#isAbandoned) return;
-    this.#fail('the request was forwarded to a replica that did not answer');
+    if (nowMs >= this.#pending.deadlineMs || this.#isAbandoned)
+      this.#fail('the request was forwarded to a replica that did not answer');
+    else if (this.#isWorthRepeating) this.#takeover.start(this.#route);
+  }
+
+  /** A tentative write is sent once, because its conflict records nothing that would stop the other copy (rule T4). */
+  get #isWorthRepeating(): boolean {
+    const { request } = this.#pending;
+    if (this.#isLastResort || !this.#context.links.ranking.isSetAside(this.#target)) return false;
+    return request.kind === 'get' || !isTentative(request.operation.mutation);
   }
 
   /**
@@ -70,7 +84,12 @@ export class ForwardCall implements ReplySink, TickListener {
   }
 
   #fail(why: string): void {
-    this.#end(this.#pending.operation === 'get' ? refusals.timeout(why) : refusals.outcomeUnknown(why));
+    this.#forwardFailed(this.#pending.operation === 'get' ? refusals.timeout(why) : refusals.outcomeUnknown(why));
+  }
+
+  #forwardFailed(failure: ErrorReply): void {
+    this.#takeover.forwardFailure ??= failure;
+    this.#takeover.failIfDone();
   }
 
   #end(reply: Reply): void {

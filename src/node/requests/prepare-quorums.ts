@@ -9,17 +9,14 @@ import type { PeerLinks } from '../peers/peer-links.js';
 
 /** How long a choice is reused. */
 const QUORUM_CACHE_TTL_MS = 100;
-/** How long a replica that answered late is not relied on. */
-const AVOID_MS = 1_000;
 /** A peer counts as near if its round trip takes at most twice that of the nearest peer, plus this margin. */
 const NEAR_MARGIN_MS = 10;
 
-type Links = Pick<PeerLinks, 'reachable' | 'isCold'> & { readonly clocks: Pick<PeerLinks['clocks'], 'measured'> };
+type Links = Pick<PeerLinks, 'ranking'> & { readonly clocks: Pick<PeerLinks['clocks'], 'measured'> };
 
 export class PrepareQuorums {
   readonly #cachedQuorums = new Map<readonly string[], readonly string[]>();
   #cacheExpiresAtMs = 0;
-  readonly #avoidedUntilMs = new Map<string, number>();
 
   constructor(
     private readonly self: string,
@@ -45,29 +42,25 @@ export class PrepareQuorums {
 
   /** Notes that a replica, which may be this node, did not answer a prepare in time. */
   wasLate(replica: string): void {
-    this.#avoidedUntilMs.set(replica, this.clock.monotonicMs() + AVOID_MS);
+    this.links.ranking.wasLate(replica);
     this.#cacheExpiresAtMs = 0;
-  }
-
-  isAvoided(replica: string): boolean {
-    return this.clock.monotonicMs() < (this.#avoidedUntilMs.get(replica) ?? 0);
   }
 
   #choose(replicas: readonly string[]): readonly string[] {
     const { self, links } = this;
     const size = majority(replicas.length);
-    const responsive = replicas.filter((id) => !this.isAvoided(id));
+    const responsive = replicas.filter((id) => links.ranking.tierOf(id) === 'prompt');
     if (size === replicas.length || !responsive.includes(self)) return replicas;
     const roundTripMs = (id: string): number => links.clocks.measured(id)?.roundTripMs ?? Infinity;
     const peers = responsive
-      .filter((id) => id !== self && links.reachable(id) && !links.isCold(id))
+      .filter((id) => id !== self)
       // A peer whose clock is too far behind would reject the ballot.
       .filter((id) => (links.clocks.measured(id)?.clockOffsetMs ?? 0) > -CLOCK_BOUND_MS)
       .filter((id) => roundTripMs(id) < PREPARE_FAN_OUT_AFTER_MS)
       .sort((a, b) => roundTripMs(a) - roundTripMs(b));
     if (peers.length < size - 1) return replicas;
     const nearMs = 2 * roundTripMs(peers[0]!) + NEAR_MARGIN_MS;
-    const preferred = peers.filter((id) => id !== replicas[0] && roundTripMs(id) <= nearMs);
+    const preferred = peers.filter((id) => id !== links.ranking.primary(replicas) && roundTripMs(id) <= nearMs);
     return [self, ...(preferred.length >= size - 1 ? preferred : peers).slice(0, size - 1)];
   }
 }

@@ -1,19 +1,11 @@
-/** Lets reads prefer near replicas, and wait long enough for distant ones. */
+/** Lets requests wait long enough for distant replicas. */
+import { DISTANCE_STEP_MS } from '../peers/node-ranking.js';
 import type { PeerContext } from './coordinator-context.js';
-
-/** Round-trip times are rounded down to a multiple of this, so that noise does not send all reads to one peer. */
-const DISTANCE_STEP_MS = 20;
-
-/** Sorts the peers in place by distance. Peers at a similar distance keep their order. */
-export function nearestFirst(context: PeerContext, peers: string[]): string[] {
-  return peers.sort((a, b) => distanceMs(context, a) - distanceMs(context, b));
-}
 
 /** Returns the round-trip time to the farthest of the `required` nearest replicas, counting this node. */
 export function quorumDistanceMs(context: PeerContext, replicas: readonly string[], required: number): number {
   const reachable = replicas.filter((id) => id !== context.self.node && context.links.reachable(id));
-  const farthest = nearestFirst(context, reachable)[required - 2];
-  return farthest === undefined ? 0 : distanceMs(context, farthest);
+  return reachable.map((id) => distanceMs(context, id)).sort((a, b) => a - b)[required - 2] ?? 0;
 }
 
 /** Returns the round-trip time to the farthest of the nodes. */

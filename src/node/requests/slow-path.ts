@@ -93,8 +93,8 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
       seed,
       requiredReplica,
       promises,
-      // The attempt that writes an idempotency record also stores the outcome in it.
-      takesOwnership: isIdempotencyRecordKey(key),
+      // The attempt that writes an idempotency record also stores the outcome in it. A slow primary writes nothing.
+      takesOwnership: isIdempotencyRecordKey(key) || links.ranking.primary(replicas) !== replicas[0],
       windowSize: OP_WINDOW_SIZE,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
       postponesExpiry: () => !this.#context.links.clocks.isSupported,
@@ -159,7 +159,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   get #needsMajorityOnly(): boolean {
     const { key, replicas, waitForAll } = this.#plan;
     if (this.#operations.length === 0 || waitForAll) return false;
-    return replicas[0] === this.#context.self.node || isIdempotencyRecordKey(key);
+    return this.#context.links.ranking.primary(replicas) === this.#context.self.node || isIdempotencyRecordKey(key);
   }
 
   #shouldBackdate(record: ReplicaRecord): boolean {

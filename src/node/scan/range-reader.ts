@@ -82,16 +82,14 @@ export class RangeReader {
     new RangeRound(this.deps, plan, (result) => this.#onRoundEnded(attempt, result)).start();
   }
 
-  /** Returns this node and its usable peers. Each node prefers its zone, then its successors to spread the load. */
+  /** Returns this node and its usable peers. Among equals, each node prefers its successors to spread the load. */
   #usableNodes(): string[] {
     const { self, ring, links } = this.deps.context;
     const after = ring.nodes.indexOf(self.node) + 1;
     const peers = [...ring.nodes.slice(after), ...ring.nodes.slice(0, after)].filter(
       (node) => node !== self.node && links.reachable(node) && links.canSend(node),
     );
-    const isRemote = (node: string): boolean => ring.zones?.[node] !== ring.zones?.[self.node];
-    peers.sort((a, b) => Number(isRemote(a)) - Number(isRemote(b)));
-    return [self.node, ...peers.sort((a, b) => Number(links.isCold(a)) - Number(links.isCold(b)))];
+    return [self.node, ...links.ranking.bestFirst(peers)];
   }
 
   /** Returns how many records each replica must examine to cover `keys` keys, with a margin for uneven placement. */

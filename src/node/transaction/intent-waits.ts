@@ -2,6 +2,7 @@
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
 import { sameAttempt, sameIntent, type AttemptId, type Intent } from '../../core/register/intent.js';
 import { isLockRefused } from '../../core/register/mutation.js';
+import { slotKey } from '../../core/transaction/slot.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { TickListener } from '../requests/calls-in-progress.js';
 import type { IntentWaiter } from '../requests/coordinator-context.js';
@@ -65,13 +66,18 @@ export class IntentWaits implements TickListener {
       if (late.length > 0) locked.waiters = locked.waiters.filter(({ deadlineMs }) => nowMs < deadlineMs);
       for (const waiter of late) waiter.timeOut();
       if (locked.isReleased || locked.recoverAtMs === Infinity) continue;
-      if (nowMs < locked.recoverAtMs && !isPreempted(locked)) continue;
+      if (nowMs < locked.recoverAtMs && !isPreempted(locked) && !this.#isHeldBySlowNode(locked.intent)) continue;
       locked.recoverAtMs = Infinity;
       this.recover(key, locked.intent, () => {
         if (this.#keys.get(key) === locked) this.#resume(key, locked, !locked.isReleased);
       });
     }
     if (this.#keys.size === 0) this.context().calls.ends(this);
+  }
+
+  #isHeldBySlowNode({ attempt }: Intent): boolean {
+    const { links, ring } = this.context();
+    return links.ranking.beganAtSlowNode(ring.replicasOf(slotKey(attempt.slot)), attempt.time);
   }
 
   #lockedKey(key: string, intent: Intent): LockedKey {

@@ -88,9 +88,9 @@ export class SlotStore {
    * prepare round while it holds a contended key. A failure only costs that round.
    */
   takeOwnership(number: number, deadlineMs: number): void {
-    const { replica, ring, self } = this.context;
+    const { replica, ring, self, links } = this.context;
     const key = slotKey(number);
-    if (ring.replicasOf(key)[0] !== self.node) return;
+    if (links.ranking.primary(ring.replicasOf(key)) !== self.node) return;
     replica.newest(key, ({ state }) => {
       if (state?.owner == null || !sameProcess(state.owner, self))
         this.fail(number, this.newDecision(number), deadlineMs, () => undefined);

@@ -4,20 +4,19 @@
  */
 import type { ErrorCode } from '../../core/errors.js';
 import * as refusals from '../../core/requests/refusals.js';
-import { hasUnassignedId } from '../../core/register/assigned-id.js';
 import type { ErrorReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { TickListener } from '../requests/calls-in-progress.js';
 import type { WriteContext } from './context.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs } from '../requests/replica-distance.js';
+import { isInconclusive, Takeover } from '../requests/takeover.js';
 
 export interface ForwardingNode {
   /** Runs the write on this node. */
   coordinate(pending: PendingRequest<MutateRequest>): void;
-  /** Suspends forwarding to the replica. */
-  avoid(replica: string): void;
-  stopAvoiding(replica: string): void;
+  /** Forwards the write. Returns false if this node should coordinate it. */
+  tryForward(pending: PendingRequest<MutateRequest>): boolean;
 }
 
 /** The share of a timeout after which the target counts as stalled. The rest is left for the local attempt. */
@@ -41,15 +40,16 @@ export class ForwardedWrite implements ReplySink, TickListener {
   #hasStalled = false;
   /** Extra time for a target that waits for a transaction's lock, and may then answer late (rule T7). */
   #extensionMs = 0;
-  #remoteFailure: ErrorReply | undefined;
-  #localAttempt: 'idle' | 'running' | ErrorReply = 'idle';
+  readonly #takeover: Takeover<MutateRequest>;
 
   constructor(
     private readonly context: WriteContext,
     private readonly node: ForwardingNode,
     private readonly pending: PendingRequest<MutateRequest>,
     private readonly target: string,
-  ) {}
+  ) {
+    this.#takeover = new Takeover(context, pending, (reply) => this.#end(reply));
+  }
 
   start(): void {
     this.context.calls.begins(this);
@@ -61,24 +61,31 @@ export class ForwardedWrite implements ReplySink, TickListener {
     const { reply } = answer;
     if (isInconclusive(reply)) {
       if (TARGET_FAULTS.includes(reply.error.code)) return this.#onTargetFailed(reply);
-      this.#remoteFailure = reply;
+      this.#takeover.forwardFailure = reply;
       if (!reply.error.definite) this.#takeOver();
-      return this.#failIfDone();
+      return this.#takeover.failIfDone();
     }
+    const { ranking } = this.context.links;
     // This node had a quorum, so a target that degrades writes reaches fewer replicas.
-    if (reply.kind === 'mutated' && reply.receipt.degraded) this.node.avoid(this.target);
-    else this.node.stopAvoiding(this.target);
+    if (reply.kind === 'mutated' && reply.receipt.degraded) ranking.failed(this.target);
+    else ranking.served(this.target);
     this.#end(reply);
   }
 
   tick(nowMs: number): void {
-    if (this.#remoteFailure !== undefined) return;
-    if (nowMs >= this.pending.deadlineMs + this.#extensionMs) {
-      if (nowMs - this.pending.startedMs >= STALL_SHARE * this.context.attemptTimeoutMs()) this.node.avoid(this.target);
-      this.#remoteFailure = this.#noReplyError();
-      this.#failIfDone();
-    } else if (!this.context.links.reachable(this.target)) this.#onTargetFailed(this.#noReplyError());
+    const { context, pending, target } = this;
+    if (this.#takeover.forwardFailure !== undefined) return;
+    if (nowMs >= pending.deadlineMs + this.#extensionMs) {
+      if (nowMs - pending.startedMs >= STALL_SHARE * context.attemptTimeoutMs()) context.links.ranking.failed(target);
+      this.#takeover.forwardFailure = this.#noReplyError();
+      this.#takeover.failIfDone();
+    } else if (!context.links.reachable(target)) this.#onTargetFailed(this.#noReplyError());
+    else if (context.links.ranking.isSetAside(target)) this.#takeover.start((attempt) => this.#routeAgain(attempt));
     else if (!this.#hasStalled && nowMs >= this.#stalledAtMs) this.#onStalled();
+  }
+
+  #routeAgain(attempt: PendingRequest<MutateRequest>): void {
+    if (!this.node.tryForward(attempt)) this.node.coordinate(attempt);
   }
 
   /**
@@ -89,7 +96,7 @@ export class ForwardedWrite implements ReplySink, TickListener {
     const { context, pending } = this;
     this.#hasStalled = true;
     if (context.replica.cachedNewest(pending.key)?.state?.intent == null) {
-      this.node.avoid(this.target);
+      context.links.ranking.failed(this.target);
       this.#takeOver();
     } else this.#extensionMs = Math.min(pending.request.timeoutMs, context.attemptTimeoutMs());
   }
@@ -103,34 +110,14 @@ export class ForwardedWrite implements ReplySink, TickListener {
   }
 
   #onTargetFailed(failure: ErrorReply): void {
-    this.#remoteFailure = failure;
-    if (failure.error.definite) this.node.avoid(this.target);
+    this.#takeover.forwardFailure = failure;
+    if (failure.error.definite) this.context.links.ranking.failed(this.target);
     this.#takeOver();
-    this.#failIfDone();
+    this.#takeover.failIfDone();
   }
 
   #takeOver(): void {
-    const { pending, context } = this;
-    if (this.#localAttempt !== 'idle' || pending.isAnswered || context.clock.monotonicMs() >= pending.deadlineMs)
-      return;
-    if (!context.ring.isAt(pending.key, pending.replicas)) return;
-    // The two nodes would assign different ids, and apply the write twice.
-    if (hasUnassignedId(pending.request.operation) && this.#remoteFailure?.error.definite !== true) return;
-    this.#localAttempt = 'running';
-    const attempt = pending.attempt(pending.request, (reply) => {
-      if (!isInconclusive(reply)) return this.#end(reply);
-      this.#localAttempt = reply;
-      this.#failIfDone();
-    });
-    this.node.coordinate(attempt);
-  }
-
-  /** Fails the write once no attempt is running. The failure is definite only if every attempt's is (rule 21). */
-  #failIfDone(): void {
-    const remote = this.#remoteFailure;
-    const local = this.#localAttempt;
-    if (remote === undefined || local === 'running') return;
-    this.#end(local === 'idle' || !remote.error.definite ? remote : local);
+    this.#takeover.start((attempt) => this.node.coordinate(attempt));
   }
 
   #noReplyError(): ErrorReply {
@@ -141,9 +128,4 @@ export class ForwardedWrite implements ReplySink, TickListener {
     this.context.calls.ends(this);
     this.pending.answer(reply);
   }
-}
-
-/** Whether the reply describes one attempt only, so that another attempt may still apply the operation. */
-function isInconclusive(reply: Reply): reply is ErrorReply {
-  return reply.kind === 'error' && (reply.error.retryable || reply.error.code === 'TOO_OLD');
 }

@@ -123,19 +123,19 @@ export class WritePaths {
   }
 
   #isFirstWriteWorthwhile({ key, replicas }: PendingWrite): boolean {
-    const { self, links, prepareQuorums } = this.deps.context();
+    const { self, links } = this.deps.context();
     // The lowest round-trip time counts, because busy peers answer late, and the slow path would make them busier.
     const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_FAN_OUT_AFTER_MS;
     // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
     if (replicas.every((id) => id === self.node || isFar(id))) return isIdempotencyRecordKey(key);
     const isBusy = this.deps.load.requests >= (this.deps.firstWriteLoadMin ?? FIRST_WRITE_LOAD_MIN);
-    return isBusy && !prepareQuorums.isAvoided(self.node);
+    return isBusy && links.ranking.tierOf(self.node) === 'prompt';
   }
 
   #isFirstWriteAllowed({ key, replicas, level, unreachable }: PendingWrite): boolean {
     const { self, links, ring } = this.deps.context();
     if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL') return false;
-    const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : replicas[0] === self.node;
+    const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : links.ranking.primary(replicas) === self.node;
     if (!shouldOwn || !ring.isAt(key, replicas)) return false;
     return replicas.every((id) => links.supports(id, 'firstWrites'));
   }

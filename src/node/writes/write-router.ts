@@ -14,8 +14,6 @@ import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
 
-/** How long a replica gets no forwarded writes after it has failed one. */
-const AVOID_MS = 2_000;
 /** From this round-trip time, a write in a burst can outlast a client's attempt timeout. */
 const FAR_ROUND_TRIP_MS = 180;
 /**
@@ -34,8 +32,6 @@ const FORWARD_TIMEOUT_SHARE = 0.3;
 type PendingWrite = PendingRequest<MutateRequest>;
 
 export class WriteRouter implements ForwardingNode {
-  readonly #avoidedUntilMs = new Map<string, number>();
-
   /** @param execute - coordinates a write on this node */
   constructor(
     private readonly context: WriteContext,
@@ -53,7 +49,7 @@ export class WriteRouter implements ForwardingNode {
       return pending;
     // A transaction waits for locks as long as it may, so it must know when its caller stops waiting (rule T17).
     if (isTransaction(request)) return pending;
-    const first = replicas.find((id) => id === context.self.node || context.links.reachable(id));
+    const first = context.links.ranking.coordinator(replicas);
     if (first === undefined) return pending;
     const quorumMs = quorumDistanceMs(context, replicas, quorumSize(pending));
     const roundTripMs = Math.max(context.links.clocks.baseRoundTripMs(first), quorumMs);
@@ -76,33 +72,23 @@ export class WriteRouter implements ForwardingNode {
     else pending.answer(refusals.tooOld(operation.id.time));
   }
 
-  avoid(replica: string): void {
-    this.#avoidedUntilMs.set(replica, this.context.clock.monotonicMs() + AVOID_MS);
-  }
-
-  stopAvoiding(replica: string): void {
-    this.#avoidedUntilMs.delete(replica);
-  }
-
   #targetOf(pending: PendingWrite): string | undefined {
     const { context } = this;
     const { replicas } = pending;
     const { node } = context.self;
-    if (replicas[0] === node || !isClientConsensusWrite(pending)) return undefined;
+    if (context.links.ranking.primary(replicas) === node || !isClientConsensusWrite(pending)) return undefined;
     // Without a quorum, this node refuses or degrades the write itself.
     const reachable = replicas.length - countBits(unreachableMaskOf(context, replicas));
     if (reachable < quorumSize(pending)) return undefined;
-    const target = replicas.find((id) => id === node || this.#isUsable(id, pending))!;
+    const target = context.links.ranking.coordinator(replicas, (id) => id === node || this.#isUsable(id, pending))!;
     return target !== node && context.links.supports(target, 'writeForwarding') ? target : undefined;
   }
 
-  #isUsable(replica: string, { request, startedMs }: PendingWrite): boolean {
+  #isUsable(replica: string, { request }: PendingWrite): boolean {
     const { links } = this.context;
     const roundTripMs = links.clocks.baseRoundTripMs(replica);
     if (roundTripMs >= SKIP_ROUND_TRIP_MIN_MS && !canAnswerInTime(roundTripMs, request)) return false;
-    return (
-      links.coordinates(replica) && links.canSend(replica) && startedMs >= (this.#avoidedUntilMs.get(replica) ?? 0)
-    );
+    return links.canSend(replica);
   }
 
   /**

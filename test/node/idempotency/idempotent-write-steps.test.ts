@@ -35,6 +35,7 @@ const newWrite = () =>
   new IdempotentWrite(request, 'order-1', TIMEOUT_MS, {
     clusterTime: () => NOW,
     newAttemptId: () => 'me',
+    hasSlowPrimary: () => false,
     newOperationId: (time) => ({ ...idAt(time), node: 'n1' }),
   });
 

@@ -64,6 +64,8 @@ class Bench {
       self: id,
       addresses: addressesOf(ids),
       clockVoters: () => ids,
+      ring: { survivingNodes: ids, replicas: ids.length, zones: undefined },
+      work: () => ({ syncMs: 0, syncingMs: 0, calls: 0 }),
       transport,
       heard: new PeerWalPositions(id, {}, ignore),
       clock,

@@ -3,6 +3,7 @@ import { ATTEMPT_TIMEOUT_MS } from '../../../src/core/defaults.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import type { CoordinatorContext } from '../../../src/node/requests/coordinator-context.js';
 import { MajorityPrepare } from '../../../src/node/requests/majority-prepare.js';
+import { NodeRanking } from '../../../src/node/peers/node-ranking.js';
 import { PrepareQuorums } from '../../../src/node/requests/prepare-quorums.js';
 import { TestCluster } from '../test-cluster.js';
 
@@ -109,9 +110,20 @@ test('a promise from a replica that was asked in a later epoch does not count', 
   t.deepEqual(kinds, ['promised', 'refused', 'refused']);
 });
 
-function quorumsOf(roundTripsMs: Record<string, number>, clock = { monotonicMs: () => 0 }): PrepareQuorums {
-  const clocks = { measured: (id: string) => ({ roundTripMs: roundTripsMs[id]!, clockOffsetMs: 0 }) };
-  return new PrepareQuorums('a', { reachable: (id) => id in roundTripsMs, isCold: () => false, clocks }, clock);
+function quorumsOf(
+  roundTripsMs: Record<string, number>,
+  clock = { monotonicMs: () => 0 },
+  behind = '',
+): PrepareQuorums {
+  const measured = (id: string) => ({ roundTripMs: roundTripsMs[id]!, clockOffsetMs: id === behind ? -600 : 0 });
+  const links = {
+    reachable: (id: string) => id in roundTripsMs,
+    isCold: () => false,
+    clocks: { measured },
+    detector: {},
+  };
+  const ranking = new NodeRanking(links as never, { self: 'a', clock, ring: { zones: undefined } });
+  return new PrepareQuorums('a', { ...links, ranking }, clock);
 }
 
 test('the majority consists of the nearest peers, without another primary unless the alternative is far', (t) => {
@@ -134,7 +146,5 @@ test('all replicas are asked if the peers are far or unreachable, or for a while
 });
 
 test('a peer whose clock is too far behind is not chosen', (t) => {
-  const clocks = { measured: (id: string) => ({ roundTripMs: 1, clockOffsetMs: id === 'b' ? -600 : 0 }) };
-  const links = { reachable: () => true, isCold: () => false, clocks };
-  t.deepEqual(new PrepareQuorums('a', links, { monotonicMs: () => 0 }).of(['a', 'b', 'c']), ['a', 'c']);
+  t.deepEqual(quorumsOf({ b: 1, c: 1 }, undefined, 'b').of(['a', 'b', 'c']), ['a', 'c']);
 });

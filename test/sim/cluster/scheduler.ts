@@ -15,6 +15,8 @@ export interface SimEvent {
 /** A simulated process. Its pending events are discarded when it dies. */
 export interface Host {
   readonly dead: boolean;
+  /** A stopped process completes no handshake. */
+  readonly isStopped?: boolean;
   readonly paused: boolean;
   /** Holds an event until the process resumes. */
   keep(event: SimEvent): void;

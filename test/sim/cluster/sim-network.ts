@@ -285,7 +285,7 @@ export class SimNetwork {
   #dial(from: NetworkEndpoint, to: string): void {
     const { node } = from.process;
     const peer = this.#endpoints.get(to);
-    const isCut = this.#cut.has(path(node, to)) || this.#cut.has(path(to, node));
+    const isCut = this.#cut.has(path(node, to)) || this.#cut.has(path(to, node)) || peer?.host.isStopped === true;
     if (this.options.refusesNonMembers && !isCut && peer?.receiver !== undefined && !peer.peers.has(node)) {
       if (from.membership !== undefined) peer.onNonMember?.({ node, ...from.membership() });
       return this.#dialLater(from, to);

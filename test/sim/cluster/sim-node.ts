@@ -4,6 +4,7 @@ import type { Caller } from '../../../src/ports/kv.js';
 import type { Ballot, Micros } from '../../../src/core/register/ballot.js';
 import type { Layout, ConfigChange } from '../../../src/core/members/rebalance-plan.js';
 import type { DamageStats, ScrubStep } from '../../../src/core/live/damage-stats.js';
+import type { SlowNode } from '../../../src/core/peers/slow-node.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import type { Policy, PolicyState } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
@@ -62,13 +63,18 @@ export interface MembershipView {
 
 class Process implements Host {
   dead = false;
-  paused = false;
+  isBlocked = false;
+  isStopped = false;
   kept: SimEvent[] = [];
   node: Node | undefined;
   changes: ChangeLog | undefined;
   /** The number of membership requests that this process has not answered yet. */
   openChanges = 0;
   hasVoted = false;
+
+  get paused(): boolean {
+    return this.isBlocked || this.isStopped;
+  }
 
   keep(event: SimEvent): void {
     this.kept.push(event);
@@ -96,6 +102,8 @@ export class SimNode {
   clusterFile: SimNodeOptions['cluster'];
   /** Whether the node has stopped because it founded a second cluster. */
   isSecondCluster = false;
+  /** Called whenever the node would tell its clients about a slow node. */
+  onSlowNode: ((slowNode: string | undefined) => void) | undefined;
 
   constructor(options: SimNodeOptions) {
     this.clusterFile = options.cluster;
@@ -189,6 +197,7 @@ export class SimNode {
       memory: { ...memory, membershipConfig },
       isWalIntact: this.disk.isOriginal,
       onVote: () => this.#voted(process),
+      onSlowNode: () => this.onSlowNode?.(process.node?.slowNode),
       onPolicyState: (policyState) => observer.policyStateChanged(name, policyState),
       onFatal: (error) => {
         throw (this.fatal = error);
@@ -264,13 +273,23 @@ export class SimNode {
   }
 
   pause(): void {
-    if (this.#process !== undefined) this.#process.paused = true;
+    if (this.#process !== undefined) this.#process.isBlocked = true;
   }
 
   resume(): void {
+    if (this.#process !== undefined) this.#process.isBlocked = false;
+    this.#runKeptEvents();
+  }
+
+  /** Stops and continues the process as signals do, whether or not it is paused too. */
+  setStopped(isStopped: boolean): void {
+    if (this.#process !== undefined) this.#process.isStopped = isStopped;
+    this.#runKeptEvents();
+  }
+
+  #runKeptEvents(): void {
     const process = this.#process;
-    if (process?.paused !== true) return;
-    process.paused = false;
+    if (process === undefined || process.paused) return;
     const kept = process.kept;
     process.kept = [];
     for (const event of kept) this.#options.scheduler.again(event);
@@ -305,6 +324,14 @@ export class SimNode {
   /** The running node's counts of damaged records. */
   get damage(): DamageStats | undefined {
     return this.#process?.node?.stats().damage;
+  }
+
+  get slowNode(): SlowNode | undefined {
+    return this.#process?.node?.stats().slowNode;
+  }
+
+  get lagMs(): number {
+    return this.#process?.node?.lagMs() ?? 0;
   }
 
   get queueingDelayMs(): number {

@@ -27,6 +27,8 @@ function replyCostMs(reply: Reply): number {
 export class CostlySimulation extends SdkSimulation {
   /** Multiplies every cost of the nodes, as for code that the JIT has not compiled yet. */
   slowdown = 1;
+  /** Multiplies the costs of single nodes. */
+  readonly nodeSlowdowns = new Map<string, number>();
   /** A node whose work costs a tenth, so that it has time to spare while the others are saturated. */
   fastNode: string | undefined;
   /** Multiplies the cost of replies in the SDK, as for values that are slow to decode. */
@@ -46,7 +48,10 @@ export class CostlySimulation extends SdkSimulation {
     const production = { cacheBytesMax: 1 << 28, createdKeysMax: 100_000, firstWrites: true, graceMs: 3_600_000 };
     super(seed, 'PC/EC', { ...production, ...overrides }, observer);
     charge = (node, ms) =>
-      this.#charge(this.cluster.node(node), ms * this.slowdown * (node === this.fastNode ? 0.1 : 1));
+      this.#charge(
+        this.cluster.node(node),
+        ms * this.slowdown * (node === this.fastNode ? 0.1 : (this.nodeSlowdowns.get(node) ?? 1)),
+      );
   }
 
   override arrive(node: SimNode, execute: () => void): void {

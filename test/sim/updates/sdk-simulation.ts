@@ -3,6 +3,7 @@ import { setImmediate as flushPromises } from 'node:timers/promises';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
 import { ProcessLoad } from '../../../src/client/process-load.js';
+import { Ring } from '../../../src/core/placement/ring.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
@@ -77,6 +78,9 @@ export class SdkSimulation {
   readonly #clock: ClientClock;
   readonly #transports: FakeCluster[] = [];
   readonly #processLoad: ProcessLoad;
+  readonly #arrivalsMs = new Map<string, number>();
+  /** Whether pings reach the nodes. Otherwise they are answered at once. */
+  sendsPings = false;
 
   constructor(
     seed = 1,
@@ -92,9 +96,15 @@ export class SdkSimulation {
     this.random = new Prng(seed, 'updates');
     this.#clock = new ClientClock(this.cluster.scheduler);
     this.#processLoad = new ProcessLoad(this.#clock);
-    for (const node of this.cluster.nodes) node.start();
+    for (const node of this.cluster.nodes) {
+      node.onSlowNode = (slowNode) => this.#announce(node.name, slowNode);
+      node.start();
+    }
     this.cluster.run(3_000, () => this.cluster.allReachEachOther());
   }
+
+  /** The one-way delay of every message between the clients and a node, besides that of a client's own `Link`. */
+  clientDelayMs = (_node: string): number => 0;
 
   /** The clients' clock. */
   get clock(): Clock {
@@ -110,12 +120,18 @@ export class SdkSimulation {
   }
 
   /** Connects a client whose requests all arrive at one node, as behind a load balancer. */
-  connectThrough(node: string, options: ClientOptions = {}, link: Link = () => 1): Promise<Client> {
-    return this.#connect(link, options, WIRE_VERSION_MAX, node);
+  connectThrough(
+    node: string,
+    options: ClientOptions = {},
+    link: Link = () => 1,
+    wireVersion = WIRE_VERSION_MAX,
+  ): Promise<Client> {
+    return this.#connect(link, options, wireVersion, node);
   }
 
   #connect(link: Link, options: ClientOptions, wireVersion: number, through?: string): Promise<Client> {
-    const transport = new FakeCluster(this.#clock, { policy: this.policy, nodes: this.cluster.layout.nodes });
+    const { nodes, replicas } = this.cluster.layout;
+    const transport = new FakeCluster(this.#clock, { policy: this.policy, nodes, replicas });
     this.#transports.push(transport);
     for (const { name } of this.cluster.nodes) transport.wireVersions.set(name, wireVersion);
     const deliver = (delayMs: number, run: () => void): void => {
@@ -123,13 +139,19 @@ export class SdkSimulation {
     };
     const connection = `client ${this.#transports.length}`;
     const lastIds = new Map<FakePipe, number>();
-    transport.reportsLoad = wireVersion === WIRE_VERSION_MAX;
+    transport.reportsLoad = wireVersion >= 14;
+    transport.isStopped = (node) => this.cluster.node(through ?? node).host?.isStopped === true;
+    if (this.sendsPings)
+      transport.onPing = (pipe) =>
+        this.#answerPing(pipe, this.cluster.node(through ?? transport.nodeAt(pipe.address)!));
     transport.script = (node, request) => {
       const { pipe, sent } = transport.received.findLast((one) => one.request === request)!;
       const target = this.cluster.node(through ?? node);
       const onLoad = (report: LoadReport): void => {
         const lastId = lastIds.get(pipe)!;
-        deliver(link(request, 'report', node), () => pipe.report(report, lastId));
+        this.#travel(target.name, 'out', () =>
+          deliver(link(request, 'report', node), () => pipe.report(report, lastId)),
+        );
       };
       const caller = {
         client: connection,
@@ -137,16 +159,47 @@ export class SdkSimulation {
         ...(transport.reportsLoad && { onLoad }),
       };
       const answer = (reply: Reply): void =>
-        deliver(link(request, 'reply', node), () => pipe.answer(sent, reply, this.spend(reply)));
+        this.#travel(target.name, 'out', () =>
+          deliver(link(request, 'reply', node), () => pipe.answer(sent, reply, this.spend(reply))),
+        );
       const arrive = (): void => {
         lastIds.set(pipe, sent.id);
         target.execute(request, answer, caller);
       };
-      deliver(link(request, 'request', node), () => this.arrive(target, arrive));
+      this.#travel(target.name, 'in', () => deliver(link(request, 'request', node), () => this.arrive(target, arrive)));
       return undefined;
     };
     const deps = { processLoad: this.#processLoad };
     return opening({ clock: this.#clock, cluster: transport, deps }, undefined, options, this.random);
+  }
+
+  /** Sends a message between the clients and a node, behind the earlier ones in the same direction. */
+  #travel(node: string, direction: 'in' | 'out', run: () => void): void {
+    const { nowMs } = this.cluster.scheduler;
+    const arrivalMs = Math.max(nowMs + this.clientDelayMs(node), this.#arrivalsMs.get(node + direction) ?? 0);
+    this.#arrivalsMs.set(node + direction, arrivalMs);
+    if (arrivalMs === nowMs) run();
+    else this.#clock.setTimer(arrivalMs - nowMs, run);
+  }
+
+  #announce(node: string, slowNode: string | undefined): void {
+    const announce = (): void => {
+      for (const transport of this.#transports) {
+        if (transport.wireVersions.get(node) !== WIRE_VERSION_MAX || transport.pipeTo(node).isClosed) continue;
+        transport.slowNodes.set(node, slowNode);
+        transport.announce(node);
+      }
+    };
+    this.#travel(node, 'out', () => this.#clock.setTimer(1, announce));
+  }
+
+  /** Makes pings travel to the nodes, so that clients notice a slow link or a frozen node. */
+  #answerPing(pipe: FakePipe, node: SimNode): void {
+    const answer = (): void => {
+      const { lagMs } = node;
+      this.#travel(node.name, 'out', () => this.#clock.setTimer(1, () => pipe.events.echoed([], undefined, lagMs)));
+    };
+    this.#travel(node.name, 'in', () => this.cluster.scheduler.after(1, node.host, answer));
   }
 
   /** Delivers a client's request to a node. */
@@ -157,6 +210,10 @@ export class SdkSimulation {
   /** Charges the clients' process for making a call, failing one, or handling a reply. Returns the time. */
   spend(_work: 'call' | 'failure' | Reply): number {
     return 0;
+  }
+
+  replicasOf(key: string): readonly string[] {
+    return new Ring(this.cluster.layout).replicasOf(key);
   }
 
   sleep(ms: number): Promise<void> {

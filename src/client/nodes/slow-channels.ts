@@ -1,0 +1,78 @@
+/**
+ * Marks the one node that a client uses last: the node that the cluster has set aside, or else one to which this
+ * client's own link is slow (docs/protocol.md rule 32c).
+ */
+import { PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
+import { DelayOutlier, type Delay } from '../../core/peers/delay-outlier.js';
+import { LinkDistances } from '../../core/peers/link-distances.js';
+import { SLOW_NODE_REPLICAS_MIN } from '../../core/peers/slow-node.js';
+import type { Ring } from '../../core/placement/ring.js';
+import type { Clock } from '../../ports/clock.js';
+import type { NodeChannel } from './node-channel.js';
+
+/** Stands for this process among the nodes, none of which has an empty name. */
+const SELF = '';
+
+interface SlowChannelsDeps {
+  readonly clock: Clock;
+  /** The client's zone. */
+  readonly zone: string | undefined;
+  readonly ring: () => Ring;
+  readonly channels: readonly NodeChannel[];
+  readonly onChange: () => void;
+  readonly onSetAside: (channel: NodeChannel) => void;
+}
+
+export class SlowChannels {
+  slow: NodeChannel | undefined;
+  readonly #distances = new LinkDistances();
+  readonly #outlier = new DelayOutlier();
+  /** The nodes that have answered a ping since the last heartbeat. */
+  readonly #measured = new Set<string>();
+  #slowLink: string | undefined;
+  #setAside: NodeChannel | undefined;
+  #beatAtMs = Infinity;
+
+  constructor(private readonly deps: SlowChannelsDeps) {}
+
+  measured(node: string, roundTripMs: number): void {
+    this.#distances.add(node, roundTripMs);
+    this.#measured.add(node);
+  }
+
+  /** Judges the links. Pauses are for the nodes to judge, so a link counts with the lower of its last two round trips. */
+  beat(): void {
+    const { clock, zone, ring, channels } = this.deps;
+    const nowMs = clock.monotonicMs();
+    const lagMs = Math.max(0, nowMs - this.#beatAtMs - PIPE_HEARTBEAT_MS);
+    const delays = new Map<string, Delay>([[SELF, { endedMs: lagMs, pendingMs: 0, excusedMs: Infinity }]]);
+    for (const { name, open } of channels) {
+      const roundTripsMs = this.#distances.recentMs(name).slice(-2);
+      if (!open || roundTripsMs.length === 0) continue;
+      const delayMs = Math.max(0, Math.min(...roundTripsMs) - this.#distances.explainedMs(name, ring().zones, zone));
+      delays.set(name, { endedMs: this.#measured.has(name) ? delayMs : undefined, pendingMs: 0, excusedMs: 0 });
+    }
+    this.#measured.clear();
+    this.#beatAtMs = nowMs;
+    this.#slowLink = this.#outlier.judge(delays, nowMs);
+    this.update();
+  }
+
+  /** Adopts the verdict of at least half of the responsive nodes, because the slow node's own may be outdated. */
+  update(): void {
+    const { ring, channels, onChange, onSetAside } = this.deps;
+    const reports = channels.filter(({ open, isSilent }) => open && !isSilent).map((pipe) => pipe.reportedSlowNode);
+    const isSetAside = ({ name }: NodeChannel): boolean =>
+      reports.length > 0 && 2 * reports.filter((node) => node === name).length >= reports.length;
+    const [before, setAside] = [this.#setAside, channels.find(isSetAside)];
+    const isMinority = ring().replicas >= SLOW_NODE_REPLICAS_MIN;
+    const slow = setAside ?? channels.find(({ name }) => isMinority && name === this.#slowLink);
+    this.#setAside = setAside;
+    if (slow !== this.slow) {
+      for (const channel of channels) channel.isSlow = channel === slow;
+      this.slow = slow;
+      onChange();
+    }
+    if (setAside !== undefined && setAside !== before) onSetAside(setAside);
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Finds the one node whose delays are far above those of all the others (docs/protocol.md rule 32a). Nodes apply it to
+ * their peers, and clients to their own links.
+ */
+import { exponentialBackoffMs } from '../util/backoff.js';
+import { nextFailureCount } from './peer-liveness.js';
+
+/** A delay is late if it exceeds this multiple of the other nodes' delays, plus the margin. */
+export const LATE_FACTOR = 3;
+const LATE_MARGIN_MS = 10;
+/** A node is suspected once its late delays in one window add up to this. One such silence is enough. */
+export const LATE_TOTAL_MS = 150;
+const WINDOW_MS = 2_000;
+/** Other nodes count with this quantile of their delays, so that one pause of theirs does not clear a slow node. */
+const USUAL_QUANTILE = 0.9;
+/** How long a suspected node must be on time. The period doubles with each relapse, so that it does not flap. */
+const PROBATION_MS = { min: 1_000, max: 8_000 };
+
+/** One node's delays since the previous round. */
+export interface Delay {
+  /** The longest one that has ended, if any has. */
+  readonly endedMs: number | undefined;
+  /** The age of the oldest one that has not. */
+  readonly pendingMs: number;
+  /** The part that is not held against the node. Infinity for a node that only serves as a comparison. */
+  readonly excusedMs: number;
+}
+
+class History {
+  samples: { readonly atMs: number; readonly ms: number; lateMs: number }[] = [];
+  isSuspected = false;
+  lastLateAtMs = -Infinity;
+  relapses = 0;
+
+  /** Records the delay, and returns the one to which other nodes are compared. */
+  add({ endedMs, pendingMs }: Delay, nowMs: number): number {
+    this.samples = this.samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS);
+    if (endedMs !== undefined) this.samples.push({ atMs: nowMs, ms: endedMs, lateMs: 0 });
+    const sorted = this.samples.map(({ ms }) => ms).sort((a, b) => a - b);
+    const usualMs = sorted[Math.floor(USUAL_QUANTILE * (sorted.length - 1))] ?? 0;
+    return Math.max(usualMs, this.samples.at(-1)?.ms ?? 0, pendingMs);
+  }
+
+  judge({ endedMs = 0, pendingMs, excusedMs }: Delay, boundMs: number, nowMs: number): void {
+    const late = (ms: number): number => (ms - excusedMs > boundMs ? ms - excusedMs : 0);
+    if (late(endedMs) > 0) this.samples.at(-1)!.lateMs = late(endedMs);
+    const totalMs = this.samples.reduce((sum, { lateMs }) => sum + lateMs, late(pendingMs));
+    const isLate = late(Math.max(endedMs, pendingMs)) > 0;
+    const onTimeMs = nowMs - this.lastLateAtMs;
+    if (!this.isSuspected) {
+      if (!isLate || totalMs < LATE_TOTAL_MS) return;
+      this.isSuspected = true;
+      this.relapses = nextFailureCount(this.relapses, Math.min(onTimeMs, Number.MAX_VALUE));
+    }
+    if (isLate) this.lastLateAtMs = nowMs;
+    else if (onTimeMs >= exponentialBackoffMs(this.relapses - 1, PROBATION_MS.min, PROBATION_MS.max)) {
+      this.isSuspected = false;
+      for (const sample of this.samples) sample.lateMs = 0;
+    }
+  }
+}
+
+export class DelayOutlier {
+  #histories = new Map<string, History>();
+
+  /** Takes one round of delays, and forgets any node without one. Returns the suspected node that was late last. */
+  judge(delays: ReadonlyMap<string, Delay>, nowMs: number): string | undefined {
+    const nodes = Array.from(delays, ([id, delay]) => {
+      const history = this.#histories.get(id) ?? new History();
+      return { id, delay, history, usualMs: history.add(delay, nowMs) };
+    });
+    this.#histories = new Map(nodes.map(({ id, history }) => [id, history]));
+    // The observer is one of the nodes, and cannot tell a slow peer from its own slow link without a third.
+    if (nodes.length < 3) return undefined;
+    const [highest, second] = nodes.toSorted((a, b) => b.usualMs - a.usualMs);
+    let suspect: (typeof nodes)[number] | undefined;
+    for (const node of nodes) {
+      const { history, delay } = node;
+      history.judge(delay, LATE_MARGIN_MS + LATE_FACTOR * (node === highest ? second : highest)!.usualMs, nowMs);
+      if (history.isSuspected && history.lastLateAtMs > (suspect?.history.lastLateAtMs ?? -Infinity)) suspect = node;
+    }
+    return suspect?.id;
+  }
+}

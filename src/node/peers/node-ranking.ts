@@ -1,0 +1,97 @@
+/** The one place in which a node decides which replica coordinates a request, and which peers it asks first. */
+import { coordinatorOrder } from '../../core/peers/slow-node.js';
+import type { Ring } from '../../core/placement/ring.js';
+import type { Micros } from '../../core/register/ballot.js';
+import type { Clock } from '../../ports/clock.js';
+import type { PeerLinks } from './peer-links.js';
+
+/** How long a replica is passed over after it has failed a request, or answered one late. */
+const AVOID_MS = 1_000;
+/** Round-trip times are rounded down to a multiple of this, so that noise does not send all reads to one peer. */
+export const DISTANCE_STEP_MS = 20;
+
+/** The groups in which peers are asked, the best first. */
+const TIERS = ['prompt', 'warming up', 'slow', 'unreachable'] as const;
+export type Tier = (typeof TIERS)[number];
+
+type Links = Pick<PeerLinks, 'reachable' | 'isCold' | 'isStopping' | 'clocks' | 'detector'>;
+
+export class NodeRanking {
+  readonly #failedAtMs = new Map<string, number>();
+  readonly #lateAtMs = new Map<string, number>();
+  /** The cluster time at which the slow node was set aside. */
+  #setAsideAt: Micros = 0;
+
+  constructor(
+    private readonly links: Links,
+    private readonly deps: {
+      readonly self: string;
+      readonly clock: Pick<Clock, 'monotonicMs'>;
+      readonly ring: Pick<Ring, 'zones'>;
+    },
+  ) {}
+
+  /** Whether a majority has set the node aside, which may be this one (docs/protocol.md rule 32). */
+  isSetAside(id: string | undefined): boolean {
+    return id !== undefined && id === this.links.detector.slowNode?.node;
+  }
+
+  slowNodeChanged(): void {
+    this.#setAsideAt = this.links.clocks.now();
+  }
+
+  /** Whether work on these replicas that began at `time` was probably coordinated by the node that is now set aside. */
+  beganAtSlowNode(replicas: readonly string[], time: Micros): boolean {
+    return this.isSetAside(replicas[0]) && time < this.#setAsideAt;
+  }
+
+  /** Returns the replica that coordinates the key's writes while all are reachable. */
+  primary(replicas: readonly string[]): string {
+    return coordinatorOrder(replicas, this.links.detector.slowNode?.node)[0]!;
+  }
+
+  /** Returns the first replica that may coordinate, and that the caller accepts (rule 25). */
+  coordinator(replicas: readonly string[], accepts: (replica: string) => boolean = () => true): string | undefined {
+    const isUsable = (id: string): boolean => (id === this.deps.self || this.#mayCoordinate(id)) && accepts(id);
+    return coordinatorOrder(replicas, this.links.detector.slowNode?.node).find(isUsable);
+  }
+
+  /** Records that a peer has failed a forwarded request for a reason of its own, so that others coordinate. */
+  failed(peer: string): void {
+    this.#failedAtMs.set(peer, this.deps.clock.monotonicMs());
+  }
+
+  served(peer: string): void {
+    this.#failedAtMs.delete(peer);
+  }
+
+  /** Records that a replica, which may be this node, has voted late. It still coordinates, because others may not agree. */
+  wasLate(id: string): void {
+    this.#lateAtMs.set(id, this.deps.clock.monotonicMs());
+  }
+
+  tierOf(id: string): Tier {
+    const { links } = this;
+    if (id !== this.deps.self && !links.reachable(id)) return 'unreachable';
+    if (this.isSetAside(id) || id === links.detector.suspect?.node || this.#isRecent(this.#lateAtMs.get(id)))
+      return 'slow';
+    return links.isCold(id) ? 'warming up' : 'prompt';
+  }
+
+  /** Sorts the peers in place by tier, then by distance, then this node's zone first. Equal ones keep their order. */
+  bestFirst(peers: string[]): string[] {
+    const { self, ring } = this.deps;
+    const tier = (id: string): number => TIERS.indexOf(this.tierOf(id));
+    const steps = (id: string): number => Math.floor(this.links.clocks.baseRoundTripMs(id) / DISTANCE_STEP_MS);
+    const isRemote = (id: string): number => Number(ring.zones?.[id] !== ring.zones?.[self]);
+    return peers.sort((a, b) => tier(a) - tier(b) || steps(a) - steps(b) || isRemote(a) - isRemote(b));
+  }
+
+  #mayCoordinate(peer: string): boolean {
+    return this.links.reachable(peer) && !this.links.isStopping(peer) && !this.#isRecent(this.#failedAtMs.get(peer));
+  }
+
+  #isRecent(atMs: number | undefined): boolean {
+    return atMs !== undefined && this.deps.clock.monotonicMs() - atMs < AVOID_MS;
+  }
+}

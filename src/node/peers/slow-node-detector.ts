@@ -1,0 +1,158 @@
+/** Votes for a slow peer by its heartbeat replies, and counts the votes of all nodes (docs/protocol.md rule 32). */
+import { HEARTBEAT_MS, TRANSFER_SATURATION } from '../../core/defaults.js';
+import { majority } from '../../core/level.js';
+import { DelayOutlier, LATE_FACTOR, LATE_TOTAL_MS, type Delay } from '../../core/peers/delay-outlier.js';
+import type { LinkDistances } from '../../core/peers/link-distances.js';
+import { SLOW_NODE_REPLICAS_MIN, type SlowCause, type SlowNode } from '../../core/peers/slow-node.js';
+import type { Ring } from '../../core/placement/ring.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import type { NodeLoad } from '../../ports/peers.js';
+
+/** The weight of the latest heartbeat period in moving averages. */
+const LATEST_WEIGHT = 0.25;
+/** A pause delays a heartbeat, a timer and a disk sync by amounts that differ by up to this factor. */
+const PAUSE_SPREAD = 4;
+
+export interface SlowNodeDetectorOptions {
+  readonly self: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly ring: Pick<Ring, 'survivingNodes' | 'replicas' | 'zones'>;
+  /** Returns the state of this node's disk, and the number of client requests that it has answered. */
+  readonly work: () => Pick<NodeLoad, 'syncMs' | 'syncingMs'> & { readonly calls: number };
+  /** Called when a node has been set aside, or has returned. */
+  readonly onSlowNode?: (() => void) | undefined;
+}
+
+/** What this node has measured on its link to a peer. */
+export class PeerDelays {
+  /** When each unanswered heartbeat was sent, oldest first. */
+  unansweredMs: number[] = [];
+  /** The slowest heartbeat since the last vote. */
+  slowest: { readonly roundTripMs: number; readonly load: NodeLoad } | undefined;
+  load: NodeLoad | undefined;
+  /** Moving averages of the parts of its delay, which tell the cause. */
+  readonly average = { roundTripMs: 0, syncMs: 0, lagMs: 0 };
+  cause: SlowCause = 'network';
+
+  answered(sentMs: number, nowMs: number, load: NodeLoad | undefined): void {
+    this.unansweredMs = this.unansweredMs.filter((ms) => ms > sentMs);
+    this.load = load;
+    const { slowest } = this;
+    const roundTripMs = nowMs - sentMs;
+    if (load !== undefined && roundTripMs + load.syncMs >= (slowest ? slowest.roundTripMs + slowest.load.syncMs : 0))
+      this.slowest = { roundTripMs, load };
+  }
+}
+
+export class SlowNodeDetector {
+  /** The peer for which this node votes. */
+  suspect: SlowNode | undefined;
+  /** The node for which a majority votes. */
+  slowNode: SlowNode | undefined;
+  readonly #outlier = new DelayOutlier();
+  #own = { lagMs: 0, utilization: 0, callsPerSecond: 0 };
+  #last: { readonly atMs: number; readonly activeMs: number; readonly calls: number } | undefined;
+  #dueAtMs = Infinity;
+
+  constructor(
+    private readonly options: SlowNodeDetectorOptions,
+    private readonly distances: LinkDistances,
+  ) {}
+
+  /** What this node reports about itself in a heartbeat reply. */
+  get load(): NodeLoad {
+    const { syncMs, syncingMs } = this.options.work();
+    const lagMs = Math.max(this.#own.lagMs, this.options.clock.monotonicMs() - this.#dueAtMs);
+    return { ...this.#own, lagMs, syncMs, syncingMs };
+  }
+
+  /** Measures this node's own load. Call it with each heartbeat. The next one is due in `periodMs`. */
+  tick(periodMs: number): void {
+    const { clock, work } = this.options;
+    const now = { atMs: clock.monotonicMs(), activeMs: clock.activeMs?.() ?? 0, calls: work().calls };
+    const last = this.#last ?? now;
+    const elapsedMs = Math.max(HEARTBEAT_MS, now.atMs - last.atMs);
+    this.#own = {
+      lagMs: Math.max(0, now.atMs - this.#dueAtMs),
+      utilization: averaged(this.#own.utilization, (now.activeMs - last.activeMs) / elapsedMs),
+      callsPerSecond: averaged(this.#own.callsPerSecond, (1_000 * (now.calls - last.calls)) / elapsedMs),
+    };
+    this.#last = now;
+    this.#dueAtMs = now.atMs + periodMs;
+  }
+
+  /** Chooses the suspect among the connected voters. Returns whether it has changed. */
+  vote(peers: ReadonlyMap<string, PeerDelays>): boolean {
+    const { self, clock } = this.options;
+    const own = this.load;
+    const loads = new Map([[self, own]]);
+    for (const [id, { load }] of peers) if (load !== undefined) loads.set(id, load);
+    const rounds = new Map<string, Delay>();
+    rounds.set(self, { endedMs: own.lagMs + own.syncMs, pendingMs: own.syncingMs, excusedMs: Infinity });
+    for (const [id, peer] of peers) if (loads.has(id)) rounds.set(id, this.#delayOf(id, peer, loads));
+    const before = this.suspect?.node;
+    const node = this.#outlier.judge(rounds, clock.monotonicMs());
+    this.suspect = node === undefined ? undefined : { node, cause: peers.get(node)!.cause };
+    return node !== before;
+  }
+
+  /** Takes the votes of the reachable peers. Each node has one, so at most one node has a majority. */
+  count(peerVotes: readonly (SlowNode | undefined)[] | undefined): void {
+    const { ring, log, onSlowNode } = this.options;
+    const votes = peerVotes === undefined || ring.replicas < SLOW_NODE_REPLICAS_MIN ? [] : [this.suspect, ...peerVotes];
+    const needed = majority(ring.survivingNodes.length);
+    const before = this.slowNode?.node;
+    this.slowNode = votes.find((one) => one && votes.filter((other) => other?.node === one.node).length >= needed);
+    if (this.slowNode?.node === before) return;
+    if (before !== undefined) log.info({ peer: before }, 'the node is no longer set aside as slow');
+    if (this.slowNode) log.info({ peer: this.slowNode.node, cause: this.slowNode.cause }, 'setting a slow node aside');
+    onSlowNode?.();
+  }
+
+  /** A peer's delay is the time that it adds to a write: the round trip beyond its distance, and its disk sync. */
+  #delayOf(id: string, peer: PeerDelays, loads: ReadonlyMap<string, NodeLoad>): Delay {
+    const { self, clock, ring } = this.options;
+    const { slowest, average } = peer;
+    const distanceMs = this.distances.explainedMs(id, ring.zones, ring.zones?.[self]);
+    const beyondDistance = (ms: number): number => Math.max(0, ms - distanceMs);
+    const silentMs = beyondDistance(clock.monotonicMs() - (peer.unansweredMs[0] ?? Infinity));
+    const { syncingMs } = loads.get(id)!;
+    peer.slowest = undefined;
+    if (slowest !== undefined) {
+      average.roundTripMs = averaged(average.roundTripMs, beyondDistance(slowest.roundTripMs));
+      average.syncMs = averaged(average.syncMs, slowest.load.syncMs);
+      average.lagMs = averaged(average.lagMs, slowest.load.lagMs);
+    }
+    const isLate = Math.max(silentMs, syncingMs, average.roundTripMs, average.syncMs) > HEARTBEAT_MS / 10;
+    if (isLate) peer.cause = causeOf(average, silentMs, syncingMs);
+    return {
+      endedMs: slowest && beyondDistance(slowest.roundTripMs) + slowest.load.syncMs,
+      pendingMs: Math.max(silentMs, syncingMs),
+      excusedMs: isBusyWithRequests(id, loads) ? LATE_TOTAL_MS : 0,
+    };
+  }
+}
+
+function averaged(average: number, latest: number): number {
+  return average + LATEST_WEIGHT * (latest - average);
+}
+
+/** Whether the node is saturated although it spends no more on a request than the others. They would be no faster. */
+function isBusyWithRequests(id: string, loads: ReadonlyMap<string, NodeLoad>): boolean {
+  const { utilization, callsPerSecond } = loads.get(id)!;
+  const isAsCostly = (other: NodeLoad): boolean =>
+    utilization * other.callsPerSecond <= LATE_FACTOR * other.utilization * callsPerSecond;
+  return utilization >= TRANSFER_SATURATION && [...loads.values()].every(isAsCostly);
+}
+
+function causeOf(
+  { roundTripMs, syncMs, lagMs }: PeerDelays['average'],
+  silentMs: number,
+  syncingMs: number,
+): SlowCause {
+  if (silentMs >= Math.max(LATE_TOTAL_MS, PAUSE_SPREAD * roundTripMs)) return 'unresponsive';
+  if (Math.max(syncMs, syncingMs) > PAUSE_SPREAD * roundTripMs) return 'disk';
+  return PAUSE_SPREAD * lagMs >= roundTripMs ? 'cpu' : 'network';
+}

@@ -1,0 +1,242 @@
+/** Generates a fault on one node and the traffic around it, and runs them with real SDK clients in simulated time. */
+import { check } from '../../../chaos/check.js';
+import type { HistoryEvent } from '../../../chaos/history.js';
+import { recordHistory } from '../../../chaos/record-history.js';
+import type { Client } from '../../../src/client/client.js';
+import type { FulcrumError } from '../../../src/core/errors.js';
+import type { SlowCause } from '../../../src/core/peers/slow-node.js';
+import { CostlySimulation } from '../overload/costly-simulation.js';
+import { Prng } from '../plan/prng.js';
+
+type Level = 'ONE' | 'QUORUM';
+/** Starts a fault of a drawn strength, and returns the function that ends it. */
+type Inject = (simulation: CostlySimulation, victim: string, random: Prng) => () => void;
+
+function slowDisk(simulation: CostlySimulation, victim: string, writeMs: number): () => void {
+  const { speed } = simulation.cluster.node(victim).disk;
+  const before = speed.writeMs;
+  speed.writeMs = writeMs;
+  return () => void (speed.writeMs = before);
+}
+
+export function stutter(simulation: CostlySimulation, victim: string, stopMs: number, runMs: number): () => void {
+  const node = simulation.cluster.node(victim);
+  let isOn = true;
+  const cycle = (): void => {
+    node.setStopped(isOn);
+    if (!isOn) return;
+    simulation.clock.setTimer(stopMs, () => node.setStopped(false));
+    simulation.clock.setTimer(stopMs + runMs, cycle);
+  };
+  cycle();
+  return () => node.setStopped((isOn = false));
+}
+
+export const FAULTS = {
+  'a slow CPU': (simulation, victim, random) => {
+    simulation.nodeSlowdowns.set(victim, random.between(15, 60));
+    return () => void simulation.nodeSlowdowns.clear();
+  },
+  'a slow disk': (simulation, victim, random) => slowDisk(simulation, victim, random.between(40, 700)),
+  'a stalled disk': (simulation, victim) => slowDisk(simulation, victim, 60_000),
+  'slow peer links': (simulation, victim, random) => {
+    const { options } = simulation.cluster.network;
+    const delayMs = random.between(15, 150);
+    options.distanceMs = (from, to) => (from === victim || to === victim ? delayMs : 0);
+    return () => void (options.distanceMs = () => 0);
+  },
+  'a slow client link': (simulation, victim, random) => {
+    const delayMs = random.between(25, 150);
+    simulation.clientDelayMs = (node) => (node === victim ? delayMs : 0);
+    return () => void (simulation.clientDelayMs = () => 0);
+  },
+  stutter: (simulation, victim, random) => {
+    const stopMs = random.between(80, 600);
+    return stutter(simulation, victim, stopMs, stopMs * random.between(0.1, 1));
+  },
+  'a freeze': (simulation, victim) => stutter(simulation, victim, 60_000, 0),
+} satisfies Record<string, Inject>;
+export type Fault = keyof typeof FAULTS;
+
+/** The causes that the other nodes may name. */
+export const CAUSES: Record<Fault, readonly (SlowCause | undefined)[]> = {
+  'a slow CPU': ['cpu', 'unresponsive', undefined],
+  'a slow disk': ['disk'],
+  'a stalled disk': ['disk'],
+  'slow peer links': ['network'],
+  'a slow client link': [undefined],
+  stutter: ['cpu', 'unresponsive'],
+  'a freeze': ['unresponsive', undefined],
+};
+
+const KEYS = 300;
+const keyOf = (random: Prng): string => `k/${100 + random.below(KEYS)}`;
+
+type Call = (db: Client, level: Level, unique: string, random: Prng) => Promise<unknown>;
+const CALLS = {
+  get: (db, level, _, random) => db.get(keyOf(random), { level }),
+  put: (db, level, unique, random) => db.put(random.chance(0.7) ? keyOf(random) : `n/${unique}`, unique, { level }),
+  'idempotent put': (db, _, unique, random) => db.put(`i/${keyOf(random)}`, unique, { opId: unique }),
+  commit: (db, _, unique, random) =>
+    db
+      .atomic()
+      .put(`t/${keyOf(random)}`, unique)
+      .put(`u/${unique}`, unique)
+      .commit(),
+  page: (db, level, _, random) => db.page({ prefix: keyOf(random).slice(0, -1), limit: 10, level }),
+  lock: async (db, _, unique) => (await db.lock(`l/${unique}`)).release(),
+} satisfies Record<string, Call>;
+type Kind = keyof typeof CALLS;
+const MIX: readonly Kind[] = ['get', 'get', 'get', 'put', 'put', 'idempotent put', 'commit', 'page', 'lock'];
+
+export interface SlowCase {
+  readonly seed: number;
+  readonly fault: Fault;
+  readonly nodes: number;
+  readonly replicas: number;
+  readonly level: Level;
+  readonly clients: number;
+  /** Whether all requests arrive at one healthy node, from clients that know nothing of slow nodes. */
+  readonly isPlain: boolean;
+  /** The number of callers that write one key of the victim in a closed loop, beside the other traffic. */
+  readonly hotWriters: number;
+  /** The wire version between the nodes. Default: the newest. */
+  readonly wireVersion?: number;
+}
+
+export function drawCase(seed: number): SlowCase {
+  const random = new Prng(seed, 'slow case');
+  const faults = Object.keys(FAULTS) as Fault[];
+  const [nodes, replicas] = random.pick([
+    [3, 3],
+    [3, 3],
+    [5, 3],
+    [5, 5],
+  ] as const);
+  const fault = faults[seed % faults.length]!;
+  const isPlain = fault !== 'a slow client link' && random.chance(0.2);
+  return {
+    seed,
+    fault,
+    nodes,
+    replicas,
+    level: random.pick(['ONE', 'QUORUM', 'QUORUM']),
+    clients: random.pick([1, 2, 8]),
+    isPlain,
+    hotWriters: 0,
+  };
+}
+
+export function titleOf({ seed, fault, nodes, replicas, level, clients, isPlain, hotWriters }: SlowCase): string {
+  const hot = hotWriters > 0 ? `, ${hotWriters} writers of one key` : '';
+  return `seed ${seed}: ${fault} on one of ${nodes} nodes, ${replicas} replicas, ${clients} ${isPlain ? 'plain ' : ''}clients at ${level}${hot}`;
+}
+
+const CALLS_PER_SECOND = 150;
+/** The phases of a case, by the time at which each ends. */
+export const PHASES = { healthy: 2_000, onset: 5_150, lasting: 8_000, recovery: 10_000 };
+
+export interface Sample {
+  readonly kind: Kind | 'hot put';
+  readonly phase: keyof typeof PHASES;
+  readonly ms: number;
+}
+
+export interface Outcome {
+  readonly samples: readonly Sample[];
+  readonly failures: readonly string[];
+  readonly verdict: string;
+  readonly victim: string;
+  /** What the other nodes reported at the end of the fault, and what any node reported before it. */
+  readonly named: readonly ({ readonly node: string; readonly cause: SlowCause } | undefined)[];
+  readonly namedWhileHealthy: readonly string[];
+  /** How often one healthy node has changed its verdict during the fault. */
+  readonly changes: number;
+}
+
+export function createSimulation({
+  seed,
+  nodes,
+  replicas,
+  wireVersion,
+}: Pick<SlowCase, 'seed' | 'nodes' | 'replicas' | 'wireVersion'>): CostlySimulation {
+  const simulation = new CostlySimulation(seed, {
+    nodes: Array.from({ length: nodes }, (_, index) => `n${index + 1}`),
+    replicas,
+    network: {
+      delayMs: 0.2,
+      drop: 0,
+      duplicate: 0,
+      lostWithLink: 0,
+      ordered: true,
+      byKey: false,
+      ...(wireVersion && { wireVersion }),
+    },
+    codecs: true,
+  });
+  simulation.sendsPings = true;
+  return simulation;
+}
+
+export async function runCase(slowCase: SlowCase): Promise<Outcome> {
+  const { seed, fault, level, isPlain, hotWriters } = slowCase;
+  const random = new Prng(seed, 'slow run');
+  const simulation = createSimulation(slowCase);
+  simulation.slowdown = 0.3;
+  const { cluster, clock } = simulation;
+  const victim = random.pick(cluster.nodes).name;
+  const others = cluster.nodes.filter(({ name }) => name !== victim);
+  const [samples, failures, history]: [Sample[], string[], HistoryEvent[]] = [[], [], []];
+  const seen = { named: [] as Outcome['named'], namedWhileHealthy: [] as string[], changes: 0 };
+  await simulation.run(async () => {
+    const clients: Client[] = [];
+    for (let count = 0; count < slowCase.clients; count += 1)
+      clients.push(
+        await (isPlain ? simulation.connectThrough(random.pick(others).name, {}, undefined, 14) : simulation.connect()),
+      );
+    await clients[0]!.atomic().put('enables transactions', 1).commit();
+    await simulation.sleep(1_000);
+    const startMs = clock.monotonicMs();
+    const elapsedMs = (): number => clock.monotonicMs() - startMs;
+    const timed = async (kind: Sample['kind'], call: () => Promise<unknown>): Promise<void> => {
+      const atMs = elapsedMs();
+      const phase = (Object.keys(PHASES) as Sample['phase'][]).find((name) => atMs < PHASES[name]) ?? 'recovery';
+      await call().then(
+        () => samples.push({ kind, phase, ms: elapsedMs() - atMs }),
+        ({ code, message }: FulcrumError) => failures.push(`${kind} at ${Math.round(atMs)} ms: ${code} ${message}`),
+      );
+    };
+    const faults = (async () => {
+      await simulation.sleep(PHASES.healthy + random.between(50, 150));
+      seen.namedWhileHealthy = cluster.nodes.flatMap(({ slowNode }) => slowNode?.node ?? []);
+      const end = FAULTS[fault](simulation, victim, random);
+      for (let last: string | undefined; elapsedMs() < PHASES.lasting; await simulation.sleep(20)) {
+        if (others[0]!.slowNode?.node !== last) seen.changes += 1;
+        last = others[0]!.slowNode?.node;
+      }
+      seen.named = others.map(({ slowNode }) => slowNode);
+      end();
+    })();
+    const hotKey = Array.from({ length: 99 }, (_, n) => `hot/${n}`).find(
+      (key) => simulation.replicasOf(key)[0] === victim,
+    )!;
+    const calls = Array.from({ length: hotWriters }, async (_, writer) => {
+      for (let count = 0; elapsedMs() < PHASES.recovery; count += 1) {
+        await timed('hot put', () => clients[writer % clients.length]!.put(hotKey, `${writer}.${count}`));
+        await simulation.sleep(random.around(hotWriters * 2));
+      }
+    });
+    while (elapsedMs() < PHASES.recovery) {
+      const [kind, unique] = [random.pick(MIX), `c${calls.length}`];
+      const db = recordHistory(random.pick(clients), { into: history });
+      calls.push(timed(kind, () => CALLS[kind](db, level, unique, random)));
+      await simulation.sleep(random.around(1_000 / CALLS_PER_SECOND));
+    }
+    await Promise.all([faults, ...calls]);
+  });
+  return { samples, failures, verdict: check(history, { replicas: slowCase.replicas }).verdict, victim, ...seen };
+}
+
+export function quantileMs(samples: readonly Sample[], share: number): number {
+  return samples.map(({ ms }) => ms).sort((a, b) => a - b)[Math.floor(share * (samples.length - 1))] ?? 0;
+}
