@@ -7,9 +7,11 @@ import { nextFailureCount } from './peer-liveness.js';
 
 /** A delay is late if it exceeds this multiple of the other nodes' delays, plus the margin. */
 export const LATE_FACTOR = 3;
-const LATE_MARGIN_MS = 10;
+export const LATE_MARGIN_MS = 5;
 /** A node is suspected once its late delays in one window add up to this. One such silence is enough. */
 export const LATE_TOTAL_MS = 150;
+/** A suspected node has less work, so it stays suspected at a lower total. */
+const STILL_LATE_TOTAL_MS = 50;
 const WINDOW_MS = 2_000;
 /** Other nodes count with this quantile of their delays, so that one pause of theirs does not clear a slow node. */
 const USUAL_QUANTILE = 0.9;
@@ -45,10 +47,11 @@ class History {
     const late = (ms: number): number => (ms - excusedMs > boundMs ? ms - excusedMs : 0);
     if (late(endedMs) > 0) this.samples.at(-1)!.lateMs = late(endedMs);
     const totalMs = this.samples.reduce((sum, { lateMs }) => sum + lateMs, late(pendingMs));
-    const isLate = late(Math.max(endedMs, pendingMs)) > 0;
+    const totalMinMs = this.isSuspected ? STILL_LATE_TOTAL_MS : LATE_TOTAL_MS;
+    const isLate = late(Math.max(endedMs, pendingMs)) > 0 && totalMs >= totalMinMs;
     const onTimeMs = nowMs - this.lastLateAtMs;
     if (!this.isSuspected) {
-      if (!isLate || totalMs < LATE_TOTAL_MS) return;
+      if (!isLate) return;
       this.isSuspected = true;
       this.relapses = nextFailureCount(this.relapses, Math.min(onTimeMs, Number.MAX_VALUE));
     }

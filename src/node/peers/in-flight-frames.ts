@@ -26,9 +26,9 @@ export class InFlightFrames {
     if (awaited.isDone) this.#drop(id);
   }
 
-  /** Returns when the frame was sent, or undefined if it is not in flight. */
-  sentMs(id: number): number | undefined {
-    return this.#sent.get(id)?.awaited?.sentMs;
+  /** Returns the frame, or undefined if it is not in flight. */
+  get(id: number): Pick<PendingFrame, 'sentMs' | 'isVote'> | undefined {
+    return this.#sent.get(id)?.awaited;
   }
 
   answered(peer: string, frame: AnswerFrame): void {

@@ -7,6 +7,8 @@ import type { PeerLinks } from './peer-links.js';
 
 /** How long a replica is passed over after it has failed a request, or answered one late. */
 const AVOID_MS = 1_000;
+/** The time in which nodes and clients learn of a new coordinator, and send it the writes that were in flight. */
+const HANDOVER_MS = 50;
 /** Round-trip times are rounded down to a multiple of this, so that noise does not send all reads to one peer. */
 export const DISTANCE_STEP_MS = 20;
 
@@ -19,8 +21,8 @@ type Links = Pick<PeerLinks, 'reachable' | 'isCold' | 'isStopping' | 'clocks' | 
 export class NodeRanking {
   readonly #failedAtMs = new Map<string, number>();
   readonly #lateAtMs = new Map<string, number>();
-  /** The cluster time at which the slow node was set aside. */
-  #setAsideAt: Micros = 0;
+  /** The last change of the slow node: the nodes that it set aside or returned, and its cluster and monotonic time. */
+  #change = { nodes: [] as readonly (string | undefined)[], time: 0, atMs: -Infinity };
 
   constructor(
     private readonly links: Links,
@@ -36,13 +38,24 @@ export class NodeRanking {
     return id !== undefined && id === this.links.detector.slowNode?.node;
   }
 
-  slowNodeChanged(): void {
-    this.#setAsideAt = this.links.clocks.now();
+  slowNodeChanged(before: string | undefined): void {
+    const { detector, clocks } = this.links;
+    this.#change = {
+      nodes: [before, detector.slowNode?.node],
+      time: clocks.now(),
+      atMs: this.deps.clock.monotonicMs(),
+    };
+  }
+
+  /** Returns how long these replicas' keys are still changing their coordinator, or at most 0 if they are not. */
+  handoverLeftMs(replicas: readonly string[]): number {
+    const { nodes, atMs } = this.#change;
+    return nodes.includes(replicas[0]) ? atMs + HANDOVER_MS - this.deps.clock.monotonicMs() : 0;
   }
 
   /** Whether work on these replicas that began at `time` was probably coordinated by the node that is now set aside. */
   beganAtSlowNode(replicas: readonly string[], time: Micros): boolean {
-    return this.isSetAside(replicas[0]) && time < this.#setAsideAt;
+    return this.isSetAside(replicas[0]) && time < this.#change.time;
   }
 
   /** Returns the replica that coordinates the key's writes while all are reachable. */

@@ -77,9 +77,9 @@ export class PeerLinks implements LinkReceiver {
     this.#pauseAwareClock = new PauseAwareClock(SUSPECT_AFTER_MS / 2);
     this.clocks = new PeerClocks(options);
     this.ranking = new NodeRanking(this, options);
-    const onSlowNode = (): void => {
-      this.ranking.slowNodeChanged();
-      options.onSlowNode?.();
+    const onSlowNode = (before: string | undefined): void => {
+      this.ranking.slowNodeChanged(before);
+      options.onSlowNode?.(before);
     };
     this.detector = new SlowNodeDetector({ ...options, onSlowNode }, this.clocks.distances);
     for (const id of Object.keys(options.addresses)) this.#add(id);
@@ -337,7 +337,9 @@ export class PeerLinks implements LinkReceiver {
     }
     peer.liveness.heard(this.#pauseAwareNowMs());
     this.#isQuiet = false;
-    peer.progress.replied(this.#inFlightFrames.sentMs(frame.to) ?? peer.lastHeardMs, peer.lastHeardMs);
+    const request = this.#inFlightFrames.get(frame.to);
+    peer.progress.replied(request?.sentMs ?? peer.lastHeardMs, peer.lastHeardMs);
+    if (request?.isVote === true) peer.delays.ended(peer.lastHeardMs - request.sentMs);
     this.#inFlightFrames.answered(id, frame);
   }
 

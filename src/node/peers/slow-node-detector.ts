@@ -1,7 +1,13 @@
-/** Votes for a slow peer by its heartbeat replies, and counts the votes of all nodes (docs/protocol.md rule 32). */
+/** Votes for a slow peer by its replies, and counts the votes of all nodes (docs/protocol.md rule 32). */
 import { HEARTBEAT_MS, TRANSFER_SATURATION } from '../../core/defaults.js';
 import { majority } from '../../core/level.js';
-import { DelayOutlier, LATE_FACTOR, LATE_TOTAL_MS, type Delay } from '../../core/peers/delay-outlier.js';
+import {
+  DelayOutlier,
+  LATE_FACTOR,
+  LATE_MARGIN_MS,
+  LATE_TOTAL_MS,
+  type Delay,
+} from '../../core/peers/delay-outlier.js';
 import type { LinkDistances } from '../../core/peers/link-distances.js';
 import { SLOW_NODE_REPLICAS_MIN, type SlowCause, type SlowNode } from '../../core/peers/slow-node.js';
 import type { Ring } from '../../core/placement/ring.js';
@@ -21,28 +27,34 @@ export interface SlowNodeDetectorOptions {
   readonly ring: Pick<Ring, 'survivingNodes' | 'replicas' | 'zones'>;
   /** Returns the state of this node's disk, and the number of client requests that it has answered. */
   readonly work: () => Pick<NodeLoad, 'syncMs' | 'syncingMs'> & { readonly calls: number };
-  /** Called when a node has been set aside, or has returned. */
-  readonly onSlowNode?: (() => void) | undefined;
+  /** Called when a node has been set aside, or has returned. `before` is the previous slow node. */
+  readonly onSlowNode?: ((before: string | undefined) => void) | undefined;
 }
 
 /** What this node has measured on its link to a peer. */
 export class PeerDelays {
   /** When each unanswered heartbeat was sent, oldest first. */
   unansweredMs: number[] = [];
-  /** The slowest heartbeat since the last vote. */
-  slowest: { readonly roundTripMs: number; readonly load: NodeLoad } | undefined;
+  /** The longest time that it has taken since the last vote, to answer as a replica or for a heartbeat and a sync. */
+  slowestMs: number | undefined;
   load: NodeLoad | undefined;
-  /** Moving averages of the parts of its delay, which tell the cause. */
-  readonly average = { roundTripMs: 0, syncMs: 0, lagMs: 0 };
+  /** Moving averages, which tell the cause of a delay. */
+  readonly average = { delayMs: 0, roundTripMs: 0, syncMs: 0, lagMs: 0 };
   cause: SlowCause = 'network';
 
+  ended(ms: number): void {
+    this.slowestMs = Math.max(this.slowestMs ?? 0, ms);
+  }
+
   answered(sentMs: number, nowMs: number, load: NodeLoad | undefined): void {
+    const { average } = this;
     this.unansweredMs = this.unansweredMs.filter((ms) => ms > sentMs);
     this.load = load;
-    const { slowest } = this;
-    const roundTripMs = nowMs - sentMs;
-    if (load !== undefined && roundTripMs + load.syncMs >= (slowest ? slowest.roundTripMs + slowest.load.syncMs : 0))
-      this.slowest = { roundTripMs, load };
+    if (load === undefined) return;
+    this.ended(nowMs - sentMs + load.syncMs);
+    average.roundTripMs = averaged(average.roundTripMs, nowMs - sentMs);
+    average.syncMs = averaged(average.syncMs, load.syncMs);
+    average.lagMs = averaged(average.lagMs, load.lagMs);
   }
 }
 
@@ -108,27 +120,25 @@ export class SlowNodeDetector {
     if (this.slowNode?.node === before) return;
     if (before !== undefined) log.info({ peer: before }, 'the node is no longer set aside as slow');
     if (this.slowNode) log.info({ peer: this.slowNode.node, cause: this.slowNode.cause }, 'setting a slow node aside');
-    onSlowNode?.();
+    onSlowNode?.(before);
   }
 
   /** A peer's delay is the time that it adds to a write: the round trip beyond its distance, and its disk sync. */
   #delayOf(id: string, peer: PeerDelays, loads: ReadonlyMap<string, NodeLoad>): Delay {
     const { self, clock, ring } = this.options;
-    const { slowest, average } = peer;
+    const { slowestMs, average } = peer;
     const distanceMs = this.distances.explainedMs(id, ring.zones, ring.zones?.[self]);
     const beyondDistance = (ms: number): number => Math.max(0, ms - distanceMs);
     const silentMs = beyondDistance(clock.monotonicMs() - (peer.unansweredMs[0] ?? Infinity));
+    const endedMs = slowestMs === undefined ? undefined : beyondDistance(slowestMs);
     const { syncingMs } = loads.get(id)!;
-    peer.slowest = undefined;
-    if (slowest !== undefined) {
-      average.roundTripMs = averaged(average.roundTripMs, beyondDistance(slowest.roundTripMs));
-      average.syncMs = averaged(average.syncMs, slowest.load.syncMs);
-      average.lagMs = averaged(average.lagMs, slowest.load.lagMs);
-    }
-    const isLate = Math.max(silentMs, syncingMs, average.roundTripMs, average.syncMs) > HEARTBEAT_MS / 10;
-    if (isLate) peer.cause = causeOf(average, silentMs, syncingMs);
+    peer.slowestMs = undefined;
+    if (endedMs !== undefined) average.delayMs = averaged(average.delayMs, endedMs);
+    // The cause stays while the peer is on time again, but has not returned yet.
+    if (Math.max(silentMs, syncingMs, endedMs ?? 0) > LATE_MARGIN_MS)
+      peer.cause = causeOf({ ...average, roundTripMs: beyondDistance(average.roundTripMs) }, silentMs, syncingMs);
     return {
-      endedMs: slowest && beyondDistance(slowest.roundTripMs) + slowest.load.syncMs,
+      endedMs,
       pendingMs: Math.max(silentMs, syncingMs),
       excusedMs: isBusyWithRequests(id, loads) ? LATE_TOTAL_MS : 0,
     };
@@ -147,12 +157,10 @@ function isBusyWithRequests(id: string, loads: ReadonlyMap<string, NodeLoad>): b
   return utilization >= TRANSFER_SATURATION && [...loads.values()].every(isAsCostly);
 }
 
-function causeOf(
-  { roundTripMs, syncMs, lagMs }: PeerDelays['average'],
-  silentMs: number,
-  syncingMs: number,
-): SlowCause {
+function causeOf(average: PeerDelays['average'], silentMs: number, syncingMs: number): SlowCause {
+  const { delayMs, roundTripMs, lagMs } = average;
+  const syncMs = Math.max(average.syncMs, syncingMs);
   if (silentMs >= Math.max(LATE_TOTAL_MS, PAUSE_SPREAD * roundTripMs)) return 'unresponsive';
-  if (Math.max(syncMs, syncingMs) > PAUSE_SPREAD * roundTripMs) return 'disk';
-  return PAUSE_SPREAD * lagMs >= roundTripMs ? 'cpu' : 'network';
+  if (syncMs > PAUSE_SPREAD * Math.max(roundTripMs, lagMs) && PAUSE_SPREAD * syncMs > delayMs) return 'disk';
+  return roundTripMs > PAUSE_SPREAD * lagMs && PAUSE_SPREAD * roundTripMs > delayMs ? 'network' : 'cpu';
 }

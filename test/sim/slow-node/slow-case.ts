@@ -223,7 +223,7 @@ export async function runCase(slowCase: SlowCase): Promise<Outcome> {
     const calls = Array.from({ length: hotWriters }, async (_, writer) => {
       for (let count = 0; elapsedMs() < PHASES.recovery; count += 1) {
         await timed('hot put', () => clients[writer % clients.length]!.put(hotKey, `${writer}.${count}`));
-        await simulation.sleep(random.around(hotWriters * 2));
+        await simulation.sleep(random.around(hotWriters));
       }
     });
     while (elapsedMs() < PHASES.recovery) {
