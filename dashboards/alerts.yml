@@ -39,6 +39,19 @@ groups:
           summary: '{{ $labels.instance }} cannot reach {{ $labels.peer }}.'
           description: A node is down or the network is cut. ALL fails or is degraded for keys that live there.
 
+      # The node must be reported in every minute. The alert names its most frequent cause, so that a short recovery or
+      # a brief other cause does not restart the wait.
+      - alert: FulcrumSlowNode
+        expr: |
+          topk by (cluster, peer) (1, sum by (cluster, peer, cause) (count_over_time(fulcrum_slow_node[10m])))
+            and on (cluster, peer) max_over_time(fulcrum_slow_node[1m])
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.peer }} is slow, and the cause is: {{ $labels.cause }}.'
+          description: It still votes, but does not coordinate and is asked last. Calls at ALL wait for it, and so does QUORUM if another replica fails.
+
       - alert: FulcrumDegraded
         expr: sum by (instance) (rate(fulcrum_degraded_requests_total[5m])) > 0
         for: 1m

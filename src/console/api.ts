@@ -3,6 +3,7 @@ import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { PolicyAgreement } from '../core/live/policy-agreement.js';
+import type { SlowNode } from '../core/peers/slow-node.js';
 import type { Guarantee } from '../core/receipt.js';
 import type { LevelTable } from './level-table-types.js';
 
@@ -42,6 +43,8 @@ export interface NodeView extends NodeUsage {
   readonly reason?: string | undefined;
   /** Latency injected into all of this node's network links, in milliseconds; 0 if there is none. */
   readonly slowMs: number;
+  /** Whether the cluster has set the node aside as slow. */
+  readonly isSlow?: boolean | undefined;
   /** Description of the node's injected clock or disk faults. */
   readonly inside?: string | undefined;
 }
@@ -241,6 +244,8 @@ export interface ConsoleView {
   readonly nowMs: number;
   readonly cluster: ClusterSummary;
   readonly nodes: readonly NodeView[];
+  /** The node that the cluster has set aside as slow. `text` gives the cause, the effect and what to check. */
+  readonly slowNode?: (SlowNode & { readonly text: string }) | undefined;
   /** Empty in a cluster without zones. */
   readonly zones: readonly ZoneView[];
   readonly links: readonly LinkView[];

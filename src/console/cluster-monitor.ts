@@ -3,6 +3,7 @@
  * removed by another console or by the CLI.
  */
 import { livePolicyAgreement } from '../core/live/cluster-stats.js';
+import { slowNodeLines } from '../core/live/slow-node-report.js';
 import type { Policy } from '../core/policy.js';
 import type { ClusterSummary, ConflictView, ConsoleView, LinkView, NodeUsage, NodeView } from './api.js';
 import { FaultTimeline, type SeenFault } from './fault-timeline.js';
@@ -23,7 +24,7 @@ export interface PendingActions {
 
 type View = Pick<
   ConsoleView,
-  'nodes' | 'zones' | 'links' | 'sides' | 'apart' | 'faults' | 'conflicts' | 'conflictCount'
+  'nodes' | 'slowNode' | 'zones' | 'links' | 'sides' | 'apart' | 'faults' | 'conflicts' | 'conflictCount'
 > & { readonly cluster: Omit<ClusterSummary, 'isStandalone'> };
 
 export class ClusterMonitor {
@@ -80,9 +81,11 @@ export class ClusterMonitor {
   view(): View {
     const { nodes } = this.cluster;
     const faultSummary = new LinkFaultSummary(this.#nodeIds, this.#linkFaults.value);
+    const { slowNode } = this.cluster.live();
     return {
       cluster: this.#summary(),
-      nodes: nodes.map((node) => this.#nodeView(node, faultSummary)),
+      nodes: nodes.map((node) => ({ ...this.#nodeView(node, faultSummary), isSlow: node.id === slowNode?.node })),
+      slowNode: slowNode && { ...slowNode, text: slowNodeLines(slowNode).join(' ') },
       zones: [...this.#zones].map(([zone, ids]) => ({ name: zone, nodes: ids, slowMs: faultSummary.slowMsOf(...ids) })),
       links: this.#nodeIds.flatMap((a, index) =>
         this.#nodeIds.slice(index + 1).map((b) => this.#linkView(a, b, faultSummary)),

@@ -182,6 +182,8 @@ export interface NodeReport extends ClusterVersions {
   readonly scrub?: ScrubStats | undefined;
   /** When the node's certificate and its CA's expire. Absent without TLS, and on nodes before 0.5.0. */
   readonly certificateExpiresAtMs?: NodeStats['certificateExpiresAtMs'];
+  /** The node, possibly this one, that a majority finds slow. Absent if there is none, and on older nodes. */
+  readonly slowNode?: NodeStats['slowNode'];
 }
 
 /** A progress report of a policy change. The final one has the phase `done` or `refused`. */

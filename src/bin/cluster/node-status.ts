@@ -37,6 +37,8 @@ export interface ProcessStatus {
   readonly zones?: NodeReadiness['zones'];
   readonly transactions?: NodeReadiness['transactions'];
   readonly certificateExpiresAtMs?: NodeReadiness['certificateExpiresAtMs'];
+  /** The slow node that this node reports, which is usually another one. */
+  readonly slowNode?: NodeReadiness['slowNode'];
 }
 
 export async function nodeStatus(
@@ -87,5 +89,6 @@ export async function nodeStatus(
     zones,
     transactions,
     certificateExpiresAtMs: readiness.certificateExpiresAtMs,
+    slowNode: readiness.slowNode,
   };
 }

@@ -52,6 +52,7 @@ function statusOf({ id, address, report, problem }: NodeStatus, http = ''): Proc
     damage: report.damage,
     scrub: report.scrub,
     certificateExpiresAtMs: report.certificateExpiresAtMs,
+    slowNode: report.slowNode,
     zones: members.zones && zoneStatuses(members, available),
     transactions: members.transactions || undefined,
   };

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { startAdvice } from '../../core/cluster-file/start-advice.js';
 import { disagreementLines, policyAgreement } from '../../core/live/policy-agreement.js';
+import { mergedSlowNode, slowNodeLines } from '../../core/live/slow-node-report.js';
 import { addConnectionOptions, type NodesOptions } from '../arguments.js';
 import { latestPolicyStatus } from '../cluster/cluster-report.js';
 import { locateCluster, locateNodes, preferLocalCluster, usesClusterFile } from '../cluster/locate-cluster.js';
@@ -49,7 +50,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const replicas = members?.replicas ?? null;
   const missingLinks = missingLinksOf(reports);
   const { zones } = bestConnected(reports);
-  const nodes = reports.map(({ zones: _zones, transactions: _transactions, ...node }) => ({
+  const nodes = reports.map(({ zones: _zones, transactions: _transactions, slowNode: _slowNode, ...node }) => ({
     ...node,
     zone: zoneOf(zones, node.id),
   }));
@@ -59,6 +60,7 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
   const policyState = latestPolicyStatus(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = policyState ?? { policy: null, epoch: null, settled: null };
   const agreement = policyAgreement(nodes.map((node) => [node.id, node.policy?.policy]));
+  const slowNode = mergedSlowNode(reports.map((node) => [node.id, node.slowNode]));
   output.result(
     {
       name,
@@ -70,14 +72,15 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
       file: cluster?.file ?? null,
       nodes,
       missingLinks,
+      slowNode: slowNode ?? null,
       zones,
       survivesZoneLoss,
       transactions,
     },
     `${output.style.bold(name)}  ${policyText(policy, settled, agreement.policyDiffers, output.style)}, ${replicasText(replicas)}`,
-    table(nodes, output.style),
+    table(nodes, slowNode?.node, output.style),
     ...missingLinks.map(({ from, to }) => output.style.warning(`${from} cannot reach ${to}`)),
-    ...disagreementLines(agreement).map((line) => output.style.warning(line)),
+    ...[...disagreementLines(agreement), ...slowNodeLines(slowNode)].map((line) => output.style.warning(line)),
     ...diskLines(nodes, output.style),
     ...damageLines(nodes, output.style),
     ...zoneLines(zones, output.style),
@@ -136,12 +139,16 @@ function zoneOf(zones: ProcessStatus['zones'], id: string): string | undefined {
   return zones?.find((zone) => zone.nodes.includes(id))?.zone;
 }
 
-function table(nodes: readonly (ProcessStatus & Pick<NodeTopology, 'zone'>)[], style: Style): string {
+function table(
+  nodes: readonly (ProcessStatus & Pick<NodeTopology, 'zone'>)[],
+  slowId: string | undefined,
+  style: Style,
+): string {
   const hasZones = nodes.some(({ zone }) => zone !== undefined);
   const rows = nodes.map((node) => [
     node.id,
     ...(hasZones ? [node.zone ?? '-'] : []),
-    formatNodeState(node, style),
+    formatNodeState(node, style) + (node.id === slowId ? style.warning(', slow') : ''),
     node.address,
     node.http,
     String(node.pid ?? UNKNOWN),

@@ -12,6 +12,7 @@ import type {
 } from '../../core/live/live-sample.js';
 import { incompleteReads } from '../../core/live/unverified-reads.js';
 import { disagreementLines } from '../../core/live/policy-agreement.js';
+import { slowNodeLines } from '../../core/live/slow-node-report.js';
 import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
 import type { TextStyler, Style } from './output.js';
@@ -23,7 +24,9 @@ export interface TopSnapshot extends ClusterLive {
 export function topView(live: TopSnapshot, style: Style, showsDetails: boolean): string[] {
   return [
     title(live, style),
-    ...disagreementLines(livePolicyAgreement(live)).map((line) => style.warning(line)),
+    ...[...disagreementLines(livePolicyAgreement(live)), ...slowNodeLines(live.slowNode)].map((line) =>
+      style.warning(line),
+    ),
     '',
     renderNodes(live, style),
     '',
@@ -95,9 +98,10 @@ function renderNodes(live: ClusterLive, style: Style): string {
           : `${repair.comparing} ${percent(repair.progress)}`,
       formatCount(repair?.mended),
     ];
+    const slow = node === live.slowNode?.node ? style.warning(', slow') : '';
     return state === 'silent'
       ? [node ?? 'unknown', address, style.bad('silent'), ...facts.map(() => style.dim('unknown'))]
-      : [node!, address, ready ? style.good('ready') : style.warning('not ready'), ...facts];
+      : [node!, address, (ready ? style.good('ready') : style.warning('not ready')) + slow, ...facts];
   });
   return textTable(['node', 'gRPC', 'state', 'up', 'in flight', 'hints kept', 'repair with', 'repaired'], rows, style);
 }

@@ -34,12 +34,13 @@ export class NodeShape {
     );
   }
 
-  show({ id, state, slowMs }: NodeView, isPicked: boolean, isApart: boolean): void {
-    const text = state !== 'up' ? NODE_STATE_LABELS[state] : slowMs > 0 ? `+${slowMs} ms` : '';
+  show({ id, state, slowMs, isSlow = false }: NodeView, isPicked: boolean, isApart: boolean): void {
+    const label = state === 'up' && isSlow ? 'slow' : NODE_STATE_LABELS[state];
+    const text = label !== 'up' ? label : slowMs > 0 ? `+${slowMs} ms` : '';
     setAttributes(this.root, {
-      class: `node ${state}${isPicked ? ' picked' : ''}${isApart ? ' apart' : ''}`,
+      class: `node ${state}${isSlow ? ' slow' : ''}${isPicked ? ' picked' : ''}${isApart ? ' apart' : ''}`,
       'aria-pressed': String(isPicked),
-      'aria-label': `Node ${id}: ${NODE_STATE_LABELS[state]}${isApart ? ', isolated' : ''}`,
+      'aria-label': `Node ${id}: ${label}${isApart ? ', isolated' : ''}`,
     });
     setAttributes(this.#nameLabel, { y: text === '' ? 5 : -1 });
     setText(this.#stateLabel, text);

@@ -1,4 +1,4 @@
-/** Page header: a one-line health summary and the heal button. */
+/** The one-line health summary and heal button in the page header, and the note about a slow node. */
 import type { ConsoleView, NodeView } from '../api.js';
 import { byId, setText, setAttributes } from './dom.js';
 import { plural } from './format.js';
@@ -7,6 +7,7 @@ export class HealthSummary {
   readonly #clusterLabel = byId('where');
   readonly #healthLabel = byId('health');
   readonly #healButton = byId('heal', HTMLButtonElement);
+  readonly #slowNodeNote = byId('slow-node');
   #isConnected = false;
 
   show(view: ConsoleView): void {
@@ -19,6 +20,7 @@ export class HealthSummary {
       `${cluster.name} · ${cluster.canMonitor ? size : 'monitoring needs the admin permission'}`,
     );
     this.#showHealth(problemOf(view));
+    setText(this.#slowNodeNote, view.slowNode?.text ?? '');
     setAttributes(this.#healButton, { hidden: !cluster.canKill || activeFaultLabels(view).length === 0 });
   }
 
@@ -40,7 +42,7 @@ export class HealthSummary {
 
 /** Summarizes the current problems, injected faults first. Returns undefined if the cluster is healthy. */
 function problemOf(view: ConsoleView): string | undefined {
-  const { cluster, nodes, links, sides } = view;
+  const { cluster, nodes, links, sides, slowNode } = view;
   const partition = sides.length > 1 ? activeFaultLabels(view).find((label) => label.includes(' | ')) : undefined;
   // During a partition, unready nodes and lost links are expected, so they are not listed.
   const isUnhealthy = ({ state }: NodeView): boolean =>
@@ -49,6 +51,7 @@ function problemOf(view: ConsoleView): string | undefined {
   const lost = links.filter(({ a, b, state }) => state === 'lost' && isUp(a) && isUp(b));
   const parts = [
     ...activeFaultLabels(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
+    ...(slowNode === undefined ? [] : [`${slowNode.node} is slow (${slowNode.cause})`]),
     ...(cluster.policyDiffers && !cluster.settling ? ['The nodes disagree on the policy'] : []),
     ...nodes.filter(isUnhealthy).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
     ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} cannot reach each other`) : []),

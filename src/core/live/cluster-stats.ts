@@ -1,6 +1,7 @@
 /** Merges the nodes' latest one-second samples into cluster-wide statistics. */
 import { mergeLatencies } from './latency-counts.js';
 import { LEVELS } from '../level.js';
+import type { SlowNode } from '../peers/slow-node.js';
 import { policyAgreement, type PolicyAgreement } from './policy-agreement.js';
 import {
   TRANSACTION_CALLS,
@@ -20,6 +21,7 @@ import {
   type Traffic,
   type TransactionSample,
 } from './live-sample.js';
+import { mergedSlowNode } from './slow-node-report.js';
 import { sumCounts } from './sum-counts.js';
 import { reachesAllPeers, trafficPerLevel, omitUnknownStaleRates } from './unverified-reads.js';
 
@@ -31,6 +33,8 @@ export interface ClusterLive {
   /** The policy with the highest epoch that any node reports. */
   readonly policy: LivePolicy | undefined;
   readonly nodes: readonly NodeLive[];
+  /** The node that the cluster has set aside as slow, if any. */
+  readonly slowNode?: SlowNode | undefined;
   readonly levels: readonly LevelSample[];
   /** Commits and snapshots, which `levels` does not include. */
   readonly transactions?: readonly TransactionSample[] | undefined;
@@ -87,6 +91,7 @@ export function buildClusterStats(watched: readonly WatchedNode[]): ClusterLive 
     atMs: Math.max(0, ...samples.map(({ atMs }) => atMs)),
     policy: furthest?.policy,
     nodes: watched.map(buildNodeStatus),
+    slowNode: mergedSlowNode(samples.map(({ node, slowNode }) => [node, slowNode])),
     levels: mergedLevels(samples.map(trafficPerLevel)),
     transactions: mergedTransactions(samples),
     ...omitUnknownStaleRates(sampled, samples.every(reachesAllPeers)),

@@ -7,6 +7,7 @@
  */
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
+import type { SlowNode } from '../peers/slow-node.js';
 import type { PolicyState } from '../policy.js';
 import type { Guarantee } from '../receipt.js';
 
@@ -36,6 +37,8 @@ export interface LiveSample {
   readonly staleness: readonly StalenessEstimate[];
   /** This node's links to its peers. */
   readonly links: readonly LiveLink[];
+  /** The node, possibly this one, that a majority finds slow. */
+  readonly slowNode?: SlowNode | undefined;
   /** Pending hinted handoff, with one entry per target node. */
   readonly hints: readonly LiveHints[];
   readonly repair: LiveRepair;

@@ -48,6 +48,11 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
     ...(stats.scrub === undefined ? [] : scrubMetrics(stats.scrub)),
     ...repairMetrics(stats),
     ...peerGauges(stats.peers),
+    gauges(
+      'fulcrum_slow_node',
+      'The node, possibly this one, that a majority finds slow, and the cause. Always 1; absent if no node is slow.',
+      stats.slowNode === undefined ? [] : [sample(1, { peer: stats.slowNode.node, cause: stats.slowNode.cause })],
+    ),
     ...policyGauges(stats.policyState),
     ...counterfactualCounters(stats.live),
     counterfactualDurations(stats.live, bounds),

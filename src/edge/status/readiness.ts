@@ -30,6 +30,8 @@ export interface NodeReadiness extends NodeIdentity {
   /** The membership as this node knows it, with joining and leaving nodes. Absent on nodes before 0.5.0. */
   readonly members?: (Pick<Layout, 'replicas' | 'addresses'> & { readonly epoch: number }) | undefined;
   readonly certificateExpiresAtMs?: NodeStats['certificateExpiresAtMs'];
+  /** The node that a majority finds slow. It does not affect `ready`. */
+  readonly slowNode?: NodeState['slowNode'];
 }
 
 /** Status of anti-entropy and hinted handoff. */
@@ -59,7 +61,7 @@ export function readinessOf(
 ): NodeReadiness {
   const { ready, notReadyReason, memberStatus, members, peers, policyState, repair, disk, damage, scrub } = stats;
   const { treesComplete, keysScanned, comparing = null, progress, mended, conflictsKept: conflicts } = repair;
-  const { certificateExpiresAtMs } = stats;
+  const { certificateExpiresAtMs, slowNode } = stats;
   const { nodes, replicas, addresses } = members.layout;
   const hints = Object.fromEntries(peers.filter((peer) => peer.hints > 0).map((peer) => [peer.id, peer.hints]));
   const available = peers.filter(({ reachable }) => reachable).map(({ id }) => id);
@@ -85,6 +87,7 @@ export function readinessOf(
     ...(damage && { damage, scrub }),
     members: { epoch: members.epoch, replicas: Math.min(replicas, nodes.length), addresses },
     ...(certificateExpiresAtMs && { certificateExpiresAtMs }),
+    ...(slowNode && { slowNode }),
     stand: policyState,
     repair: { hints, treesComplete, keysScanned, comparing, progress, mended, conflicts },
   };

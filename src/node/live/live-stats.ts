@@ -177,7 +177,7 @@ export class LiveStatsCollector implements LiveSource {
     this.#conflictsBefore = state.repair.conflicts;
   }
 
-  #sample(seconds: number, { ready, inFlightRequests, policyState, peers, repair }: NodeState): LiveSample {
+  #sample(seconds: number, { ready, inFlightRequests, policyState, peers, slowNode, repair }: NodeState): LiveSample {
     const { cluster, share, context } = this.#deps;
     const { clock, self } = context;
     const { comparing, progress, comparisons, mended, hintsDelivered, conflicts, conflictsKept } = repair;
@@ -199,6 +199,7 @@ export class LiveStatsCollector implements LiveSource {
       links: peers.map(({ id, verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes }) => {
         return { peer: id, state: verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes };
       }),
+      ...(slowNode && { slowNode }),
       hints: peers
         .filter(({ hints }) => hints > 0)
         .map(({ id, hints, hintBytes }) => ({ target: id, kept: hints, keptBytes: hintBytes })),

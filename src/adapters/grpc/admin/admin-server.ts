@@ -171,6 +171,7 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
     certificateExpiresAtMs: stats.certificateExpiresAtMs,
     memoryBytes: memoryUsage.rss(),
     peers,
+    slowNode: stats.slowNode,
     repair,
     members: membersMessage({ ...memberStatus, reason: stats.notReadyReason ?? memberStatus.reason }, members),
   };
