@@ -88,3 +88,12 @@ test('top shows no figure for a cluster that does not answer', (t) => {
   t.regex(text, /QUORUM( +unknown){5}\n/);
   t.notRegex(text, /\s0\s|no traffic|not sampled/);
 });
+
+test('top names a slow node, with the cause that its peers report', (t) => {
+  const text = shown({ slowNode: { node: 'n1', cause: 'network' } }, { slowNode: { node: 'n1', cause: 'disk' } });
+  t.regex(text, /^n1 is slow \(disk\): its disk syncs slowly\. Check the disk/m);
+  t.regex(text, /Calls at ALL wait for it/);
+  t.regex(text, /n1 +127\.0\.0\.1:7401 +ready, slow /);
+  t.regex(text, /n2 +127\.0\.0\.1:7402 +ready /);
+  t.notRegex(shown({}, {}, undefined), /slow/);
+});

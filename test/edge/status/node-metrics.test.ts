@@ -184,3 +184,14 @@ test('every scrape reads current values', async (t) => {
 test('process metrics are included', async (t) => {
   t.regex((await render(() => stats)).join('\n'), /^process_resident_memory_bytes \d+$/m);
 });
+
+test('the slow node is one series that names the node and the cause, and ends with the verdict', async (t) => {
+  let slowNode: NodeStats['slowNode'] = { node: 'n2', cause: 'disk' };
+  const metrics = createMetrics(() => nodeMetrics({ ...stats, slowNode }, []));
+  const series = async (): Promise<string[]> => (await metrics.scrape()).text.match(/^fulcrum_slow_node.*/gm) ?? [];
+  t.deepEqual(await series(), ['fulcrum_slow_node{peer="n2",cause="disk"} 1']);
+  slowNode = { node: 'n2', cause: 'cpu' };
+  t.deepEqual(await series(), ['fulcrum_slow_node{peer="n2",cause="cpu"} 1']);
+  slowNode = undefined;
+  t.deepEqual(await series(), []);
+});

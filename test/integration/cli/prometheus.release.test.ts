@@ -89,3 +89,35 @@ withPromtool('the alerts for a stopped node and a stopped cluster still fire aft
   await writeFile(file, JSON.stringify({ rule_files: [join(CHECKOUT, 'dashboards/alerts.yml')], tests }));
   await t.notThrowsAsync(run('promtool', ['test', 'rules', file]));
 });
+
+/** Builds a promtool test case from n2's series for each cause, sampled every 10 s, and the cause that should fire. */
+function slowness(series: Record<string, string>, cause?: string): object {
+  return {
+    interval: '10s',
+    input_series: ['n1', 'n3'].flatMap((instance) =>
+      Object.entries(series).map(([label, values]) => ({
+        series: `fulcrum_slow_node{instance="${instance}",peer="n2",cause="${label}"}`,
+        values,
+      })),
+    ),
+    promql_expr_test: ['4m', '6m', '9m', '13m'].map((time) => ({
+      expr: 'count by (peer, cause) (ALERTS{alertname="FulcrumSlowNode",alertstate="firing"})',
+      eval_time: time,
+      exp_samples:
+        cause !== undefined && ['6m', '9m'].includes(time)
+          ? [{ labels: `{peer="n2",cause="${cause}"}`, value: 1 }]
+          : [],
+    })),
+  };
+}
+
+withPromtool('the slow node alert ignores a pause, and outlasts short recoveries and other causes', async (t) => {
+  const file = join(await temporaryFolder(t), 'slowness.json');
+  const tests = [
+    slowness({ unresponsive: '1 stale' }),
+    slowness({ disk: '1+0x60 stale' }, 'disk'),
+    slowness({ cpu: '1 1 1 stale '.repeat(15).trim(), unresponsive: '_ _ _ 1 stale' }, 'cpu'),
+  ];
+  await writeFile(file, JSON.stringify({ rule_files: [join(CHECKOUT, 'dashboards/alerts.yml')], tests }));
+  await t.notThrowsAsync(run('promtool', ['test', 'rules', file]));
+});

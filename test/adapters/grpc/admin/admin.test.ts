@@ -70,6 +70,7 @@ test("Status reports the node's identity, policy, peers and repair progress", as
   });
   t.like(status.peers[0], { id: 'n2', verdict: 'alive', roundTripMs: 0.5, clockOffsetMs: -1.5, hints: 3 });
   t.false('roundTripMs' in status.peers[1]!);
+  t.false('slowNode' in status);
   t.like(status.repair, { comparing: '', comparisons: 2, conflictsKept: 9, tombstonesCollected: 10 });
   await wire.server.stop();
 });

@@ -29,12 +29,14 @@ test('a statistics sample arrives unchanged over gRPC, including absent optional
   await until(() => live.count === 1, 'the stream was open');
   live.broadcast(sampleOf(1));
   await until(() => samples.length === 1, 'the first sample was there');
-  live.broadcast(sampleOf(2, { hints: [], staleness: [{ level: 'ONE', reads: 0 }] }));
+  const second = sampleOf(2, {
+    hints: [],
+    staleness: [{ level: 'ONE', reads: 0 }],
+    slowNode: { node: 'n2', cause: 'disk' },
+  });
+  live.broadcast(second);
   await until(() => samples.length === 2, 'both samples were there');
-  t.deepEqual(
-    asJson(samples),
-    asJson([sampleOf(1), sampleOf(2, { hints: [], staleness: [{ level: 'ONE', reads: 0 }] })]),
-  );
+  t.deepEqual(asJson(samples), asJson([sampleOf(1), second]));
 });
 
 test('a cancelled watcher is removed from the node', async (t) => {
