@@ -2,13 +2,16 @@
 import type { Topology } from '../src/core/cluster-file/topology.js';
 import { launchCluster, START_CLUSTER_OPTION_NAMES, type StartClusterOptions } from '../cluster/start-cluster.js';
 import { LocalCluster, type LaunchedCluster } from '../cluster/local-cluster.js';
-import { processState } from '../cluster/processes/process-state.js';
+import { isPaused, runningStutter } from '../cluster/processes/run-file.js';
+import { startStutter, type StutterOptions } from '../cluster/processes/stutter.js';
 import { MAP_ADDRESS, type AddressMappingOption } from '../src/adapters/grpc/address-mapping.js';
+import { invalidArgument } from '../src/core/errors.js';
 import { checkOptions, type OptionNames } from '../src/core/options/option-names.js';
 import type { Client, ConnectOptions } from '../src/index.js';
 import { ChaosControls } from './chaos-controls.js';
 import { confirmed, type ChaosTarget, type Fault, type Processes, type TargetNode } from './faults/fault.js';
 import type { ResetOptions } from './faults/link-faults.js';
+import { nodeAmong, stutter } from './faults/node-faults.js';
 import type { Network, PlacedToxic } from './network.js';
 import { CLIENTS } from './link-endpoints.js';
 import { ProxiedLinks } from './proxied-links.js';
@@ -84,6 +87,15 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
       start: (id) => this.startAgain(id, 'listening'),
       pause: (id) => this.pause(id),
       resume: (id) => this.resume(id),
+      stutter: async (id, timing) => {
+        const { folder, running } = nodeAmong(this.nodes, id);
+        if (!running) throw invalidArgument(`Node ${id} is not running; start it again with restart('${id}').`);
+        await startStutter(folder, timing);
+      },
+      stutterOf: (id) => {
+        const node = this.nodes.find((one) => one.id === id);
+        return node && runningStutter(node.folder);
+      },
     };
   }
 
@@ -174,6 +186,16 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   }
 
   /**
+   * Lets a node or zone run for only part of each period, by default for 20 of every 200 ms. This lasts until the node
+   * is resumed, paused or stopped, or the cluster is healed.
+   *
+   * @throws INVALID_ARGUMENT if a node is unknown or not running, or if the run is not shorter than the period.
+   */
+  async stutter(nodeOrZone: string, options: StutterOptions = {}): Promise<void> {
+    await confirmed(stutter(this, nodeOrZone, options));
+  }
+
+  /**
    * Injects a fault and waits until its probe confirms it. Undo it with {@link heal} or `fault.heal()`.
    *
    * @throws TIMEOUT if the fault is not confirmed within 15 s. The fault is then undone.
@@ -188,7 +210,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   }
 
   /**
-   * Removes all network, clock and disk faults, resumes paused nodes and restarts stopped nodes with their data.
+   * Removes all network, clock and disk faults, ends pauses and stutters, and restarts stopped nodes with their data.
    * Resolves once all nodes can reach each other, and those with flipped bits have been scrubbed.
    *
    * @throws TIMEOUT if the nodes do not reconnect within 60 s.
@@ -227,6 +249,6 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   #stateOf(id: string): ReturnType<Processes['state']> {
     const node = this.nodes.find((one) => one.id === id);
     if (node?.running !== true) return 'down';
-    return processState(node.pid) === 'stopped' ? 'paused' : 'running';
+    return isPaused(node.pid, node.folder) ? 'paused' : 'running';
   }
 }

@@ -19,8 +19,8 @@ type HealTarget = Omit<ChaosTarget, 'network'> & { readonly network: ChaosTarget
 type NodeScrubResult = { readonly node: string } & Pick<ScrubStep, 'damaged' | 'repaired' | 'unrepairedKeys'>;
 
 /**
- * Removes network, clock and disk faults, resumes paused nodes and starts stopped ones. Once all nodes can reach each
- * other, scrubs those that have flipped bits. Throws TIMEOUT if the nodes do not reconnect.
+ * Removes network, clock and disk faults, ends pauses and stutters, and starts stopped nodes. Once all nodes can reach
+ * each other, scrubs those that have flipped bits. Throws TIMEOUT if the nodes do not reconnect.
  */
 export async function healAllFaults(target: HealTarget): Promise<NodeScrubResult[]> {
   await reconnect(target);
@@ -41,7 +41,8 @@ async function reconnect(target: HealTarget): Promise<void> {
     targets.map(async (node) => {
       const { id } = node;
       const state = processes.state(id);
-      if (state === 'paused') await processes.resume(id);
+      if (state === 'paused' || (state === 'running' && processes.stutterOf?.(id) !== undefined))
+        await processes.resume(id);
       if (state === 'down') await processes.start(id);
       else await healNode(node, credentialsOf(target));
     }),

@@ -23,8 +23,10 @@ export {
   powerCut,
   slowDisk,
   stalledDisk,
+  stutter,
   type ClockSkewOptions,
 } from './faults/node-faults.js';
+export type { StutterOptions } from '../cluster/processes/stutter.js';
 export { check, renderVerdicts, type CheckOptions, type CheckResult } from './check.js';
 export { parseHistory, serializeHistory, type HistoryEvent, type HistoryItem } from './history.js';
 export { recordHistory, type RecordedClient, type RecordOptions } from './record-history.js';

@@ -308,16 +308,16 @@ export class LocalCluster implements AsyncDisposable {
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
    */
   async pause(nodeOrZone: string): Promise<void> {
-    await allFinished(this.#selectRunningNodes(nodeOrZone).map(({ pid }) => pauseProcess(pid)));
+    await allFinished(this.#selectRunningNodes(nodeOrZone).map(({ pid, folder }) => pauseProcess(pid, folder)));
   }
 
   /**
-   * Resumes a paused node or zone with SIGCONT. Resolves once it runs; its peers may take a moment to notice.
+   * Resumes a paused or stuttering node or zone. Resolves once it runs; its peers may take a moment to notice.
    *
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
    */
   async resume(nodeOrZone: string): Promise<void> {
-    await allFinished(this.#selectRunningNodes(nodeOrZone).map(({ pid }) => resumeProcess(pid)));
+    await allFinished(this.#selectRunningNodes(nodeOrZone).map(({ pid, folder }) => resumeProcess(pid, folder)));
   }
 
   /** Closes the clients, stops every node and deletes the data folder if it is temporary. Safe to call twice. */

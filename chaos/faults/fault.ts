@@ -2,6 +2,7 @@
 import type { Network } from '../network.js';
 import { FulcrumError, retryableRefusal } from '../../src/core/errors.js';
 import type { Credentials, Tls } from '../../src/ports/tls.js';
+import type { StutterTiming } from '../../cluster/processes/run-file.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 
 export interface Fault {
@@ -40,8 +41,12 @@ export interface Processes {
   start(id: string): Promise<void>;
   /** Sends SIGSTOP and waits until the process is suspended. */
   pause(id: string): Promise<void>;
-  /** Sends SIGCONT and waits until the process is running. */
+  /** Ends a pause or stutter, and waits until the process is running. */
   resume(id: string): Promise<void>;
+  /** Starts pausing and resuming the process in turn. Its `state` stays `running`. Only Fulcrum nodes support this. */
+  stutter?(id: string, timing: StutterTiming): Promise<void>;
+  /** Returns the timing of the node's stutter, if it has one. */
+  stutterOf?(id: string): StutterTiming | undefined;
 }
 
 /** The result of probing one network path to a node. */

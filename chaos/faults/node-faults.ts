@@ -1,10 +1,11 @@
 /** Process, disk and clock faults of a node, or of all nodes in a zone. */
 import { selectNodes } from '../../cluster/node-selection.js';
 import { readinessAt, type Readiness } from '../../cluster/processes/readiness.js';
+import { stutterText, stutterTimingOf, type StutterOptions } from '../../cluster/processes/stutter.js';
 import { waitFor, waitUntil } from '../../cluster/processes/wait.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
 import { isFull } from '../../src/core/storage/disk-space.js';
-import { FulcrumError } from '../../src/core/errors.js';
+import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { SpaceStats } from '../../src/core/live/node-stats.js';
 import { checkOptions, type OptionNames } from '../../src/core/options/option-names.js';
 import type { ChaosState, DiskFault } from '../../src/ports/chaos.js';
@@ -20,6 +21,25 @@ export function kill(target: ChaosTarget, nodeOrZone: string): Fault {
 /** Returns a fault that suspends the node with SIGSTOP, leaving its connections open. Healing resumes it. */
 export function pause(target: ChaosTarget, nodeOrZone: string): Fault {
   return onNodeOrZone(target.targets, nodeOrZone, (id) => processFault(target, id, 'pause', 'paused', 'resume'));
+}
+
+/** Returns a fault that lets the node run for only part of each period, by default for 20 of every 200 ms. */
+export function stutter(target: ChaosTarget, nodeOrZone: string, options: StutterOptions = {}): Fault {
+  const { processes } = target;
+  const timing = stutterTimingOf(options);
+  if (processes.stutter === undefined) throw invalidArgument('Only the nodes of a Fulcrum cluster can stutter.');
+  return onNodeOrZone(target.targets, nodeOrZone, (id) => {
+    const isThere = (): boolean => {
+      const active = processes.stutterOf?.(id);
+      return active?.runMs === timing.runMs && active.periodMs === timing.periodMs;
+    };
+    return {
+      description: `${id} ${stutterText(timing)}`,
+      inject: async () => processes.stutter?.(id, timing),
+      probe: () => Promise.resolve(isThere() ? undefined : `${id} does not stutter`),
+      heal: async () => (isThere() ? processes.resume(id) : undefined),
+    };
+  });
 }
 
 /** Returns a fault that kills or pauses a node. `state` is the expected process state while the fault is active. */

@@ -11,7 +11,7 @@ import { historyTimeMs } from '../history-writer.js';
 import { isInstant, type Action } from '../scenario/actions.js';
 import type { Step } from '../scenario/scenario.js';
 import { bandwidth, latency, resets } from '../faults/link-faults.js';
-import { clockSkew, fullDisk, slowDisk, stalledDisk, kill, pause, powerCut } from '../faults/node-faults.js';
+import { clockSkew, fullDisk, slowDisk, stalledDisk, kill, pause, powerCut, stutter } from '../faults/node-faults.js';
 import { partition } from '../faults/partition.js';
 import type { SystemUnderTest } from '../system-under-test.js';
 import { Schedule } from './schedule.js';
@@ -235,6 +235,8 @@ function makeFault(target: SystemUnderTest, action: Action, seed: number): Fault
       return kill(target, action.node);
     case 'pause':
       return pause(target, action.node);
+    case 'stutter':
+      return stutter(target, action.node, { runMs: action.runMs, periodMs: action.periodMs });
     case 'skew':
       return clockSkew(target, action.node, { offsetMs: action.offsetMs });
     case 'drift':

@@ -1,4 +1,5 @@
 /** The actions of the scenario language and their syntax. */
+import { isValidStutter, STUTTER_DEFAULT, STUTTER_PERIOD_MAX_MS } from '../../cluster/processes/stutter.js';
 import { NAME_PATTERN } from '../../src/core/cluster-file/schema.js';
 import { explainCapTerm, POLICIES, policyNamed, type Policy } from '../../src/core/policy.js';
 import { BITS_MAX } from '../faults/bit-flips.js';
@@ -18,6 +19,7 @@ export type Action =
       readonly kind: 'kill' | 'pause' | 'restart' | 'stall-disk' | 'power-cut' | 'lose-disk' | 'rollback-disk';
       readonly node: string;
     }
+  | { readonly kind: 'stutter'; readonly node: string; readonly runMs: number; readonly periodMs: number }
   | { readonly kind: 'full-disk'; readonly node: string }
   | { readonly kind: 'flip-bits'; readonly node: string; readonly bits: number }
   /** Membership changes. `replace` erases the node's data. */
@@ -66,6 +68,7 @@ const ACTION_SYNTAX: Readonly<Record<Action['kind'], ActionSyntax>> = {
   resets: { usage: 'resets n1 n2', fields: { from: parseLinkEndpoint, to: parseLinkEndpoint } },
   kill: { usage: 'kill n1', fields: { node } },
   pause: { usage: 'pause n1', fields: { node } },
+  stutter: { usage: 'stutter n1 [20ms 200ms]', fields: { node, runMs: parseDuration, periodMs: parseDuration } },
   restart: { usage: 'restart n1', fields: { node } },
   add: { usage: 'add [ZONE]', fields: { zone: node } },
   remove: { usage: 'remove n1', fields: { node } },
@@ -86,6 +89,7 @@ const ACTION_SYNTAX: Readonly<Record<Action['kind'], ActionSyntax>> = {
 /** The allowed arguments, where the usage example does not show them. */
 const ALLOWED_VALUE_HINTS: Partial<Record<Action['kind'], string>> = {
   policy: `, one of ${POLICIES.join(', ')}`,
+  stutter: `, with a run time below the period, which is at most ${STUTTER_PERIOD_MAX_MS / 1_000}s`,
   'flip-bits': `, with 1 to ${BITS_MAX} bits`,
 };
 
@@ -94,10 +98,12 @@ export const ACTION_USAGES: readonly string[] = Object.values(ACTION_SYNTAX).map
 
 /**
  * Normalizes an action's arguments to one string each: joins the words of a partition expression, and adds the default
- * jitter of 0 to a latency action.
+ * jitter of a latency action and the default times of a stutter.
  */
 function normalizeArguments(kind: Action['kind'], words: readonly string[]): readonly string[] {
   if (kind === 'partition') return [words.join(' ')];
+  if (kind === 'stutter' && words.length === 1)
+    return [...words, `${STUTTER_DEFAULT.runMs}ms`, `${STUTTER_DEFAULT.periodMs}ms`];
   if (kind !== 'latency') return words;
   const [from = '', to = '', ms = '', jitter = 'jitter', jitterMs = '0ms', ...rest] = words;
   return jitter === 'jitter' ? [from, to, ms, jitterMs, ...rest] : words;
@@ -124,10 +130,15 @@ export function parseAction(words: readonly string[]): Action | string {
   const values = fields.map(([name, read], index) => [name, read(given[index] ?? '')] as const);
   const action = { kind, ...Object.fromEntries(values) } as Action;
   const fits = given.length === fields.length && values.every(([, value]) => value !== undefined);
-  if (fits && !(action.kind === 'latency' && action.jitterMs > action.ms)) return action;
+  if (fits && hasConsistentTimes(action)) return action;
   const advice = first === 'policy' ? explainCapTerm(rest.join(' ')) : undefined;
   if (advice !== undefined) return advice;
   return `invalid action "${words.join(' ')}". Usage: ${word.usage}${ALLOWED_VALUE_HINTS[kind] ?? ''}`;
+}
+
+function hasConsistentTimes(action: Action): boolean {
+  if (action.kind === 'stutter') return isValidStutter(action);
+  return action.kind !== 'latency' || action.jitterMs <= action.ms;
 }
 
 const MS_PER_UNIT: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };

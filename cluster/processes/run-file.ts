@@ -1,6 +1,7 @@
 /**
  * Reads and writes pid files. A node keeps run.json in its data folder from when it listens until it shuts down
- * cleanly. A foreground `fulcrum up` keeps up.json next to the cluster file.
+ * cleanly. A foreground `fulcrum up` keeps up.json next to the cluster file. The process that makes a node
+ * stutter keeps stutter.json in the node's data folder.
  */
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -21,11 +22,21 @@ export interface RunFile extends ProcessIdentity {
   readonly incarnation: string;
   readonly address: string;
   readonly http: string;
+  /** The data folder in which the file was found. */
+  readonly folder: string;
 }
+
+type StoredRunFile = Omit<RunFile, 'folder'>;
 
 interface SupervisorFile extends ProcessIdentity {
   /** The program that the supervisor runs as a node. Absent before 0.4.0. */
   readonly nodeProgram?: string;
+}
+
+/** A stuttering node runs for `runMs` of every `periodMs`. */
+export interface StutterTiming {
+  readonly runMs: number;
+  readonly periodMs: number;
 }
 
 const RUN_FILE_NAME = 'run.json';
@@ -35,8 +46,8 @@ export function processIdentity(pid: number): ProcessIdentity {
   return { pid, start: processStart(pid) ?? '' };
 }
 
-export async function writeRunFile(folder: string, run: Omit<RunFile, keyof ProcessIdentity>): Promise<void> {
-  const contents: RunFile = { ...run, ...processIdentity(process.pid) };
+export async function writeRunFile(folder: string, run: Omit<StoredRunFile, keyof ProcessIdentity>): Promise<void> {
+  const contents: StoredRunFile = { ...run, ...processIdentity(process.pid) };
   await writeFileAtomic(join(folder, RUN_FILE_NAME), `${JSON.stringify(contents, null, 2)}\n`);
 }
 
@@ -46,7 +57,26 @@ export async function removeRunFile(folder: string): Promise<void> {
 
 /** Returns the process that serves this data folder, or undefined if its run file is missing or stale. */
 export function runningNode(folder: string): RunFile | undefined {
-  return readLivePidFile(join(folder, RUN_FILE_NAME)) as RunFile | undefined;
+  const run = readLivePidFile(join(folder, RUN_FILE_NAME)) as StoredRunFile | undefined;
+  return run && { ...run, folder };
+}
+
+export function stutterFile(folder: string): string {
+  return join(folder, 'stutter.json');
+}
+
+export async function writeStutterFile(folder: string, timing: StutterTiming): Promise<void> {
+  await writeFileAtomic(stutterFile(folder), `${JSON.stringify({ ...processIdentity(process.pid), ...timing })}\n`);
+}
+
+/** Returns the process that makes this data folder's node stutter, if any. */
+export function runningStutter(folder: string): (ProcessIdentity & StutterTiming) | undefined {
+  return readLivePidFile(stutterFile(folder)) as (ProcessIdentity & StutterTiming) | undefined;
+}
+
+/** Whether a node's process is stopped by a signal, other than for the pauses of a stutter. */
+export function isPaused(pid: number, folder: string): boolean {
+  return processState(pid) === 'stopped' && runningStutter(folder) === undefined;
 }
 
 /** Whether a process with this pid and start time is still running. */

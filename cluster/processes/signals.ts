@@ -1,7 +1,7 @@
 /** Stops, pauses and resumes processes, and waits for each signal to take effect. */
 import { retryableRefusal } from '../../src/core/errors.js';
 import type { EndSignal, ChildHandle } from './node-child.js';
-import { isAlive, type ProcessIdentity } from './run-file.js';
+import { isAlive, runningStutter, type ProcessIdentity } from './run-file.js';
 import { processState, type ProcessState } from './process-state.js';
 import { waitUntil } from './wait.js';
 
@@ -10,11 +10,12 @@ const STOP_TIMEOUT_MS = 15_000;
 const KILL_TIMEOUT_MS = 10_000;
 const PAUSE_TIMEOUT_MS = 5_000;
 
-/** A process to signal: either a child of this process, or one identified by a pid file. */
-type SignalTarget = ChildHandle | ProcessIdentity;
+/** A process to signal: either a child of this process, or one identified by a pid file. A node has a `folder`. */
+type SignalTarget = (ChildHandle | ProcessIdentity) & { readonly folder?: string };
 
 /** Sends SIGTERM and waits for the process to exit. Returns false if it had to be killed. */
 export async function stopProcess(running: SignalTarget): Promise<boolean> {
+  if (running.folder !== undefined) await endStutter(running.folder);
   send(running, 'SIGTERM');
   // A paused process cannot handle SIGTERM until it is resumed.
   send(running, 'SIGCONT');
@@ -23,10 +24,17 @@ export async function stopProcess(running: SignalTarget): Promise<boolean> {
   return false;
 }
 
+/** Ends the stutter of the node in `folder`, if it has one. The node then runs. */
+export async function endStutter(folder: string): Promise<void> {
+  const stutter = runningStutter(folder);
+  if (stutter !== undefined) await stopProcess(stutter);
+}
+
 /** Sends SIGKILL and waits for the process to exit. */
 export async function killAndWait(running: SignalTarget): Promise<void> {
   const { pid } = running;
   send(running, 'SIGKILL');
+  if (running.folder !== undefined) await endStutter(running.folder);
   await waitOrThrow(
     () => isGone(running),
     KILL_TIMEOUT_MS,
@@ -50,13 +58,15 @@ function send(running: SignalTarget, signal: EndSignal): void {
   }
 }
 
-/** Sends SIGSTOP and waits until the process is paused. */
-export function pauseProcess(pid: number): Promise<void> {
+/** Sends SIGSTOP and waits until the process is paused. Given a node's `folder`, first ends its stutter. */
+export async function pauseProcess(pid: number, folder?: string): Promise<void> {
+  if (folder !== undefined) await endStutter(folder);
   return signalAndWait(pid, 'SIGSTOP', 'stopped');
 }
 
-/** Sends SIGCONT and waits until the process is running. */
-export function resumeProcess(pid: number): Promise<void> {
+/** Sends SIGCONT and waits until the process is running. Given a node's `folder`, first ends its stutter. */
+export async function resumeProcess(pid: number, folder?: string): Promise<void> {
+  if (folder !== undefined) await endStutter(folder);
   return signalAndWait(pid, 'SIGCONT', 'running');
 }
 

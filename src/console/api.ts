@@ -45,7 +45,9 @@ export interface NodeView extends NodeUsage {
   readonly slowMs: number;
   /** Whether the cluster has set the node aside as slow. */
   readonly isSlow?: boolean | undefined;
-  /** Description of the node's injected clock or disk faults. */
+  /** Whether an injected fault lets the node run for only part of the time. */
+  readonly isStuttering?: boolean | undefined;
+  /** Description of the node's injected stutter, clock or disk faults. */
   readonly inside?: string | undefined;
 }
 
@@ -296,7 +298,7 @@ export interface TourView {
   readonly problem?: string | undefined;
 }
 
-export type ProcessAction = 'kill' | 'pause' | 'resume' | 'restart';
+export type ProcessAction = 'kill' | 'pause' | 'stutter' | 'resume' | 'restart';
 
 /** A fault on all nodes of a zone, or on all links between two zones. */
 export type ZoneControl =

@@ -170,6 +170,7 @@ export class ClusterMonitor {
       pid: seen?.pid ?? null,
       state,
       reason: seen?.reason,
+      isStuttering: seen?.isStuttering,
       slowMs: links.slowMsOf(id),
       inside,
     };

@@ -56,7 +56,7 @@ function zoneControlOf({ do: action, zone, otherZone, ms, node }: Readonly<Recor
   return { do: action, zone, otherZone };
 }
 
-const PROCESS_CONTROLS = ['kill', 'pause', 'resume', 'restart'] as const;
+const PROCESS_CONTROLS = ['kill', 'pause', 'stutter', 'resume', 'restart'] as const;
 
 function isProcessControl(name: unknown): name is (typeof PROCESS_CONTROLS)[number] {
   return PROCESS_CONTROLS.includes(name as (typeof PROCESS_CONTROLS)[number]);

@@ -44,6 +44,7 @@ export class Controls implements PendingActions {
         return this.isolate(control.apart);
       case 'kill':
       case 'pause':
+      case 'stutter':
       case 'resume':
       case 'restart':
         return this.#performOnProcesses(control.do, [control.node], control.node);
@@ -110,7 +111,7 @@ export class Controls implements PendingActions {
       return this.#recordAction(await changeZoneLinks(this.requireLinks(), nodes, control));
     const inside = nodesInZone(nodes, control.zone);
     const affected = (await observer.observe()).filter(
-      ({ id, state }) => inside.includes(id) && appliesTo(control.do, state),
+      (node) => inside.includes(node.id) && appliesTo(control.do, node),
     );
     await this.#performOnProcesses(
       control.do,
@@ -130,7 +131,7 @@ export class Controls implements PendingActions {
       Promise.all(nodes.map((node) => processes[what](node))),
     );
     this.#recordAction(
-      `${label} ${{ kill: 'killed', pause: 'paused', resume: 'resumed', restart: 'restarted' }[what]}`,
+      `${label} ${{ kill: 'killed', pause: 'paused', stutter: 'stutters', resume: 'resumed', restart: 'restarted' }[what]}`,
     );
   }
 

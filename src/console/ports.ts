@@ -45,6 +45,8 @@ export interface NodeObservation {
   readonly state: NodeDisplayState;
   /** The node's reported reason for not being ready. */
   readonly reason?: string | undefined;
+  /** Whether an injected fault lets the node run for only part of the time. */
+  readonly isStuttering?: boolean | undefined;
   /** The node's view of its peers. Empty if the node does not respond. */
   readonly peers: readonly {
     readonly id: string;
@@ -55,7 +57,7 @@ export interface NodeObservation {
 
 export interface Observer {
   observe(): Promise<readonly NodeObservation[]>;
-  /** Describes the node's injected clock or disk faults. Returns undefined if there are none. */
+  /** Describes the node's injected stutter, clock or disk faults. Returns undefined if there are none. */
   inside(node: string): Promise<string | undefined>;
 }
 
@@ -65,6 +67,8 @@ export interface ProcessFaults {
   readonly nodes: readonly string[];
   kill(node: string): Promise<void>;
   pause(node: string): Promise<void>;
+  /** Lets the node run for only part of the time, until it is resumed. */
+  stutter(node: string): Promise<void>;
   resume(node: string): Promise<void>;
   restart(node: string): Promise<void>;
   /** Removes all link, process, clock and disk faults. Resolves once all nodes can reach each other. */

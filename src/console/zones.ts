@@ -1,7 +1,7 @@
 /** Groups nodes by zone, and applies a fault to a whole zone. */
 import { invalidArgument } from '../core/errors.js';
-import type { NodeDisplayState, ProcessAction, ZoneControl } from './api.js';
-import type { ConsoleNode, LinkFaults } from './ports.js';
+import type { ProcessAction, ZoneControl } from './api.js';
+import type { ConsoleNode, LinkFaults, NodeObservation } from './ports.js';
 
 /** Returns the node ids of each zone, in the order in which the zones first appear. */
 export function zonesOf(nodes: readonly ConsoleNode[]): Map<string, string[]> {
@@ -27,9 +27,9 @@ export function nodesInZone(nodes: readonly ConsoleNode[], zone: string): string
 }
 
 /** Whether an action on a zone includes a node in this state. Restarting a zone leaves its running nodes alone. */
-export function appliesTo(action: ProcessAction, state: NodeDisplayState): boolean {
+export function appliesTo(action: ProcessAction, { state, isStuttering }: NodeObservation): boolean {
   if (action === 'restart') return state === 'down';
-  return action === 'resume' ? state === 'paused' : state !== 'down';
+  return action === 'resume' ? state === 'paused' || isStuttering === true : state !== 'down';
 }
 
 /** Changes the links that leave a zone, and returns a description for the event feed. */

@@ -205,3 +205,27 @@ test('a link is lost only if one of its nodes says so', async (t) => {
   ];
   t.deepEqual(linkStates(await console.freshView()), { 'n1-n2': 'unknown', 'n1-n3': 'lost', 'n2-n3': 'unknown' });
 });
+
+test('the view names a slow node and its cause, and keeps it up', async (t) => {
+  const { console, cluster } = started(t);
+  cluster.slowNode = { node: 'n2', cause: 'disk' };
+  await console.control({ do: 'heal' });
+  const { slowNode, nodes } = console.view();
+  t.like(slowNode, { node: 'n2', cause: 'disk' });
+  t.regex(slowNode!.text, /^n2 is slow \(disk\).*Calls at ALL wait for it/);
+  t.like(nodes, [{ isSlow: false }, { isSlow: true, state: 'up' }, { isSlow: false }]);
+  cluster.slowNode = undefined;
+  t.is(console.view().slowNode, undefined);
+});
+
+test('a node or zone stutters until it is resumed', async (t) => {
+  const cluster = new ScriptedCluster();
+  cluster.nodes = cluster.nodes.map((node) => ({ ...node, zone: node.id === 'n3' ? 'us' : 'eu' }));
+  const { console } = started(t, cluster);
+  const stuttering = (): string[] => console.view().nodes.flatMap(({ id, isStuttering }) => (isStuttering ? id : []));
+  await console.control(parseControl({ do: 'stutter', zone: 'eu' }, NODES));
+  await console.control(parseControl({ do: 'stutter', node: 'n3' }, NODES));
+  t.deepEqual(stuttering(), NODES);
+  await console.control({ do: 'resume', zone: 'eu' });
+  t.deepEqual(stuttering(), ['n3']);
+});

@@ -30,6 +30,8 @@ export class ScriptedCluster implements ConsoleCluster {
   /** The reads and writes received, in order. */
   readonly requests: { readonly key: string; readonly level: string | undefined }[] = [];
   readonly states = new Map<string, NodeObservation['state']>(NODES.map((id) => [id, 'up']));
+  readonly stuttering = new Set<string>();
+  slowNode: ClusterLive['slowNode'];
   policyNow: Policy = 'PC/EC';
   readonly links: LinkFaults | undefined;
   linkFaults: LinkFault[] = [];
@@ -96,6 +98,7 @@ export class ScriptedCluster implements ConsoleCluster {
         id,
         pid: 1,
         state: this.states.get(id)!,
+        isStuttering: this.stuttering.has(id),
         peers: NODES.filter((peer) => peer !== id).map((peer) => ({ id: peer, reachable: true, roundTripMs: 1 })),
       })),
     inside: async (id: string): Promise<string | undefined> => this.nodeFaults.get(id),
@@ -106,6 +109,7 @@ export class ScriptedCluster implements ConsoleCluster {
     heal: () => this.heal(),
     kill: (id: string) => this.#becomes(id, 'down'),
     pause: (id: string) => this.#becomes(id, 'paused'),
+    stutter: async (id: string) => void this.stuttering.add(id),
     resume: (id: string) => this.#becomes(id, 'up'),
     restart: (id: string) => this.#becomes(id, 'up'),
   };
@@ -129,7 +133,7 @@ export class ScriptedCluster implements ConsoleCluster {
   };
 
   live(): ClusterLive {
-    return buildClusterStats([]);
+    return { ...buildClusterStats([]), slowNode: this.slowNode };
   }
 
   /** The spikes that were started. Each runs until the test settles it. */
@@ -176,6 +180,7 @@ export class ScriptedCluster implements ConsoleCluster {
   async #becomes(id: string, state: NodeObservation['state']): Promise<void> {
     this.asked.push(`${state} ${id}`);
     this.states.set(id, state);
+    this.stuttering.delete(id);
   }
 }
 

@@ -14,6 +14,7 @@ const SELECTION: readonly { readonly name: string; readonly policy: Policy; read
   { name: 'power-cut', policy: 'PC/EC', seconds: 10 },
   { name: 'zone-outage', policy: 'PC/EC', seconds: 8 },
   { name: 'bank', policy: 'PC/EC', seconds: 14 },
+  { name: 'stutter', policy: 'PC/EC', seconds: 15 },
 ];
 
 for (const { name, policy, seconds } of SELECTION) {

@@ -1,7 +1,7 @@
 /** Determines a node's status from its pid file, process state and /readyz response. */
-import { processState } from '../../../cluster/processes/process-state.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
-import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { isPaused } from '../../../cluster/processes/run-file.js';
+import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientAddress, type NodeTopology } from '../../core/cluster-file/topology.js';
 import type { MemberPhase } from '../../core/members/member-status.js';
 import type { NodeReadiness, StartingReadiness } from '../../edge/status/readiness.js';
@@ -49,7 +49,7 @@ export async function nodeStatus(
   const { id, http } = node;
   const address = clientAddress(node);
   const pid = processOfNode(cluster, node)?.pid ?? null;
-  if (pid !== null && processState(pid) === 'stopped') {
+  if (pid !== null && isPaused(pid, folderOf(cluster, node))) {
     return { id, address, http, pid, state: 'paused', ready: false, reason: 'paused by a signal', peers: [] };
   }
   const readiness = await read(http);

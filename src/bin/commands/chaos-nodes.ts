@@ -3,6 +3,7 @@ import { InvalidArgumentError, type Command } from 'commander';
 import type { TargetNode } from '../../../chaos/faults/fault.js';
 import { awaitDiskLevel, describeNodeFaults, fetchNodeFaults } from '../../../chaos/faults/node-faults.js';
 import { pauseProcess, resumeProcess } from '../../../cluster/processes/signals.js';
+import { startStutter, stutterText, stutterTimingOf } from '../../../cluster/processes/stutter.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { setClock, setDisk } from '../../adapters/grpc/admin/chaos-client.js';
 import { permanentRefusal } from '../../core/errors.js';
@@ -21,6 +22,12 @@ interface SkewOptions extends ClusterOptions {
   readonly drift?: number | undefined;
 }
 
+interface StutterFlags extends ClusterOptions {
+  /** Milliseconds for which the node runs in each period. */
+  readonly run?: number | undefined;
+  readonly period?: number | undefined;
+}
+
 export function addProcessFaults(chaos: Command): void {
   const add = (name: string, about: string, action: typeof killNode): void => {
     addNodeOrZone(chaos.command(name))
@@ -30,7 +37,13 @@ export function addProcessFaults(chaos: Command): void {
   };
   add('kill', 'kill a node with SIGKILL to simulate a crash', killNode);
   add('pause', 'pause a node with SIGSTOP; its connections stay open but it does not respond', pauseNode);
-  add('resume', 'resume a paused node', resumeNode);
+  addNodeOrZone(chaos.command('stutter'))
+    .description('let a node run for only part of each period, like a throttled container')
+    .option('--run <time>', 'how long the node runs in each period (default: 20ms)', parseDuration)
+    .option('--period <time>', 'length of a period, at most 10s (default: 200ms)', parseDuration)
+    .addHelpText('after', example('chaos stutter n2', 'chaos stutter n2 --run 50ms --period 500ms --json'))
+    .action(commandAction(stutterNode));
+  add('resume', 'resume a paused or stuttering node', resumeNode);
 }
 
 export function addClockAndDiskFaults(chaos: Command): void {
@@ -96,15 +109,25 @@ async function changeDisk(node: TargetNode, fault: DiskFault, credentials?: Cred
 async function pauseNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
   await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
     if (run === undefined) return notRunningResult(id);
-    await pauseProcess(run.pid);
+    await pauseProcess(run.pid, run.folder);
     return { document: { node: id, pid: run.pid, state: 'paused' }, line: `${id} paused (pid ${run.pid})` };
+  });
+}
+
+async function stutterNode(name: string, options: StutterFlags, output: Output): Promise<void> {
+  const timing = stutterTimingOf({ runMs: options.run, periodMs: options.period });
+  await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
+    if (run === undefined) return notRunningResult(id);
+    await startStutter(run.folder, timing);
+    const line = `${id} ${stutterText(timing)} (pid ${run.pid})`;
+    return { document: { node: id, pid: run.pid, state: 'running', ...timing }, line };
   });
 }
 
 async function resumeNode(name: string, options: ClusterOptions, output: Output): Promise<void> {
   await forEachNode(await findRunningNodes(name, options), output, async ({ id }, run) => {
     if (run === undefined) return notRunningResult(id);
-    await resumeProcess(run.pid);
+    await resumeProcess(run.pid, run.folder);
     return { document: { node: id, pid: run.pid, state: 'running' }, line: `${id} resumed (pid ${run.pid})` };
   });
 }

@@ -173,7 +173,9 @@ async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const { nodes, name } = cluster.topology;
   const network = await attachNetwork(cluster);
   const faults = (await network?.toxics()) ?? [];
-  const resumed = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'paused');
+  const resumed = nodes
+    .map(({ id }) => id)
+    .filter((id) => processes.state(id) === 'paused' || processes.stutterOf(id) !== undefined);
   const started = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'down');
   const credentials = await clientCredentials(cluster);
   const scrubbed = await healAllFaults({ targets: faultTargetsOf(cluster), processes, network, credentials });
@@ -207,7 +209,8 @@ async function status(options: ClusterOptions, output: Output): Promise<void> {
       const state = processes.state(id);
       const health =
         state === 'running' ? await fetchNodeFaults(address, credentials).catch(() => undefined) : undefined;
-      return { id, zone, state, inside: faultsText(health, await countFlippedBits({ dataFolder })) ?? null };
+      const inside = faultsText(health, await countFlippedBits({ dataFolder }), processes.stutterOf(id));
+      return { id, zone, state, inside: inside ?? null };
     }),
   );
   const toxiproxy = file === undefined ? null : { kind: file.kind, url: file.url };

@@ -5,8 +5,14 @@ import { describeNodeFaults, nodeAmong, fetchNodeFaults } from '../../../chaos/f
 import { awaitLinks } from '../../../cluster/processes/readiness.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { pauseProcess, resumeProcess, killAndWait, stopProcess } from '../../../cluster/processes/signals.js';
-import { processState } from '../../../cluster/processes/process-state.js';
-import { runningNode, type RunFile } from '../../../cluster/processes/run-file.js';
+import {
+  isPaused,
+  runningNode,
+  runningStutter,
+  type RunFile,
+  type StutterTiming,
+} from '../../../cluster/processes/run-file.js';
+import { startStutter, stutterText } from '../../../cluster/processes/stutter.js';
 import { nodeNamed } from '../../core/cluster-file/topology.js';
 import type { NodeObservation, ProcessFaults } from '../../console/ports.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -17,9 +23,11 @@ import { startLocalNode } from '../cluster/node-control.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
 
 export async function observeLocalNode(cluster: ClusterFile, id: string): Promise<NodeObservation> {
-  const status = await nodeStatus(cluster, nodeNamed(cluster.topology, id));
+  const node = nodeNamed(cluster.topology, id);
+  const status = await nodeStatus(cluster, node);
   const { pid, state, reason, peers } = status;
-  return state === 'up' ? { id, pid, state: displayStateOf(status), reason, peers } : { id, pid, state, peers };
+  const seen = { id, pid, peers, isStuttering: runningStutter(folderOf(cluster, node)) !== undefined };
+  return state === 'up' ? { ...seen, state: displayStateOf(status), reason } : { ...seen, state };
 }
 
 export async function localFaultsOf(
@@ -30,12 +38,21 @@ export async function localFaultsOf(
   const node = nodeAmong(faultTargetsOf(cluster), id);
   // Only nodes started in chaos mode support clock and disk faults.
   const health = cluster.topology.chaos === true ? await fetchNodeFaults(node.address, credentials) : undefined;
-  return faultsText(health, await countFlippedBits(node));
+  return faultsText(
+    health,
+    await countFlippedBits(node),
+    runningStutter(folderOf(cluster, nodeNamed(cluster.topology, id))),
+  );
 }
 
-/** Describes a node's clock and disk faults and its flipped bits, or returns undefined if it has none. */
-export function faultsText(health: ChaosState | undefined, flippedBits: number): string | undefined {
+/** Describes a node's stutter, clock and disk faults and flipped bits, or returns undefined if it has none. */
+export function faultsText(
+  health: ChaosState | undefined,
+  flippedBits: number,
+  stutter?: StutterTiming,
+): string | undefined {
   const parts = [
+    stutter && stutterText(stutter),
     health && describeNodeFaults(health),
     flippedBits === 0 ? undefined : `${bitsText(flippedBits)} flipped`,
   ];
@@ -67,8 +84,9 @@ export function displayStateOf({
   return phase === 'voting' && reached >= majority(peers.length + 1) ? 'starting' : 'not-ready';
 }
 
-export function createProcessControls(cluster: ClusterFile): Processes & Omit<ProcessFaults, 'heal'> {
-  const found = (id: string): RunFile | undefined => runningNode(folderOf(cluster, nodeNamed(cluster.topology, id)));
+export function createProcessControls(cluster: ClusterFile): Required<Processes> & Omit<ProcessFaults, 'heal'> {
+  const folder = (id: string): string => folderOf(cluster, nodeNamed(cluster.topology, id));
+  const found = (id: string): RunFile | undefined => runningNode(folder(id));
   const running = (id: string): RunFile => {
     const run = found(id);
     if (run !== undefined) return run;
@@ -87,11 +105,13 @@ export function createProcessControls(cluster: ClusterFile): Processes & Omit<Pr
     state(id) {
       const run = found(id);
       if (run === undefined) return 'down';
-      return processState(run.pid) === 'stopped' ? 'paused' : 'running';
+      return isPaused(run.pid, run.folder) ? 'paused' : 'running';
     },
     kill: (id) => killAndWait(running(id)),
-    pause: (id) => pauseProcess(running(id).pid),
-    resume: (id) => resumeProcess(running(id).pid),
+    pause: (id) => pauseProcess(running(id).pid, folder(id)),
+    resume: (id) => resumeProcess(running(id).pid, folder(id)),
+    stutter: (id: string, timing?: StutterTiming) => startStutter(running(id).folder, timing),
+    stutterOf: (id) => runningStutter(folder(id)),
     start,
     restart: async (id) => {
       const run = found(id);

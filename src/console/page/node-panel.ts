@@ -17,6 +17,7 @@ interface SelectionDetails {
   readonly nodes: readonly string[];
   readonly states: readonly NodeDisplayState[];
   readonly slowMs: number;
+  readonly isStuttering: boolean;
   /** Whether all of the nodes run on the console's machine. */
   readonly canKill: boolean;
 }
@@ -69,7 +70,7 @@ export class NodePanel {
     ];
   }
 
-  #processButtons({ target, states }: SelectionDetails): HTMLElement[] {
+  #processButtons({ target, states, isStuttering }: SelectionDetails): HTMLElement[] {
     if (states.includes('starting')) return [el('span', { class: 'hint' }, 'starting …')];
     const offer = (isOffered: boolean, label: string, action: ProcessAction, kind = ''): HTMLElement[] =>
       isOffered ? [button(label, () => this.act({ do: action, ...target }), { class: `button ${kind}` })] : [];
@@ -77,8 +78,9 @@ export class NodePanel {
     const hasUnpaused = alive.some((state) => state !== 'paused');
     return [
       ...offer(states.includes('down'), 'Restart', 'restart', 'strong'),
-      ...offer(states.includes('paused'), 'Resume', 'resume', 'strong'),
+      ...offer(states.includes('paused') || isStuttering, 'Resume', 'resume', 'strong'),
       ...offer(hasUnpaused, 'Pause', 'pause'),
+      ...offer(hasUnpaused && !isStuttering, 'Stutter', 'stutter'),
       ...offer(alive.length > 0, 'Kill', 'kill', 'danger'),
     ];
   }
@@ -91,13 +93,23 @@ function selectionDetailsOf(view: ConsoleView, picked: DiagramSelection): Select
     const inside = view.nodes.filter(({ id }) => nodes.includes(id));
     const states = inside.map(({ state }) => state);
     const canKill = inside.every((node) => node.canKill);
-    return { target: { zone: name }, title: `Zone ${name}`, facts: nodes.join(', '), nodes, states, slowMs, canKill };
+    const isStuttering = inside.some((node) => node.isStuttering === true);
+    return {
+      target: { zone: name },
+      title: `Zone ${name}`,
+      facts: nodes.join(', '),
+      nodes,
+      states,
+      slowMs,
+      isStuttering,
+      canKill,
+    };
   }
   const node = view.nodes.find(({ id }) => id === picked.node);
   if (node === undefined) return undefined;
-  const { id, address, pid, slowMs, inside, reason, state, canKill } = node;
+  const { id, address, pid, slowMs, inside, reason, state, isStuttering = false, canKill } = node;
   const facts = [address, pid === null ? undefined : `pid ${pid}`, inside, reason].filter(Boolean).join(' · ');
-  return { target: { node: id }, title: id, facts, nodes: [id], states: [state], slowMs, canKill };
+  return { target: { node: id }, title: id, facts, nodes: [id], states: [state], slowMs, isStuttering, canKill };
 }
 
 function hintOf({ cluster, zones, nodes }: ConsoleView): string {

@@ -43,6 +43,8 @@ test('every scenario action is parsed with its arguments', (t) => {
     ['resets * n3', { kind: 'resets', from: '*', to: 'n3' }],
     ['kill n1', { kind: 'kill', node: 'n1' }],
     ['pause n2', { kind: 'pause', node: 'n2' }],
+    ['stutter n2', { kind: 'stutter', node: 'n2', runMs: 20, periodMs: 200 }],
+    ['stutter n2 50ms 1s', { kind: 'stutter', node: 'n2', runMs: 50, periodMs: 1_000 }],
     ['restart n3', { kind: 'restart', node: 'n3' }],
     ['stall-disk n1', { kind: 'stall-disk', node: 'n1' }],
     ['power-cut n1', { kind: 'power-cut', node: 'n1' }],
@@ -180,4 +182,9 @@ test('errors in zones and clients name their line', (t) => {
   ] as const) {
     t.throws(() => parse(`${HEAD}${text}\nat 9s heal`), { code: 'INVALID_ARGUMENT', message }, text);
   }
+});
+
+test('a stutter needs both times or neither, and a run time below the period', (t) => {
+  for (const times of ['20ms', '200ms 200ms', '0ms 200ms', '20ms 11s'])
+    t.throws(() => parse(`${HEAD}at 1s stutter n1 ${times}`), { message: /Usage: stutter n1 .*below the period/ });
 });
