@@ -35,6 +35,7 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
     'policy-change',
     'power-cut',
     'slow-disk',
+    'stutter',
     'wrong-clock',
     'zone-outage',
   ]);
