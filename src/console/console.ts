@@ -70,6 +70,8 @@ export class Console {
   readonly #tour: Tour;
   readonly #listeners = new Set<ConsoleListener>();
   readonly #timers: Timer[] = [];
+  /** Read once a second, because merging the nodes' statistics is too costly for each request of the demo load. */
+  #slowNode: string | undefined;
   /** Tail of the promise chain that serializes operator actions. */
   #lastControl: Promise<void> = Promise.resolve();
 
@@ -80,7 +82,8 @@ export class Console {
     this.#controls = new Controls({ cluster, eventFeed: this.#events, refresh: () => this.#pollAll() });
     this.#monitor = new ClusterMonitor(cluster, clock, this.#controls);
     const callers = cluster.nodes.map(({ id }) => cluster.caller(id));
-    this.#load = new LoadGenerator({ callers, stats: this.#stats, eventFeed: this.#events, clock, random });
+    const slowNode = (): string | undefined => this.#slowNode;
+    this.#load = new LoadGenerator({ callers, slowNode, stats: this.#stats, eventFeed: this.#events, clock, random });
     this.#spike = new DemoSpike(cluster);
     this.#canary = new Canary({ callers, judge, clock, random });
     if (deps.isStandalone === true) this.#setLoad({ ...this.#load.settings, running: false });
@@ -233,7 +236,9 @@ export class Console {
   }
 
   #publishTrafficSample(): void {
-    const second = this.#traffic.closeSecond(this.deps.clock.wallMs(), sidesOf(this.deps.cluster.live()));
+    const live = this.deps.cluster.live();
+    this.#slowNode = live.slowNode?.node;
+    const second = this.#traffic.closeSecond(this.deps.clock.wallMs(), sidesOf(live));
     if (second !== undefined) for (const listener of this.#listeners) listener.traffic?.(second);
   }
 

@@ -24,6 +24,8 @@ const LOAD_DEFAULT: LoadSettings = { running: true, ratePerSecond: 60, readShare
 
 interface LoadDeps {
   readonly callers: readonly PinnedClient[];
+  /** Returns the id of the node that the cluster has set aside as slow, if any. */
+  readonly slowNode: () => string | undefined;
   readonly stats: LevelStats;
   readonly eventFeed: EventFeed;
   readonly clock: ConsoleClock;
@@ -70,9 +72,10 @@ export class LoadGenerator {
 
   /** Sends one request, cycling through levels and clients so that every node receives every level. */
   #sendRequest(): void {
-    const { callers, random } = this.deps;
+    const { random } = this.deps;
     const { level: wanted, readShare } = this.settings;
     const level = wanted === 'EACH' ? LEVELS[this.#requestsSent % LEVELS.length]! : wanted;
+    const callers = this.#callersAt(level);
     const caller = callers[Math.floor(this.#requestsSent / LEVELS.length) % callers.length]!;
     this.#requestsSent += 1;
     const key = `${KEY_PREFIX}load/${level}/${Math.floor(random() * KEYS_PER_LEVEL)}`;
@@ -80,6 +83,16 @@ export class LoadGenerator {
     this.#inFlight += 1;
     const call = number === undefined ? this.#read(caller, key, level) : this.#write(caller, key, level, number);
     void call.finally(() => (this.#inFlight -= 1));
+  }
+
+  /**
+   * Like the SDK, avoids a slow node, through which QUORUM would be as slow as ALL. Requests at ONE still go to it, to
+   * show how stale its reads are.
+   */
+  #callersAt(level: Level): readonly PinnedClient[] {
+    const { callers, slowNode } = this.deps;
+    const avoided = level === 'ONE' ? undefined : slowNode();
+    return callers.filter(({ node }) => node !== avoided);
   }
 
   async #read(caller: PinnedClient, key: string, level: Level): Promise<void> {

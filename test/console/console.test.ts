@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { ConsoleView, LinkState } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
 import { parseControl } from '../../src/console/control-request.js';
+import { LEVELS } from '../../src/core/level.js';
 import { FakeClock } from '../client/fake-clock.js';
 import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
@@ -219,13 +220,28 @@ test('the view names a slow node and its cause, and keeps it up', async (t) => {
 });
 
 test('a node or zone stutters until it is resumed', async (t) => {
-  const cluster = new ScriptedCluster();
-  cluster.nodes = cluster.nodes.map((node) => ({ ...node, zone: node.id === 'n3' ? 'us' : 'eu' }));
-  const { console } = started(t, cluster);
+  const { console, control } = startedWithZones(t);
   const stuttering = (): string[] => console.view().nodes.flatMap(({ id, isStuttering }) => (isStuttering ? id : []));
-  await console.control(parseControl({ do: 'stutter', zone: 'eu' }, NODES));
-  await console.control(parseControl({ do: 'stutter', node: 'n3' }, NODES));
+  await control({ do: 'stutter', zone: 'eu' });
+  await control({ do: 'stutter', node: 'n3' });
   t.deepEqual(stuttering(), NODES);
   await console.control({ do: 'resume', zone: 'eu' });
   t.deepEqual(stuttering(), ['n3']);
+});
+
+test('the demo load sends only requests at ONE to a slow node, until the node recovers', async (t) => {
+  const { console, cluster, clock } = started(t);
+  console.listen({ view: () => undefined, second: () => undefined });
+  const levelsAt = async (id: string): Promise<string[]> => {
+    await clock.pass(1_000);
+    cluster.requests.length = 0;
+    await clock.pass(1_000);
+    const load = cluster.requests.filter(({ node, key }) => node === id && key.startsWith('console/load/'));
+    return LEVELS.filter((level) => load.some((request) => request.level === level));
+  };
+  cluster.slowNode = { node: 'n2', cause: 'network' };
+  t.deepEqual(await levelsAt('n2'), ['ONE']);
+  t.deepEqual(await levelsAt('n3'), ['ONE', 'QUORUM', 'ALL']);
+  cluster.slowNode = undefined;
+  t.deepEqual(await levelsAt('n2'), ['ONE', 'QUORUM', 'ALL']);
 });

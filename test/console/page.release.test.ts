@@ -179,6 +179,19 @@ withBrowser('a node can be paused and resumed with the keyboard', async (t) => {
   t.pass();
 });
 
+withBrowser('a stuttering node is named as slow, with what to check, until it is resumed', async (t) => {
+  const { page } = shared;
+  await page.locator('[data-node=n2]').click();
+  await page.getByRole('button', { name: 'Stutter' }).click();
+  await page.locator('#health', { hasText: /n2: runs for 20 of every 200 ms.*n2 is slow/ }).waitFor();
+  await page.locator('[data-node=n2].slow', { hasText: 'slow' }).waitFor();
+  await page.locator('#slow-node', { hasText: /^n2 is slow .+ Check / }).waitFor();
+  await shoot(page, 'slow-node');
+  await page.getByRole('button', { name: 'Resume' }).click();
+  await page.locator('#health.good').waitFor();
+  t.is(running.cluster.processes.stutterOf?.('n2'), undefined);
+});
+
 withBrowser('a node that lost its disk is shown in the "learning" (recovering) state, with the reason', async (t) => {
   await reload(shared);
   const { page } = shared;

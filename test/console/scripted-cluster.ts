@@ -28,7 +28,7 @@ export class ScriptedCluster implements ConsoleCluster {
   /** The actions received, in order. */
   readonly asked: string[] = [];
   /** The reads and writes received, in order. */
-  readonly requests: { readonly key: string; readonly level: string | undefined }[] = [];
+  readonly requests: { readonly node: string; readonly key: string; readonly level: string | undefined }[] = [];
   readonly states = new Map<string, NodeObservation['state']>(NODES.map((id) => [id, 'up']));
   readonly stuttering = new Set<string>();
   slowNode: ClusterLive['slowNode'];
@@ -151,11 +151,11 @@ export class ScriptedCluster implements ConsoleCluster {
     return {
       node,
       get: async (key, { level }) => {
-        this.requests.push({ key, level });
+        this.requests.push({ node, key, level });
         return { value: undefined, version: undefined, receipt: this.#answer('get', node) };
       },
       put: async (key, _, { level }) => {
-        this.requests.push({ key, level });
+        this.requests.push({ node, key, level });
         return { version: 'v', receipt: this.#answer('put', node) };
       },
     };
