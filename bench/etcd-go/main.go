@@ -3,6 +3,7 @@
 //	etcd-go --version
 //	etcd-go server FLAGS...     runs etcd
 //	etcd-go load ENDPOINTS...   answers each JSON request on standard input with one line of JSON
+//	etcd-go slow-disk PATH      mounts a folder whose syncs can be delayed, for a server of any store
 package main
 
 import (
@@ -38,6 +39,8 @@ type request struct {
 	Data *dataSet
 	// Clients replaces the clients with this many new ones, and runs no workload.
 	Clients int
+	// FollowLeader makes the new clients send gets and puts only to the leader.
+	FollowLeader bool
 	// Spike selects an open loop with a spike, which is answered with spikeCounts.
 	Spike *spikePlan
 }
@@ -60,14 +63,18 @@ func main() {
 		if err := serve(os.Args[2:]); err != io.EOF {
 			log.Fatal(err)
 		}
+	case len(os.Args) == 3 && os.Args[1] == "slow-disk":
+		if err := serveSlowDisk(os.Args[2]); err != nil {
+			log.Fatal(err)
+		}
 	default:
-		log.Fatal("usage: etcd-go --version | server FLAGS... | load ENDPOINTS...")
+		log.Fatal("usage: etcd-go --version | server FLAGS... | load ENDPOINTS... | slow-disk PATH")
 	}
 }
 
 func serve(endpoints []string) error {
 	var load workloads
-	if err := load.connect(endpoints, 1); err != nil {
+	if err := load.connect(endpoints, 1, false); err != nil {
 		return err
 	}
 	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
@@ -83,7 +90,7 @@ func serve(endpoints []string) error {
 		var reply any
 		switch {
 		case next.Clients > 0:
-			if err := load.connect(endpoints, next.Clients); err != nil {
+			if err := load.connect(endpoints, next.Clients, next.FollowLeader); err != nil {
 				return err
 			}
 		case next.Spike != nil:
@@ -97,7 +104,7 @@ func serve(endpoints []string) error {
 	}
 }
 
-func (w *workloads) connect(endpoints []string, count int) error {
+func (w *workloads) connect(endpoints []string, count int, followsLeader bool) error {
 	for _, client := range w.clients {
 		client.Close()
 	}
@@ -107,6 +114,11 @@ func (w *workloads) connect(endpoints []string, count int) error {
 		client, err := etcd.New(etcd.Config{Endpoints: endpoints, Logger: zap.NewNop()})
 		if err != nil {
 			return err
+		}
+		if followsLeader {
+			if err := followLeader(client); err != nil {
+				return err
+			}
 		}
 		w.clients = append(w.clients, client)
 	}
