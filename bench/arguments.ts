@@ -15,6 +15,7 @@ import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
 import { isOverloadName, OVERLOAD_NAMES, type OverloadName } from './load/overload-workloads.js';
 import { MODE_DEFAULTS, modeError } from './modes.js';
 import type { Selection } from './plan.js';
+import { FAULT_NAMES, type FaultName } from './slow-node/faults.js';
 import { isWorkloadName, usesDistribution, WORKLOAD_NAMES, type WorkloadName } from './load/workloads.js';
 
 export interface BenchOptions {
@@ -70,13 +71,18 @@ export interface BenchOptions {
   readonly clients?: readonly number[];
   /** The number of generator processes of `overload`. */
   readonly processes?: number;
+  readonly slowNode?: boolean;
+  /** The stores that `slowNode` measures. */
+  readonly stores?: readonly string[] | undefined;
+  readonly faults?: readonly FaultName[];
+  readonly etcdElectionMs?: number;
   readonly capacity?: boolean;
   /** The key counts at which `capacity` measures. */
   readonly sizes?: readonly number[];
   readonly steps?: readonly StepName[] | undefined;
   /** The folder in which `capacity` keeps its filled clusters for later runs. */
   readonly data?: string;
-  /** The calls per second under which `capacity` times an operation, or of the open loop of `peers`. */
+  /** The calls per second under which `capacity` times an operation, or of the open loop of `peers` or `slowNode`. */
   readonly rate?: number;
   /** The time limit of each step of `capacity`, in seconds. */
   readonly timeout?: number;
@@ -92,7 +98,6 @@ export interface BenchOptions {
 interface Parsed extends Omit<BenchOptions, 'selection'> {
   readonly full: boolean;
   readonly only?: readonly (WorkloadName | PeerWorkload | OverloadName | StepName)[];
-  readonly stores?: readonly string[];
   readonly distribution?: Distribution;
   readonly valueBytes?: readonly number[];
   readonly concurrency?: readonly number[];
@@ -107,6 +112,7 @@ const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
 Workloads of --peers and --cpu: ${PEER_WORKLOADS.join(', ')}.
 Workloads of --overload: ${OVERLOAD_NAMES.join(', ')}.
+Faults of --slow-node: ${FAULT_NAMES.join(', ')}.
 Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
 Each flag from --paging to --baseline (except --chart, --deleted, --puts and --stores) selects a benchmark mode, as does --profile.
@@ -137,6 +143,9 @@ Examples:
   npm run bench -- --peers --only open-loop --rate 1000 --seconds 10
   npm run bench -- --overload --markdown overload.md
   npm run bench -- --overload --stores fulcrum --only put-new,page --multiples 2 --clients 8 --seconds 5
+  npm run bench -- --slow-node --markdown slow-node.md
+  npm run bench -- --slow-node --stores fulcrum --faults frozen,stutter --seconds 5
+  npm run bench -- --slow-node --stores etcd --etcd-election-ms 1000
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
   npm run bench -- --capacity --sizes 320000 --value-bytes 32768 --only copy,count,lost-disk
   npm run bench -- --scans --keys 100000 --deleted 5000
@@ -156,13 +165,7 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   applyModeDefaults(command, flags);
   const { full, only: named, stores, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
   const comparison = flags.find((flag) => flag === '--peers' || flag === '--cpu');
-  const error =
-    modeError(flags, rest.keys) ??
-    (rest.overload === true
-      ? overloadError(named, stores)
-      : rest.capacity === true
-        ? stepError(named)
-        : workloadError(named, comparison));
+  const error = modeError(flags, rest.keys) ?? storeError(flags, stores) ?? nameError(flags, named, comparison);
   if (error !== undefined) command.error(`error: ${error}`);
   const only = named?.filter(isWorkloadName);
   if (distribution !== undefined && only !== undefined && !only.some(usesDistribution)) {
@@ -174,6 +177,7 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
       ? { compared: { stores, workloads: named?.filter(isPeerWorkload), concurrency } }
       : {}),
     ...(rest.overload === true ? { overloaded: { stores, workloads: named?.filter(isOverloadName) } } : {}),
+    ...(rest.slowNode === true ? { stores } : {}),
     ...(rest.capacity === true ? { steps: named?.filter(isStepName) } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
   };
@@ -186,14 +190,28 @@ function applyModeDefaults(command: Command, flags: readonly string[]): void {
   }
 }
 
+function nameError(
+  flags: readonly string[],
+  names: readonly string[] | undefined,
+  comparison: string | undefined,
+): string | undefined {
+  if (flags.includes('--overload')) return overloadError(names);
+  return flags.includes('--capacity') ? stepError(names) : workloadError(names, comparison);
+}
+
 function stepError(names: readonly string[] | undefined): string | undefined {
   const other = names?.find((name) => !isStepName(name));
   return other === undefined ? undefined : `--capacity has no step ${other}. It has ${STEP_NAMES.join(', ')}.`;
 }
 
-function overloadError(names: readonly string[] = [], stores: readonly string[] = []): string | undefined {
+function storeError(flags: readonly string[], stores: readonly string[] = []): string | undefined {
+  const mode = flags.find((flag) => flag === '--overload' || flag === '--slow-node');
   const store = stores.find((name) => name !== 'Fulcrum' && name !== 'etcd');
-  if (store !== undefined) return `--overload cannot measure ${store}. It measures Fulcrum and etcd.`;
+  if (mode === undefined || store === undefined) return undefined;
+  return `${mode} cannot measure ${store}. It measures Fulcrum and etcd.`;
+}
+
+function overloadError(names: readonly string[] = []): string | undefined {
   const other = names.find((name) => !isOverloadName(name));
   return other === undefined ? undefined : `--overload has no workload ${other}. It has ${OVERLOAD_NAMES.join(', ')}.`;
 }
@@ -244,7 +262,7 @@ function bench(): Command {
     .option('--check-marks', 'exit with 1 unless every performance target is met', false)
     .option('--json', 'print one JSON document on standard output', false)
     .option('--markdown <file>', 'also write the result as Markdown');
-  return withOverloadOptions(withModes(command))
+  return withSlowNodeOptions(withOverloadOptions(withModes(command)))
     .helpOption('--help', 'print this help')
     .addHelpText('after', EXAMPLES)
     .allowExcessArguments(false)
@@ -284,17 +302,18 @@ function withModes(command: Command): Command {
     .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')
     .option(
       '--stores <names>',
-      `with --peers or --overload: comma-separated stores (${STORE_NAMES.join(', ')})`,
+      `with --peers, --overload or --slow-node: comma-separated stores (${STORE_NAMES.join(', ')})`,
       listOf(storeName),
     )
     .option('--overload', 'offer multiples of the capacity to Fulcrum and etcd (about 12 minutes for each store)')
+    .option('--slow-node', 'measure the latency of Fulcrum and etcd while one node has a fault (about 6 minutes)')
     .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
     .option('--cpu', 'compare the CPU time per call with that of --baseline, or of this checkout again (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
     .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
     .option(
       '--rate <number>',
-      'calls per second of the open loop, with --capacity (default: 1000), or --peers and --cpu (default: 2000)',
+      'calls per second of the open loop, with --capacity (default: 1000), --peers and --cpu (default: 2000), or --slow-node (default: 300)',
       integer(1, 100_000),
     )
     .option('--data <folder>', 'with --capacity: keep the filled clusters here, and reuse them')
@@ -316,6 +335,16 @@ function withOverloadOptions(command: Command): Command {
       '--processes <number>',
       "with --overload: generator processes for Fulcrum's clients (default: one per 4 clients, up to 4)",
       integer(1, 64),
+    );
+}
+
+function withSlowNodeOptions(command: Command): Command {
+  return command
+    .option('--faults <names>', 'with --slow-node: comma-separated faults (default: all)', listOf(faultName))
+    .option(
+      '--etcd-election-ms <number>',
+      "with --slow-node: etcd's election timeout (default: 50; etcd's own is 1000)",
+      integer(10, 50_000),
     );
 }
 
@@ -343,6 +372,12 @@ function workloadName(text: string): WorkloadName | PeerWorkload | OverloadName 
   if (isWorkloadName(text) || isPeerWorkload(text) || isOverloadName(text) || isStepName(text)) return text;
   const names = new Set([...WORKLOAD_NAMES, ...PEER_WORKLOADS, ...OVERLOAD_NAMES, ...STEP_NAMES]);
   throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${[...names].join(', ')}.`);
+}
+
+function faultName(text: string): FaultName {
+  const name = FAULT_NAMES.find((fault) => fault === text);
+  if (name !== undefined) return name;
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${FAULT_NAMES.join(', ')}.`);
 }
 
 function storeName(text: string): string {

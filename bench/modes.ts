@@ -43,6 +43,9 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--overload': {
     flags: [...LOAD, '--warmup', '--stores', '--only', '--multiples', '--clients', '--processes', '--markdown'],
   },
+  '--slow-node': {
+    flags: [...LOAD, '--warmup', '--stores', '--faults', '--rate', '--etcd-election-ms', '--markdown'],
+  },
   // --cpu and --capacity accept --baseline as an option, so their entries must come first.
   '--cpu': { flags: [...LOAD, '--rounds', '--warmup', '--only', '--concurrency', '--rate', '--baseline'] },
   '--capacity': {
@@ -73,6 +76,7 @@ export const MODE_DEFAULTS = {
   '--overload': { seconds: 10, warmup: 10 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
   '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
+  '--slow-node': { keys: 10_000, seconds: 10, warmup: 3 },
 } as const;
 
 /** Returns a usage error for the flags on the command line, or undefined if the selected mode uses all of them. */

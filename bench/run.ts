@@ -30,6 +30,8 @@ import { scansLines } from './report/scan-tables.js';
 import { measureRedisEndpoints, redisEndpointLines } from './measures/redis-endpoints.js';
 import { measureSecurity, securityLines } from './measures/security.js';
 import { measureStartup, startupLines } from './measures/startup.js';
+import { measureSlowNode } from './slow-node/slow-node.js';
+import { slowNodeLines } from './slow-node/slow-node-table.js';
 import { markdownText, terminalText } from './report/tables.js';
 import { machineLine } from './text/number-format.js';
 
@@ -69,7 +71,8 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['balancing', balancing],
   ['scans', scans],
   ['peers', peers],
-  ['overload', overload],
+  ['overload', (options) => reportRows(options, measureOverload(options), overloadLines)],
+  ['slowNode', (options) => reportRows(options, measureSlowNode(options), slowNodeLines)],
   ['capacity', capacity],
 ];
 
@@ -110,9 +113,13 @@ async function peers(options: BenchOptions): Promise<number> {
   return reportComparison(options, measured, peersLines(measured), 'Fulcrum compared with other stores');
 }
 
-async function overload(options: BenchOptions): Promise<number> {
-  const measured = await measureOverload(options);
-  const lines = overloadLines(measured);
+async function reportRows<T extends { readonly failures: readonly string[] }>(
+  options: BenchOptions,
+  measuring: Promise<T>,
+  linesOf: (measured: T) => readonly string[],
+): Promise<number> {
+  const measured = await measuring;
+  const lines = linesOf(measured);
   printResult(options, measured, lines);
   if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
   return measured.failures.length > 0 ? EXIT.failed : EXIT.done;

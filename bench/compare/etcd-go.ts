@@ -20,13 +20,16 @@ export const ETCD_GO = 'etcd (Go client)';
 
 /** The path of a program that was already built from bench/etcd-go. */
 const PREBUILT = process.env['FULCRUM_BENCH_ETCD_GO'] || undefined;
-const PROGRAM = resolve(PREBUILT ?? join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', 'etcd-go'));
+export const ETCD_GO_PROGRAM = resolve(
+  PREBUILT ?? join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', 'etcd-go'),
+);
 const ZIPFIAN_SAMPLES = 2 ** 17;
 
 /** The `request` of bench/etcd-go/main.go. */
 interface Request {
   readonly call: PeerWorkload | 'append' | 'put-batch' | 'create-checked' | 'light';
   readonly clients?: number;
+  readonly followLeader?: boolean;
   readonly spike?: SpikePlan;
   readonly concurrency?: number;
   readonly rate?: number;
@@ -39,16 +42,16 @@ interface Request {
 /** Builds the program unless it is up to date. Returns etcd's version, or the reason why there is no program. */
 export function buildEtcdGo(): { readonly version: string } | { readonly reason: string } {
   if (PREBUILT !== undefined) {
-    const version = versionOf({ program: PROGRAM });
+    const version = versionOf({ program: ETCD_GO_PROGRAM });
     return version === undefined
-      ? { reason: `FULCRUM_BENCH_ETCD_GO names ${PROGRAM}, which does not run` }
+      ? { reason: `FULCRUM_BENCH_ETCD_GO names ${ETCD_GO_PROGRAM}, which does not run` }
       : { version };
   }
   if (spawnSync('go', ['version']).status !== 0) return { reason: 'Go is not installed' };
   process.stderr.write('building etcd with Go; the first build takes a few minutes\n');
   const cwd = join(THIS_CHECKOUT, 'bench', 'etcd-go');
-  const built = spawnSync('go', ['build', '-buildvcs=false', '-o', PROGRAM, '.'], { cwd, encoding: 'utf8' });
-  const version = built.status === 0 ? versionOf({ program: PROGRAM }) : undefined;
+  const built = spawnSync('go', ['build', '-buildvcs=false', '-o', ETCD_GO_PROGRAM, '.'], { cwd, encoding: 'utf8' });
+  const version = built.status === 0 ? versionOf({ program: ETCD_GO_PROGRAM }) : undefined;
   if (version !== undefined) return { version };
   return { reason: `Go could not build etcd (${built.stderr.trim().split('\n').at(-1)})` };
 }
@@ -59,9 +62,8 @@ export class GoGenerator {
   readonly #requests: Writable;
   readonly #replies: AsyncIterator<string>;
 
-  constructor(servers: PeerServers) {
-    const endpoints = servers.configs.map(({ port }) => urlOf(port));
-    const child = spawn(PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
+  constructor(servers: PeerServers, endpoints = servers.configs.map(({ port }) => urlOf(port))) {
+    const child = spawn(ETCD_GO_PROGRAM, ['load', ...endpoints], { stdio: ['pipe', 'pipe', 'inherit'] });
     servers.cleanup.watch({ pid: child.pid!, onExit: (run) => child.once('exit', run) });
     this.pid = child.pid!;
     // The end of the replies already reports that the process has exited.
@@ -86,7 +88,10 @@ export class EtcdGo implements LoadDriver {
 
   /** Starts three empty servers. Call {@link buildEtcdGo} first. */
   static async start(): Promise<EtcdGo> {
-    const servers = await PeerServers.start(PROGRAM, (config, all) => ['server', ...etcdArguments(config, all)]);
+    const servers = await PeerServers.start(ETCD_GO_PROGRAM, (config, all) => [
+      'server',
+      ...etcdArguments(config, all),
+    ]);
     for (const config of servers.configs) await servers.untilReady(() => checkEtcdHealth(config));
     return new EtcdGo(servers);
   }

@@ -50,12 +50,14 @@ export const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 /** The default quota of 2 GiB is too small for large values and many keys. */
 const QUOTA_BYTES = 32 * 2 ** 30;
 
+/** The peer ports in `all` are the advertised ones, which can belong to proxies. */
 export function etcdArguments({ name, folder, port, peerPort }: ServerConfig, all: readonly ServerConfig[]): string[] {
+  const advertised = all.find((one) => one.name === name)!;
   const memberOf = ({ name, peerPort }: ServerConfig): string => `${name}=${urlOf(peerPort)}`;
   return [
     ...['--name', name, '--data-dir', `${folder}/data`, '--quota-backend-bytes', String(QUOTA_BYTES)],
     ...['--listen-client-urls', urlOf(port), '--advertise-client-urls', urlOf(port)],
-    ...['--listen-peer-urls', urlOf(peerPort), '--initial-advertise-peer-urls', urlOf(peerPort)],
+    ...['--listen-peer-urls', urlOf(peerPort), '--initial-advertise-peer-urls', urlOf(advertised.peerPort)],
     ...['--initial-cluster', all.map(memberOf).join(','), '--initial-cluster-state', 'new'],
   ];
 }

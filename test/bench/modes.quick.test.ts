@@ -9,6 +9,7 @@ const WITH_MARKDOWN = [
   '--balancing',
   '--peers',
   '--overload',
+  '--slow-node',
   '--scans',
   '--baseline ../other',
 ];
@@ -91,6 +92,18 @@ test('--overload accepts only its own workloads and stores', (t) => {
   t.regex(exitMessage('--overload --stores redis'), /--overload cannot measure Redis/);
   t.regex(exitMessage('--only put-8k'), /put-8k needs --overload/);
   t.regex(exitMessage('--peers --clients 8'), /does not use --clients/);
+});
+
+test('--slow-node accepts only its own faults and stores', (t) => {
+  t.like(parseArguments('--slow-node --stores etcd --faults frozen,slow-disk --etcd-election-ms 1000'.split(' ')), {
+    stores: ['etcd'],
+    faults: ['frozen', 'slow-disk'],
+    etcdElectionMs: 1_000,
+    seconds: 10,
+  });
+  t.regex(exitMessage('--slow-node --faults slow'), /"slow" is not one of healthy, killed, /);
+  t.regex(exitMessage('--slow-node --stores redis'), /--slow-node cannot measure Redis/);
+  t.regex(exitMessage('--overload --faults frozen'), /does not use --faults/);
 });
 
 test('--capacity accepts only its own steps', (t) => {
