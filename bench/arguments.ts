@@ -11,11 +11,11 @@ import {
   type PeerSelection,
 } from './load/compared-workloads.js';
 import { isStepName, STEP_NAMES, type StepName } from './load/capacity-step.js';
+import { FAULT_NAMES, type FaultName } from './load/fault-names.js';
 import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
 import { isOverloadName, OVERLOAD_NAMES, type OverloadName } from './load/overload-workloads.js';
 import { MODE_DEFAULTS, modeError } from './modes.js';
 import type { Selection } from './plan.js';
-import { FAULT_NAMES, type FaultName } from './slow-node/faults.js';
 import { isWorkloadName, usesDistribution, WORKLOAD_NAMES, type WorkloadName } from './load/workloads.js';
 
 export interface BenchOptions {

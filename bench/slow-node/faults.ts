@@ -1,8 +1,6 @@
 /** The faults of the slow node benchmark. Each is applied to both stores by the same code. */
 import type { NewToxic } from '../../chaos/toxiproxy/cluster-proxies.js';
-
-export const FAULT_NAMES = ['healthy', 'killed', 'frozen', 'stutter', 'slow-disk', 'slow-links'] as const;
-export type FaultName = (typeof FAULT_NAMES)[number];
+import type { FaultName } from '../load/fault-names.js';
 
 const STUTTER_PERIOD_MS = 200;
 const STUTTER_RUN_MS = 20;
