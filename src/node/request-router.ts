@@ -116,7 +116,7 @@ export class RequestRouter {
     const { request, source } = pending;
     const { context, coordinator, onRead } = this.deps;
     if (request.reservation === undefined) {
-      if (source.origin === 'client' && this.#isBetterReadElsewhere(pending)) return this.#forward(pending);
+      if (source.origin !== 'peer' && this.#isBetterReadElsewhere(pending)) return this.#forward(pending);
       onRead(pending);
       return coordinator.get(pending);
     }
@@ -128,10 +128,11 @@ export class RequestRouter {
   }
 
   /** New writes skip a replica whose disk is full, so its data grows stale. A slow disk would delay the read. */
-  #isBetterReadElsewhere({ key, replicas }: PendingRequest): boolean {
-    const { space, replica, links, self } = this.deps.context;
+  #isBetterReadElsewhere({ key, replicas, source }: PendingRequest): boolean {
+    if (source.origin === 'client' && this.deps.context.space.isBypassed(key)) return true;
+    const { replica, links, self } = this.deps.context;
     const isSlow = links.ranking.isSetAside(self.node) || replica.syncTimes.syncingMs > READ_REPAIR_WAIT_MS;
-    return space.isBypassed(key) || (isSlow && replica.awaitsDisk(key) && replicas.some((id) => links.reachable(id)));
+    return isSlow && replica.awaitsDisk(key) && replicas.some((id) => links.reachable(id));
   }
 
   #forward(pending: PendingRequest): void {

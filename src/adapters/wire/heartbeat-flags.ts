@@ -52,7 +52,11 @@ export function readPeerView(reader: FrameReader): Pick<HeartbeatReply, 'view' |
   const flags = reader.uint(VOTES | REACHES_CALLER | HAS_RELEASED_CALLER);
   const has = (flag: number): boolean => (flags & flag) !== 0;
   const view = { votes: has(VOTES), reachesCaller: has(REACHES_CALLER), hasReleasedCaller: has(HAS_RELEASED_CALLER) };
-  if (reader.isAtEnd) return { view };
+  return { view, ...readLoad(reader) };
+}
+
+function readLoad(reader: FrameReader): Pick<HeartbeatReply, 'load'> {
+  if (reader.isAtEnd) return {};
   const [lagMs, syncMs, syncingMs] = [reader.number(), reader.number(), reader.number()];
-  return { view, load: { lagMs, syncMs, syncingMs, utilization: reader.number(), callsPerSecond: reader.number() } };
+  return { load: { lagMs, syncMs, syncingMs, utilization: reader.number(), callsPerSecond: reader.number() } };
 }

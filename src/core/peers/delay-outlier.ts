@@ -32,6 +32,7 @@ class History {
   samples: { readonly atMs: number; readonly ms: number; lateMs: number }[] = [];
   isSuspected = false;
   lastLateAtMs = -Infinity;
+  onTimeSinceMs = -Infinity;
   relapses = 0;
 
   /** Records the delay, and returns the one to which other nodes are compared. */
@@ -49,13 +50,13 @@ class History {
     const totalMs = this.samples.reduce((sum, { lateMs }) => sum + lateMs, late(pendingMs));
     const totalMinMs = this.isSuspected ? STILL_LATE_TOTAL_MS : LATE_TOTAL_MS;
     const isLate = late(Math.max(endedMs, pendingMs)) > 0 && totalMs >= totalMinMs;
-    const onTimeMs = nowMs - this.lastLateAtMs;
+    const onTimeMs = nowMs - this.onTimeSinceMs;
     if (!this.isSuspected) {
       if (!isLate) return;
       this.isSuspected = true;
-      this.relapses = nextFailureCount(this.relapses, Math.min(onTimeMs, Number.MAX_VALUE));
+      this.relapses = nextFailureCount(this.relapses, nowMs - this.lastLateAtMs);
     }
-    if (isLate) this.lastLateAtMs = nowMs;
+    if (isLate) this.lastLateAtMs = this.onTimeSinceMs = nowMs;
     else if (onTimeMs >= exponentialBackoffMs(this.relapses - 1, PROBATION_MS.min, PROBATION_MS.max)) {
       this.isSuspected = false;
       for (const sample of this.samples) sample.lateMs = 0;
@@ -66,22 +67,24 @@ class History {
 export class DelayOutlier {
   #histories = new Map<string, History>();
 
-  /** Takes one round of delays, and forgets any node without one. Returns the suspected node that was late last. */
-  judge(delays: ReadonlyMap<string, Delay>, nowMs: number): string | undefined {
-    const nodes = Array.from(delays, ([id, delay]) => {
-      const history = this.#histories.get(id) ?? new History();
-      return { id, delay, history, usualMs: history.add(delay, nowMs) };
+  /**
+   * Takes one round of delays, and returns the suspected node that was late last. A disconnected node has no delay. It
+   * stays suspected if it was, and its probation starts when it is back.
+   */
+  judge(delays: ReadonlyMap<string, Delay | undefined>, nowMs: number): string | undefined {
+    this.#histories = new Map(Array.from(delays.keys(), (id) => [id, this.#histories.get(id) ?? new History()]));
+    const nodes = [...this.#histories].flatMap(([id, history]) => {
+      const delay = delays.get(id);
+      if (delay === undefined) history.onTimeSinceMs = nowMs;
+      return delay === undefined ? [] : [{ delay, history, usualMs: history.add(delay, nowMs) }];
     });
-    this.#histories = new Map(nodes.map(({ id, history }) => [id, history]));
-    // The observer is one of the nodes, and cannot tell a slow peer from its own slow link without a third.
-    if (nodes.length < 3) return undefined;
     const [highest, second] = nodes.toSorted((a, b) => b.usualMs - a.usualMs);
-    let suspect: (typeof nodes)[number] | undefined;
     for (const node of nodes) {
-      const { history, delay } = node;
-      history.judge(delay, LATE_MARGIN_MS + LATE_FACTOR * (node === highest ? second : highest)!.usualMs, nowMs);
-      if (history.isSuspected && history.lastLateAtMs > (suspect?.history.lastLateAtMs ?? -Infinity)) suspect = node;
+      // The observer is one of the nodes, and cannot tell a slow peer from its own slow link without a third.
+      const othersMs = nodes.length < 3 ? Infinity : (node === highest ? second : highest)!.usualMs;
+      node.history.judge(node.delay, LATE_MARGIN_MS + LATE_FACTOR * othersMs, nowMs);
     }
-    return suspect?.id;
+    const suspects = [...this.#histories].filter(([, { isSuspected }]) => isSuspected);
+    return suspects.sort(([, a], [, b]) => b.lastLateAtMs - a.lastLateAtMs)[0]?.[0];
   }
 }

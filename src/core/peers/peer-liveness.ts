@@ -156,7 +156,7 @@ interface HeartbeatConditions {
  */
 export function heartbeatPeriodMs({ peers, areAllPeersReachable, isQuiet }: HeartbeatConditions): number {
   if (!areAllPeersReachable) return HEARTBEAT_MS;
-  return isQuiet ? HEARTBEAT_QUIET_MS : Math.min(HEARTBEAT_QUIET_MS, HEARTBEAT_MS * Math.max(1, peers / 4));
+  return isQuiet ? HEARTBEAT_QUIET_MS : Math.min(HEARTBEAT_QUIET_MS, HEARTBEAT_MS * Math.max(1, peers / 2 - 1));
 }
 
 /** Returns the failure count after a new failure, discounted for the preceding `goodMs` of healthy operation. */

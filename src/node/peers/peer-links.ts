@@ -67,6 +67,7 @@ export class PeerLinks implements LinkReceiver {
   #service!: PeerService;
   #nextFrame = 1;
   #timer: Timer | undefined;
+  #voteTimer: Timer | undefined;
   /** Whether only heartbeat traffic has arrived since the last heartbeat was sent. */
   #isQuiet = false;
   #isStopping = false;
@@ -95,6 +96,7 @@ export class PeerLinks implements LinkReceiver {
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
+    this.#voteTimer?.cancel();
     await this.#options.transport.stop();
   }
 
@@ -382,8 +384,7 @@ export class PeerLinks implements LinkReceiver {
 
   /** Returns whether this node's vote for a slow node has changed. */
   #vote(): boolean {
-    const voters = this.peers.filter(({ linkUp, votes }) => linkUp && votes);
-    const hasChanged = this.detector.vote(new Map(voters.map(({ id, delays }) => [id, delays])));
+    const hasChanged = this.detector.vote(this.peers);
     this.#countVotes();
     return hasChanged;
   }
@@ -435,8 +436,8 @@ export class PeerLinks implements LinkReceiver {
     this.#vote();
     // An overdue reply is checked again before the next heartbeat, so that a frozen peer is set aside sooner.
     if (up.some(({ delays }) => delays.unansweredMs.length === 1))
-      clock.setTimer(HEARTBEAT_MS / 2, () => {
-        if (!this.#stopped && this.#vote()) this.announce();
+      this.#voteTimer = clock.setTimer(HEARTBEAT_MS / 2, () => {
+        if (this.#vote()) this.announce();
       });
     this.announce();
     for (const peer of up) {

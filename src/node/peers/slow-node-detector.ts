@@ -58,6 +58,13 @@ export class PeerDelays {
   }
 }
 
+interface MeasuredPeer {
+  readonly id: string;
+  readonly linkUp: boolean;
+  readonly votes: boolean;
+  readonly delays: PeerDelays;
+}
+
 export class SlowNodeDetector {
   /** The peer for which this node votes. */
   suspect: SlowNode | undefined;
@@ -95,18 +102,18 @@ export class SlowNodeDetector {
     this.#dueAtMs = now.atMs + periodMs;
   }
 
-  /** Chooses the suspect among the connected voters. Returns whether it has changed. */
-  vote(peers: ReadonlyMap<string, PeerDelays>): boolean {
+  /** Chooses the suspect among the peers. Returns whether it has changed. */
+  vote(peers: readonly MeasuredPeer[]): boolean {
     const { self, clock } = this.options;
     const own = this.load;
     const loads = new Map([[self, own]]);
-    for (const [id, { load }] of peers) if (load !== undefined) loads.set(id, load);
-    const rounds = new Map<string, Delay>();
+    for (const { id, linkUp, votes, delays } of peers) if (linkUp && votes && delays.load) loads.set(id, delays.load);
+    const rounds = new Map<string, Delay | undefined>();
     rounds.set(self, { endedMs: own.lagMs + own.syncMs, pendingMs: own.syncingMs, excusedMs: Infinity });
-    for (const [id, peer] of peers) if (loads.has(id)) rounds.set(id, this.#delayOf(id, peer, loads));
+    for (const { id, delays } of peers) rounds.set(id, loads.has(id) ? this.#delayOf(id, delays, loads) : undefined);
     const before = this.suspect?.node;
     const node = this.#outlier.judge(rounds, clock.monotonicMs());
-    this.suspect = node === undefined ? undefined : { node, cause: peers.get(node)!.cause };
+    this.suspect = node === undefined ? undefined : { node, cause: peers.find(({ id }) => id === node)!.delays.cause };
     return node !== before;
   }
 

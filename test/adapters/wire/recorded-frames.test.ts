@@ -30,7 +30,7 @@ function withCurrentNames(line: string): string {
   return [...CURRENT_NAMES].reduce((text, [recorded, current]) => text.replaceAll(recorded, current), line);
 }
 
-for (const version of [8, 9, 10, 11, 12, 13, 14]) {
+for (const version of [8, 9, 10, 11, 12, 13, 14, 15]) {
   test(`recorded wire version ${version} frames decode correctly and re-encode to identical bytes`, (t) => {
     const recorded = readFileSync(fixture(`version-${version}/frames.jsonl`), 'utf8')
       .trimEnd()

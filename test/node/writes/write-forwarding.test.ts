@@ -61,9 +61,24 @@ test('a replica does not forward to an older release', (t) => {
 });
 
 test('a distant primary coordinates the writes to an idle key', (t) => {
-  const [cluster, key] = ownedKey();
+  const cluster = new TestCluster({ zones: { n1: 'eu', n2: 'us', n3: 'us' } });
+  const key = cluster.key('n1');
   cluster.network.delayMs = ({ from, to }) => ([from, to].includes('n1') ? 40 : 1);
   cluster.timeline.advance(30_000);
+  t.is(cluster.written('n2', key, 'd').receipt.coordinator, 'n1');
+});
+
+test('the next replica coordinates while the links of the primary are slower than they were', (t) => {
+  const [cluster, key] = ownedKey();
+  const { delayMs } = cluster.network;
+  cluster.timeline.advance(1_000);
+  cluster.network.delayMs = ({ from, to }) => ([from, to].includes('n1') ? 40 : 1);
+  cluster.timeline.advance(30_000);
+  cluster.written('n2', key, 'takes ownership');
+  for (const node of ['n1', 'n2', 'n3'])
+    t.like(cluster.written(node, key, node).receipt, { coordinator: 'n2', rounds: 1 });
+  cluster.network.delayMs = delayMs;
+  cluster.timeline.advance(2_000);
   t.is(cluster.written('n2', key, 'd').receipt.coordinator, 'n1');
 });
 

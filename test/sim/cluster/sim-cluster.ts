@@ -22,6 +22,13 @@ function firstLayout({ nodes, replicas }: Membership): Layout {
   return { nodes, replicas, addresses: addressesOf(nodes), goal: null, move: null };
 }
 
+/** Names another node, or none, every 250 ms. A third of the time, each node hears a different name. */
+function forgedVote({ seed, nodes }: Plan, to: string, nowMs: number): string | undefined {
+  const period = Math.floor(nowMs / 250);
+  const shared = new Prng(seed, `vote ${period}`);
+  return (shared.chance(1 / 3) ? new Prng(seed, `vote ${period} ${to}`) : shared).pick([...nodes, undefined]);
+}
+
 /** A run that exceeds this many events is reported as a livelock. Normal runs are hundreds of times shorter. */
 const STEPS_MAX = 1_000_000;
 
@@ -51,6 +58,7 @@ export class SimCluster {
     const wire = plan.codecs ? CODECS : OBJECTS;
     const network = new SimNetwork(scheduler, new Prng(seed, 'network'), { ...plan.network }, wire, observer);
     this.network = network;
+    if (plan.forgesVotes) network.options.forgedVote = (to) => forgedVote(plan, to, scheduler.nowMs);
     const cluster = { nodes: plan.initialMembers ?? plan.nodes, replicas: plan.replicas, policy: plan.policy };
     const { segmentBytes, ...speed } = plan.disk;
     const diskOf = (name: string): SimDisk =>

@@ -40,6 +40,8 @@ export interface NetworkOptions {
   refusesNonMembers?: boolean;
   /** Default: 10. */
   olderWireVersion?: number;
+  /** Returns the slow node that every heartbeat to this node names, instead of its sender's vote. */
+  forgedVote?: (to: string) => string | undefined;
 }
 
 /** Transforms frames in transit: either passes them through, or encodes and decodes them. */
@@ -124,7 +126,9 @@ export class SimNetwork {
           this.#send(
             node,
             peer,
-            frame.kind === 'heartbeat' ? frame : downgradeRequestFrame(this.#wireVersion(node, peer), frame),
+            frame.kind === 'heartbeat'
+              ? this.#withForgedVote(peer, frame)
+              : downgradeRequestFrame(this.#wireVersion(node, peer), frame),
           );
       },
       queuedBytes: () => 0,
@@ -134,6 +138,11 @@ export class SimNetwork {
       },
       stop: () => Promise.resolve(),
     };
+  }
+
+  #withForgedVote(to: string, heartbeat: Heartbeat): Heartbeat {
+    const node = this.options.forgedVote?.(to);
+    return node === undefined ? heartbeat : { ...heartbeat, suspect: { node, cause: 'cpu' } };
   }
 
   #wireVersion(node: string, peer: string): number {

@@ -203,12 +203,14 @@ export class SimNode {
         throw (this.fatal = error);
       },
       onRemoved: () => this.crash(),
-      onDataLoss: () => {
-        this.crash();
-        this.start();
-      },
+      onDataLoss: () => this.#restart(),
     });
     process.node.start();
+  }
+
+  #restart(): void {
+    this.crash();
+    this.start();
   }
 
   /** A joining machine's cluster file also lists the machine itself. */

@@ -117,6 +117,7 @@ function drawSettings(seed: number): NodeSettings {
     forwardsWrites: random.chance(0.9),
     // Half of the runs stand for busy nodes.
     firstWrites: seed % 2 === 0,
+    forgesVotes: new Prng(seed, 'forged votes').chance(0.25),
     // The share that `npm start` samples.
     ...(random.chance(0.1) && { counterfactualShare: 0.2 }),
   };

@@ -8,6 +8,8 @@ export interface NodeSettings {
   readonly firstWrites: boolean;
   /** Whether the nodes ignore each other's clocks, which leaves future ballots as older releases do. */
   readonly trustsOwnClock: boolean;
+  /** Whether the votes in heartbeats are replaced, so that nodes set healthy ones aside, and disagree on which. */
+  readonly forgesVotes: boolean;
   /** The fraction of requests that nodes sample for their statistics. */
   readonly counterfactualShare: number;
   /** The time between background scrubs, or undefined for none. */
@@ -19,6 +21,7 @@ export const PRODUCTION_SETTINGS: NodeSettings = {
   forwardsWrites: true,
   firstWrites: false,
   trustsOwnClock: false,
+  forgesVotes: false,
   counterfactualShare: COUNTERFACTUAL_SHARE,
   scrubPeriodMs: SCRUB_PERIOD_MS,
 };
@@ -31,6 +34,7 @@ export const PINNED_SETTINGS: NodeSettings = {
   forwardsWrites: false,
   firstWrites: false,
   trustsOwnClock: false,
+  forgesVotes: false,
   counterfactualShare: 0,
   scrubPeriodMs: undefined,
 };

@@ -3,7 +3,6 @@ import { check } from '../../../chaos/check.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
 import { recordHistory } from '../../../chaos/record-history.js';
 import type { Client } from '../../../src/client/client.js';
-import type { FulcrumError } from '../../../src/core/errors.js';
 import type { SlowCause } from '../../../src/core/peers/slow-node.js';
 import { CostlySimulation } from '../overload/costly-simulation.js';
 import { Prng } from '../plan/prng.js';
@@ -35,7 +34,7 @@ export function stutter(simulation: CostlySimulation, victim: string, stopMs: nu
 export const FAULTS = {
   'a slow CPU': (simulation, victim, random) => {
     simulation.nodeSlowdowns.set(victim, random.between(15, 60));
-    return () => void simulation.nodeSlowdowns.clear();
+    return () => simulation.nodeSlowdowns.clear();
   },
   'a slow disk': (simulation, victim, random) => slowDisk(simulation, victim, random.between(40, 700)),
   'a stalled disk': (simulation, victim) => slowDisk(simulation, victim, 60_000),
@@ -54,6 +53,12 @@ export const FAULTS = {
     const stopMs = random.between(80, 600);
     return stutter(simulation, victim, stopMs, stopMs * random.between(0.1, 1));
   },
+  'a wrong verdict that keeps changing': ({ cluster, clock }, victim, random) => {
+    const periodMs = random.between(300, 1_500);
+    const names = [victim, undefined, victim, ...cluster.nodes.map(({ name }) => name)];
+    cluster.network.options.forgedVote = () => names[Math.floor(clock.monotonicMs() / periodMs) % names.length];
+    return () => void (cluster.network.options.forgedVote = () => undefined);
+  },
   'a freeze': (simulation, victim) => stutter(simulation, victim, 60_000, 0),
 } satisfies Record<string, Inject>;
 export type Fault = keyof typeof FAULTS;
@@ -66,6 +71,7 @@ export const CAUSES: Record<Fault, readonly (SlowCause | undefined)[]> = {
   'slow peer links': ['network'],
   'a slow client link': [undefined],
   stutter: ['cpu', 'unresponsive'],
+  'a wrong verdict that keeps changing': ['cpu', undefined],
   'a freeze': ['unresponsive', undefined],
 };
 
@@ -84,7 +90,7 @@ const CALLS = {
       .put(`u/${unique}`, unique)
       .commit(),
   page: (db, level, _, random) => db.page({ prefix: keyOf(random).slice(0, -1), limit: 10, level }),
-  lock: async (db, _, unique) => (await db.lock(`l/${unique}`)).release(),
+  lock: (db, _, unique) => db.lock(`l/${unique}`),
 } satisfies Record<string, Call>;
 type Kind = keyof typeof CALLS;
 const MIX: readonly Kind[] = ['get', 'get', 'get', 'put', 'put', 'idempotent put', 'commit', 'page', 'lock'];
@@ -98,6 +104,8 @@ export interface SlowCase {
   readonly clients: number;
   /** Whether all requests arrive at one healthy node, from clients that know nothing of slow nodes. */
   readonly isPlain: boolean;
+  /** Whether one more such client is connected only to the victim. Its calls must succeed, but may be slow. */
+  readonly hasPinnedClient: boolean;
   /** The number of callers that write one key of the victim in a closed loop, beside the other traffic. */
   readonly hotWriters: number;
   /** The wire version between the nodes. Default: the newest. */
@@ -123,7 +131,9 @@ export function drawCase(seed: number): SlowCase {
     level: random.pick(['ONE', 'QUORUM', 'QUORUM']),
     clients: random.pick([1, 2, 8]),
     isPlain,
-    hotWriters: 0,
+    // A frozen node serves nobody, and a slow CPU may not even keep up with replication.
+    hasPinnedClient: fault !== 'a freeze' && fault !== 'a slow CPU' && random.chance(0.3),
+    hotWriters: random.pick([0, 0, 0, 8, 64]),
   };
 }
 
@@ -137,7 +147,7 @@ const CALLS_PER_SECOND = 150;
 export const PHASES = { healthy: 2_000, onset: 5_150, lasting: 8_000, recovery: 10_000 };
 
 export interface Sample {
-  readonly kind: Kind | 'hot put';
+  readonly kind: Kind | 'hot put' | 'pinned call';
   readonly phase: keyof typeof PHASES;
   readonly ms: number;
 }
@@ -194,17 +204,21 @@ export async function runCase(slowCase: SlowCase): Promise<Outcome> {
       clients.push(
         await (isPlain ? simulation.connectThrough(random.pick(others).name, {}, undefined, 14) : simulation.connect()),
       );
+    const pinned = slowCase.hasPinnedClient ? await simulation.connectThrough(victim, {}, undefined, 14) : undefined;
     await clients[0]!.atomic().put('enables transactions', 1).commit();
     await simulation.sleep(1_000);
     const startMs = clock.monotonicMs();
     const elapsedMs = (): number => clock.monotonicMs() - startMs;
-    const timed = async (kind: Sample['kind'], call: () => Promise<unknown>): Promise<void> => {
+    const timed = async (kind: Sample['kind'], call: () => Promise<unknown>): Promise<unknown> => {
       const atMs = elapsedMs();
       const phase = (Object.keys(PHASES) as Sample['phase'][]).find((name) => atMs < PHASES[name]) ?? 'recovery';
-      await call().then(
-        () => samples.push({ kind, phase, ms: elapsedMs() - atMs }),
-        ({ code, message }: FulcrumError) => failures.push(`${kind} at ${Math.round(atMs)} ms: ${code} ${message}`),
-      );
+      try {
+        const result = await call();
+        samples.push({ kind, phase, ms: elapsedMs() - atMs });
+        return result;
+      } catch (error) {
+        return void failures.push(`${kind} at ${Math.round(atMs)} ms: ${String(error)}`);
+      }
     };
     const faults = (async () => {
       await simulation.sleep(PHASES.healthy + random.between(50, 150));
@@ -228,8 +242,14 @@ export async function runCase(slowCase: SlowCase): Promise<Outcome> {
     });
     while (elapsedMs() < PHASES.recovery) {
       const [kind, unique] = [random.pick(MIX), `c${calls.length}`];
-      const db = recordHistory(random.pick(clients), { into: history });
-      calls.push(timed(kind, () => CALLS[kind](db, level, unique, random)));
+      const isPinned = pinned !== undefined && random.chance(0.2);
+      const db = recordHistory(isPinned ? pinned : random.pick(clients), { into: history });
+      const call = async (): Promise<void> => {
+        const result = await timed(isPinned ? 'pinned call' : kind, () => CALLS[kind](db, level, unique, random));
+        if (kind === 'lock' && result !== undefined)
+          await timed(isPinned ? 'pinned call' : kind, () => (result as Awaited<ReturnType<Client['lock']>>).release());
+      };
+      calls.push(call());
       await simulation.sleep(random.around(1_000 / CALLS_PER_SECOND));
     }
     await Promise.all([faults, ...calls]);
