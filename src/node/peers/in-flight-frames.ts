@@ -2,7 +2,7 @@
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import type { AnswerFrame, PendingReplies, PendingFrameAcks } from './pending-replies.js';
 
-type PendingFrame = PendingReplies | PendingFrameAcks;
+export type PendingFrame = PendingReplies | PendingFrameAcks;
 
 /**
  * Wraps a Map value so that the reference can be cleared on deletion. Otherwise the hash tables that V8 discards when

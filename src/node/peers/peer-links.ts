@@ -4,6 +4,7 @@
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { HEARTBEAT_MS, LINK_QUEUE_BYTES_MAX, SLOW_START_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
+import { LATE_TOTAL_MS } from '../../core/peers/delay-outlier.js';
 import { PauseAwareClock } from '../../core/peers/pause-aware-clock.js';
 import { heartbeatPeriodMs } from '../../core/peers/peer-liveness.js';
 import type { MemberAddress } from '../../core/members/rebalance-plan.js';
@@ -31,7 +32,7 @@ import { NO_EPOCH, type PeerWalPositions } from './peer-wal-positions.js';
 import { INITIAL_PEER_PROCESS_STATE, newPeer, recordHeartbeat, type Peer } from './peer.js';
 import { PeerClocks, type PeerClocksOptions } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
-import { InFlightFrames } from './in-flight-frames.js';
+import { InFlightFrames, type PendingFrame } from './in-flight-frames.js';
 import { NodeRanking } from './node-ranking.js';
 import { SlowNodeDetector, type SlowNodeDetectorOptions } from './slow-node-detector.js';
 
@@ -221,7 +222,7 @@ export class PeerLinks implements LinkReceiver {
     const id = this.#nextFrame++;
     const awaited = new PendingFrameAcks(targets, sink, clock.monotonicMs());
     transport.send(targets, frame(id, this.#service.epochs()));
-    this.#inFlightFrames.add(id, awaited, this.#disconnectedTargets(targets));
+    this.#track(id, awaited, targets);
   }
 
   forward(target: string, request: Request, sink: ReplySink, token: number): void {
@@ -290,6 +291,7 @@ export class PeerLinks implements LinkReceiver {
     if (peer === undefined || !this.met(end)) return;
     peer.linkUp = true;
     peer.delays.unansweredMs = [];
+    peer.delays.askedAtMs = Infinity;
     peer.lastHeardMs = this.#options.clock.monotonicMs();
     peer.liveness.linkUp(this.#pauseAwareNowMs());
     this.#options.log.info({ peer: id, incarnation: end.process.incarnation }, 'link up');
@@ -329,6 +331,7 @@ export class PeerLinks implements LinkReceiver {
     const isOfEpoch = frame.kind !== 'heartbeat' && this.#inFlightFrames.isOfEpoch(frame.to);
     this.#options.heard.heard(from, position, isOfEpoch ? this.#service.epochs().config : NO_EPOCH);
     peer.lastHeardMs = this.#options.clock.monotonicMs();
+    peer.delays.askedAtMs = Infinity;
     if (frame.kind === 'heartbeat') {
       peer.liveness.heartbeat(this.#pauseAwareNowMs());
       peer.view = frame.view;
@@ -419,12 +422,20 @@ export class PeerLinks implements LinkReceiver {
       epochs,
       messages: draft.messages,
     } as RequestFrame);
-    this.#inFlightFrames.add(id, draft.calls, this.#disconnectedTargets(draft.calls.targets));
+    this.#track(id, draft.calls, draft.calls.targets);
   }
 
-  /** Returns the targets that cannot receive a frame because their link is down. */
-  #disconnectedTargets(targets: readonly string[]): string[] {
-    return targets.filter((target) => this.#peers.get(target)?.linkUp !== true);
+  /** Awaits the replies to a sent frame. Targets whose link is down count as unreachable at once. */
+  #track(id: number, awaited: PendingFrame, targets: readonly string[]): void {
+    for (const target of awaited.isVote ? targets : []) {
+      const delays = this.#peers.get(target)?.delays;
+      if (delays?.askedAtMs === Infinity) delays.askedAtMs = awaited.sentMs;
+    }
+    this.#inFlightFrames.add(
+      id,
+      awaited,
+      targets.filter((target) => !this.isUp(target)),
+    );
   }
 
   #sendHeartbeats(): void {
@@ -435,7 +446,11 @@ export class PeerLinks implements LinkReceiver {
     const up = Array.from(this.#peers.values()).filter((peer) => peer.linkUp);
     this.#vote();
     // An overdue reply is checked again before the next heartbeat, so that a frozen peer is set aside sooner.
-    if (up.some(({ delays }) => delays.unansweredMs.length === 1))
+    if (
+      up.some(
+        ({ delays }) => nowMs - delays.owesSinceMs >= HEARTBEAT_MS / 2 && nowMs - delays.owesSinceMs < LATE_TOTAL_MS,
+      )
+    )
       this.#voteTimer = clock.setTimer(HEARTBEAT_MS / 2, () => {
         if (this.#vote()) this.announce();
       });

@@ -41,6 +41,13 @@ export class PeerDelays {
   /** Moving averages, which tell the cause of a delay. */
   readonly average = { delayMs: 0, roundTripMs: 0, syncMs: 0, lagMs: 0 };
   cause: SlowCause = 'network';
+  /** When it was first asked to vote since its last reply of any kind. */
+  askedAtMs = Infinity;
+
+  /** Since when it has owed a heartbeat reply, or been silent although it was asked to vote. */
+  get owesSinceMs(): number {
+    return Math.min(this.unansweredMs[0] ?? Infinity, this.askedAtMs);
+  }
 
   ended(ms: number): void {
     this.slowestMs = Math.max(this.slowestMs ?? 0, ms);
@@ -93,9 +100,10 @@ export class SlowNodeDetector {
     const now = { atMs: clock.monotonicMs(), activeMs: clock.activeMs?.() ?? 0, calls: work().calls };
     const last = this.#last ?? now;
     const elapsedMs = Math.max(HEARTBEAT_MS, now.atMs - last.atMs);
+    const utilization = (now.activeMs - last.activeMs) / elapsedMs;
     this.#own = {
       lagMs: Math.max(0, now.atMs - this.#dueAtMs),
-      utilization: averaged(this.#own.utilization, (now.activeMs - last.activeMs) / elapsedMs),
+      utilization: Math.max(utilization, averaged(this.#own.utilization, utilization)),
       callsPerSecond: averaged(this.#own.callsPerSecond, (1_000 * (now.calls - last.calls)) / elapsedMs),
     };
     this.#last = now;
@@ -136,7 +144,7 @@ export class SlowNodeDetector {
     const { slowestMs, average } = peer;
     const distanceMs = this.distances.explainedMs(id, ring.zones, ring.zones?.[self]);
     const beyondDistance = (ms: number): number => Math.max(0, ms - distanceMs);
-    const silentMs = beyondDistance(clock.monotonicMs() - (peer.unansweredMs[0] ?? Infinity));
+    const silentMs = beyondDistance(clock.monotonicMs() - peer.owesSinceMs);
     const endedMs = slowestMs === undefined ? undefined : beyondDistance(slowestMs);
     const { syncingMs } = loads.get(id)!;
     peer.slowestMs = undefined;

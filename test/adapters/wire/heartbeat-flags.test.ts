@@ -21,3 +21,13 @@ test("a heartbeat reply carries the responder's view from wire version 13, and i
     t.deepEqual(encodeReplyFrame(frame, 7, 12), encodeReplyFrame(REPLY, 7));
   }
 });
+
+test('heartbeats carry a vote and a load from wire version 15, and are unchanged before', (t) => {
+  const request = { ...HEARTBEAT, suspect: { node: 'n2', cause: 'disk' } } as const;
+  t.like(decodeLinkRequest(encodeRequestFrame(request, 7, 15)), { frame: request });
+  t.deepEqual(encodeRequestFrame(request, 7, 14), encodeRequestFrame(HEARTBEAT, 7));
+  const viewed = { ...REPLY, view: { votes: true, reachesCaller: true, hasReleasedCaller: false } };
+  const reply = { ...viewed, load: { lagMs: 1.5, syncMs: 2, syncingMs: 300, utilization: 0.25, callsPerSecond: 5 } };
+  t.like(decodeLinkReply(encodeReplyFrame(reply, 7, 15)), { frame: reply });
+  t.deepEqual(encodeReplyFrame(reply, 7, 14), encodeReplyFrame(viewed, 7, 14));
+});

@@ -1,0 +1,7 @@
+/** One generated case for each fault. matrix.release.test.ts runs more seeds. */
+import { testSlowNode } from './contract.js';
+import { FAULTS } from './slow-case.js';
+
+for (let seed = 1; seed <= Object.keys(FAULTS).length; seed += 1) testSlowNode(seed);
+// Without the handover of rule 32e, some of these writes end unknown.
+testSlowNode(1, { fault: 'stutter', nodes: 3, replicas: 3, clients: 8, isPlain: false, hotWriters: 64 });
