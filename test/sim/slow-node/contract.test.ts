@@ -4,4 +4,12 @@ import { FAULTS } from './slow-case.js';
 
 for (let seed = 1; seed <= Object.keys(FAULTS).length; seed += 1) testSlowNode(seed);
 // Without the handover of rule 32e, some of these writes end unknown.
-testSlowNode(1, { fault: 'stutter', nodes: 3, replicas: 3, clients: 8, isPlain: false, hotWriters: 64 });
+testSlowNode(1, {
+  fault: 'stutter',
+  nodes: 3,
+  replicas: 3,
+  clients: 8,
+  isPlain: false,
+  hotWriters: 64,
+  hotCall: 'puts',
+});

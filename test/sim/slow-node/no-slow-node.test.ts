@@ -90,6 +90,21 @@ test('no node is slow because of one slow link between two nodes', async (t) => 
   t.is(run.slowShare, 0);
 });
 
+test('a distant zone is not slow, but a node that is slower than the rest of its zone is', async (t) => {
+  const zones = { n1: 'eu', n2: 'eu', n3: 'eu', n4: 'us', n5: 'us', n6: 'ap' };
+  const simulation = createSimulation({ seed: 1, nodes: 6, replicas: 3 }, { zoning: { zones, isInitial: true } });
+  const { options } = simulation.cluster.network;
+  const zoneOf = (node: string): string => zones[node as keyof typeof zones];
+  const distanceMs = (from: string, to: string): number =>
+    zoneOf(from) === zoneOf(to) ? 0 : from === 'n6' || to === 'n6' ? 90 : 10;
+  options.distanceMs = distanceMs;
+  await simulation.run(() => simulation.sleep(3_000));
+  t.is((await closedLoop(simulation, mixed)).slowShare, 0);
+  options.distanceMs = (from, to) => distanceMs(from, to) + (from === 'n4' || to === 'n4' ? 50 : 0);
+  await simulation.run(() => simulation.sleep(10_000));
+  t.deepEqual(simulation.cluster.node('n1').slowNode, { node: 'n4', cause: 'network' });
+});
+
 test('no node is set aside while an older node is connected, or with two replicas', async (t) => {
   for (const isOlder of [true, false]) {
     const simulation = createSimulation({ seed: 1, nodes: 5, replicas: isOlder ? 3 : 2 });

@@ -5,6 +5,7 @@ import { recordHistory } from '../../../chaos/record-history.js';
 import type { Client } from '../../../src/client/client.js';
 import type { SlowCause } from '../../../src/core/peers/slow-node.js';
 import { CostlySimulation } from '../overload/costly-simulation.js';
+import type { Plan } from '../plan/plan.js';
 import { Prng } from '../plan/prng.js';
 
 type Level = 'ONE' | 'QUORUM';
@@ -95,6 +96,14 @@ const CALLS = {
 type Kind = keyof typeof CALLS;
 const MIX: readonly Kind[] = ['get', 'get', 'get', 'put', 'put', 'idempotent put', 'commit', 'page', 'lock'];
 
+/** Ways to write one contended key. */
+const HOT_CALLS = {
+  puts: (db, key, unique) => db.put(key, unique),
+  'idempotent puts': (db, key, unique) => db.put(key, unique, { opId: unique }),
+  updates: (db, key) => db.update<number>(key, (count = 0) => count + 1),
+  commits: (db, key, unique) => db.atomic().increment(key, 1).put(`u/${unique}`, unique).commit(),
+} satisfies Record<string, (db: Client, key: string, unique: string) => Promise<unknown>>;
+
 export interface SlowCase {
   readonly seed: number;
   readonly fault: Fault;
@@ -108,6 +117,7 @@ export interface SlowCase {
   readonly hasPinnedClient: boolean;
   /** The number of callers that write one key of the victim in a closed loop, beside the other traffic. */
   readonly hotWriters: number;
+  readonly hotCall: keyof typeof HOT_CALLS;
   /** The wire version between the nodes. Default: the newest. */
   readonly wireVersion?: number;
 }
@@ -134,11 +144,22 @@ export function drawCase(seed: number): SlowCase {
     // A frozen node serves nobody, and a slow CPU may not even keep up with replication.
     hasPinnedClient: fault !== 'a freeze' && fault !== 'a slow CPU' && random.chance(0.3),
     hotWriters: random.pick([0, 0, 0, 8, 64]),
+    hotCall: random.pick(Object.keys(HOT_CALLS) as SlowCase['hotCall'][]),
   };
 }
 
-export function titleOf({ seed, fault, nodes, replicas, level, clients, isPlain, hotWriters }: SlowCase): string {
-  const hot = hotWriters > 0 ? `, ${hotWriters} writers of one key` : '';
+export function titleOf({
+  seed,
+  fault,
+  nodes,
+  replicas,
+  level,
+  clients,
+  isPlain,
+  hotWriters,
+  hotCall,
+}: SlowCase): string {
+  const hot = hotWriters > 0 ? `, ${hotWriters} callers with ${hotCall} of one key` : '';
   return `seed ${seed}: ${fault} on one of ${nodes} nodes, ${replicas} replicas, ${clients} ${isPlain ? 'plain ' : ''}clients at ${level}${hot}`;
 }
 
@@ -147,7 +168,7 @@ const CALLS_PER_SECOND = 150;
 export const PHASES = { healthy: 2_000, onset: 5_150, lasting: 8_000, recovery: 10_000 };
 
 export interface Sample {
-  readonly kind: Kind | 'hot put' | 'pinned call';
+  readonly kind: Kind | 'hot call' | 'pinned call';
   readonly phase: keyof typeof PHASES;
   readonly ms: number;
 }
@@ -164,12 +185,10 @@ export interface Outcome {
   readonly changes: number;
 }
 
-export function createSimulation({
-  seed,
-  nodes,
-  replicas,
-  wireVersion,
-}: Pick<SlowCase, 'seed' | 'nodes' | 'replicas' | 'wireVersion'>): CostlySimulation {
+export function createSimulation(
+  { seed, nodes, replicas, wireVersion }: Pick<SlowCase, 'seed' | 'nodes' | 'replicas' | 'wireVersion'>,
+  overrides: Partial<Plan> = {},
+): CostlySimulation {
   const simulation = new CostlySimulation(seed, {
     nodes: Array.from({ length: nodes }, (_, index) => `n${index + 1}`),
     replicas,
@@ -183,6 +202,7 @@ export function createSimulation({
       ...(wireVersion && { wireVersion }),
     },
     codecs: true,
+    ...overrides,
   });
   simulation.sendsPings = true;
   return simulation;
@@ -236,8 +256,10 @@ export async function runCase(slowCase: SlowCase): Promise<Outcome> {
     )!;
     const calls = Array.from({ length: hotWriters }, async (_, writer) => {
       for (let count = 0; elapsedMs() < PHASES.recovery; count += 1) {
-        await timed('hot put', () => clients[writer % clients.length]!.put(hotKey, `${writer}.${count}`));
-        await simulation.sleep(random.around(hotWriters));
+        await timed('hot call', () =>
+          HOT_CALLS[slowCase.hotCall](clients[writer % clients.length]!, hotKey, `${writer}.${count}`),
+        );
+        await simulation.sleep(random.around(hotWriters * (slowCase.hotCall === 'puts' ? 1 : 15)));
       }
     });
     while (elapsedMs() < PHASES.recovery) {
