@@ -49,7 +49,7 @@ export function createNodeContext(
     heard,
     addresses,
     ring,
-    work: () => ({ ...context.replica.syncTimes, calls: calls() }),
+    work: () => ({ syncMs: context.replica.syncMs, calls: calls() }),
     isFull: () => space.isFull,
     clockVoters: () => (options.trustsOwnClock === true ? [self.node] : ring.survivingNodes),
     onTimeJump: options.onLayout,

@@ -1,5 +1,6 @@
 /** Decides which node coordinates an admitted request, and starts it there. */
 import { READ_REPAIR_WAIT_MS } from '../core/defaults.js';
+import { isReservedKey } from '../core/idempotency/idempotency-record.js';
 import * as refusals from '../core/requests/refusals.js';
 import type { GetRequest, MutateRequest } from '../core/requests/request.js';
 import type { Kv } from '../ports/kv.js';
@@ -116,7 +117,7 @@ export class RequestRouter {
     const { request, source } = pending;
     const { context, coordinator, onRead } = this.deps;
     if (request.reservation === undefined) {
-      if (source.origin !== 'peer' && this.#isBetterReadElsewhere(pending)) return this.#forward(pending);
+      if (this.#isBetterReadElsewhere(pending)) return this.#forward(pending);
       onRead(pending);
       return coordinator.get(pending);
     }
@@ -128,16 +129,25 @@ export class RequestRouter {
   }
 
   /** New writes skip a replica whose disk is full, so its data grows stale. A slow disk would delay the read. */
-  #isBetterReadElsewhere({ key, replicas, source }: PendingRequest): boolean {
+  #isBetterReadElsewhere({ key, replicas, source, request }: PendingRequest<GetRequest>): boolean {
+    // A forwarded reply cannot carry the state that a backup needs.
+    if (source.origin === 'peer' || request.includesState === true || isReservedKey(key)) return false;
     if (source.origin === 'client' && this.deps.context.space.isBypassed(key)) return true;
     const { replica, links, self } = this.deps.context;
-    const isSlow = links.ranking.isSetAside(self.node) || replica.syncTimes.syncingMs > READ_REPAIR_WAIT_MS;
+    const isSlow = links.ranking.isSetAside(self.node) || replica.syncMs > READ_REPAIR_WAIT_MS;
     return isSlow && replica.awaitsDisk(key) && replicas.some((id) => links.reachable(id));
   }
 
   #forward(pending: PendingRequest): void {
     if (pending.source.origin === 'peer') return pending.answer(refusals.notReplica());
     this.forwarded += 1;
-    new ForwardCall(this.deps.context, pending, (again) => this.#dispatch(again)).start();
+    new ForwardCall(this.deps.context, pending, (again) => this.#dispatchAgain(again)).start();
+  }
+
+  /** This node can lose its vote while it waits for a forwarded request. */
+  #dispatchAgain(pending: PendingRequest): void {
+    const { members } = this.deps;
+    if (members.votes) this.#dispatch(pending);
+    else pending.answer(members.refusal());
   }
 }

@@ -83,9 +83,8 @@ export interface Heartbeat {
 export interface NodeLoad {
   /** How late its last heartbeat timer ran. */
   readonly lagMs: number;
-  /** The duration of a WAL sync that has just ended, and the age of one that has not. */
+  /** The duration of a WAL sync that has just ended, or the age of one that has not. */
   readonly syncMs: number;
-  readonly syncingMs: number;
   /** The share of the time for which its event loop works. */
   readonly utilization: number;
   readonly callsPerSecond: number;

@@ -43,8 +43,7 @@ export function writePeerView(writer: FrameWriter, { view, load }: HeartbeatRepl
     (votes ? VOTES : 0) | (reachesCaller ? REACHES_CALLER : 0) | (hasReleasedCaller ? HAS_RELEASED_CALLER : 0),
   );
   if (load === undefined || !supportsFeature('slowNodes', wireVersion)) return;
-  for (const value of [load.lagMs, load.syncMs, load.syncingMs, load.utilization, load.callsPerSecond])
-    writer.number(value);
+  for (const value of [load.lagMs, load.syncMs, load.utilization, load.callsPerSecond]) writer.number(value);
 }
 
 export function readPeerView(reader: FrameReader): Pick<HeartbeatReply, 'view' | 'load'> {
@@ -57,6 +56,6 @@ export function readPeerView(reader: FrameReader): Pick<HeartbeatReply, 'view' |
 
 function readLoad(reader: FrameReader): Pick<HeartbeatReply, 'load'> {
   if (reader.isAtEnd) return {};
-  const [lagMs, syncMs, syncingMs] = [reader.number(), reader.number(), reader.number()];
-  return { load: { lagMs, syncMs, syncingMs, utilization: reader.number(), callsPerSecond: reader.number() } };
+  const [lagMs, syncMs] = [reader.number(), reader.number()];
+  return { load: { lagMs, syncMs, utilization: reader.number(), callsPerSecond: reader.number() } };
 }

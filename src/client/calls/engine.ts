@@ -422,6 +422,8 @@ export class Engine implements AttemptListener, AdmissionHandler {
     for (const attempt of attempts) {
       const { call } = attempt;
       if (call.phase !== 'inFlight' || call.last !== attempt || call.target !== null || !isPending(attempt)) continue;
+      // A copy that cannot answer in time would turn a definite failure into an unknown outcome.
+      if (call.mutates && call.deadlineMs - now < call.timeoutMs / 2) continue;
       const channel = this.#hedgeChannel(call, now);
       if (channel !== undefined) this.#sendHedge(call, channel, now);
     }

@@ -1,4 +1,5 @@
 /** Chooses the node for a call: one of the key's replicas, or any other node if no replica is usable. */
+import { PIPE_HEARTBEAT_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
 import type { ClientEvent, Events } from '../events.js';
 import { isHealthy, isPrompt, isUsable } from './node-health.js';
 import type { FrameBatcher } from './frame-batcher.js';
@@ -68,7 +69,8 @@ export class Balancer {
   }
 
   /**
-   * Returns a usable node, preferring one that the call has not tried. `replicas` are the key's replicas in ring order, with a slow one last.
+   * Returns a usable node, preferring one that the call has not tried. `replicas` are the key's replicas in ring order,
+   * but with a slow one last.
    */
   pick(
     call: Call,
@@ -205,15 +207,23 @@ export function reportFailover(
   if (picked !== primary && isPrompt(primary, nowMs)) return;
   // Do not report a primary that had lost its quorum as recovered until it has served a call.
   if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
-  primary.isBypassed = picked !== primary;
+  const why = picked === primary ? undefined : bypassReason(primary, nowMs);
+  if (why === 'undecided') return;
+  primary.isBypassed = why !== undefined;
   if (!events.isHeard) return;
   const { name: node } = primary;
-  if (picked === primary) events.emit({ kind: 'failback', node });
-  else events.emit({ kind: 'failover', node, to: picked.name, why: bypassReason(primary, nowMs) });
+  if (why === undefined) events.emit({ kind: 'failback', node });
+  else events.emit({ kind: 'failover', node, to: picked.name, why });
 }
 
-function bypassReason(pipe: NodeChannel, nowMs: number): Extract<ClientEvent, { kind: 'failover' }>['why'] {
+/** A slow node learns that it is set aside. A frozen one falls silent, and one that does neither has lost its peers. */
+function bypassReason(
+  pipe: NodeChannel,
+  nowMs: number,
+): Extract<ClientEvent, { kind: 'failover' }>['why'] | 'undecided' {
   if (!pipe.ready || pipe.isSilent) return 'unreachable';
   if (!pipe.breaker.isAvailable(nowMs)) return 'breaker';
-  return isHealthy(pipe, nowMs) ? 'slow' : 'minority';
+  if (!isHealthy(pipe, nowMs)) return 'minority';
+  if (pipe.setAsideAtMs === undefined || pipe.reportedSlowNode === pipe.name) return 'slow';
+  return nowMs - pipe.setAsideAtMs > SUSPECT_AFTER_MS + PIPE_HEARTBEAT_MS ? 'minority' : 'undecided';
 }

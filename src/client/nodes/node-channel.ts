@@ -76,6 +76,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   progressMs = -Infinity;
   /** The node that this one last reported as set aside. */
   reportedSlowNode: string | undefined;
+  /** Since when the other nodes have set this one aside. */
+  setAsideAtMs: number | undefined;
   /** True while this node or the link to it is slow, so that it is used last. */
   isSlow = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */

@@ -30,7 +30,6 @@ export class SlowChannels {
   /** The nodes that have answered a ping since the last heartbeat. */
   readonly #measured = new Set<string>();
   #slowLink: string | undefined;
-  #setAside: NodeChannel | undefined;
   #beatAtMs = Infinity;
 
   constructor(private readonly deps: SlowChannelsDeps) {}
@@ -45,12 +44,12 @@ export class SlowChannels {
     const { clock, zone, ring, channels } = this.deps;
     const nowMs = clock.monotonicMs();
     const lagMs = Math.max(0, nowMs - this.#beatAtMs - PIPE_HEARTBEAT_MS);
-    const delays = new Map<string, Delay>([[SELF, { endedMs: lagMs, pendingMs: 0, excusedMs: Infinity }]]);
+    const delays = new Map<string, Delay>([[SELF, { longestMs: lagMs, silentMs: 0, excusedMs: Infinity }]]);
     for (const { name, open } of channels) {
       const roundTripsMs = this.#distances.recentMs(name).slice(-2);
       if (!open || roundTripsMs.length === 0) continue;
       const delayMs = Math.max(0, Math.min(...roundTripsMs) - this.#distances.explainedMs(name, ring().zones, zone));
-      delays.set(name, { endedMs: this.#measured.has(name) ? delayMs : undefined, pendingMs: 0, excusedMs: 0 });
+      delays.set(name, { longestMs: this.#measured.has(name) ? delayMs : undefined, silentMs: 0, excusedMs: 0 });
     }
     this.#measured.clear();
     this.#beatAtMs = nowMs;
@@ -60,19 +59,21 @@ export class SlowChannels {
 
   /** Adopts the verdict of at least half of the responsive nodes, because the slow node's own may be outdated. */
   update(): void {
-    const { ring, channels, onChange, onSetAside } = this.deps;
+    const { clock, ring, channels, onChange, onSetAside } = this.deps;
     const reports = channels.filter(({ open, isSilent }) => open && !isSilent).map((pipe) => pipe.reportedSlowNode);
     const isSetAside = ({ name }: NodeChannel): boolean =>
       reports.length > 0 && 2 * reports.filter((node) => node === name).length >= reports.length;
-    const [before, setAside] = [this.#setAside, channels.find(isSetAside)];
+    const setAside = channels.find(isSetAside);
+    const isNew = setAside !== undefined && setAside.setAsideAtMs === undefined;
     const isMinority = ring().replicas >= SLOW_NODE_REPLICAS_MIN;
     const slow = setAside ?? channels.find(({ name }) => isMinority && name === this.#slowLink);
-    this.#setAside = setAside;
+    for (const channel of channels)
+      channel.setAsideAtMs = channel === setAside ? (channel.setAsideAtMs ?? clock.monotonicMs()) : undefined;
     if (slow !== this.slow) {
       for (const channel of channels) channel.isSlow = channel === slow;
       this.slow = slow;
       onChange();
     }
-    if (setAside !== undefined && setAside !== before) onSetAside(setAside);
+    if (isNew) onSetAside(setAside);
   }
 }

@@ -10,57 +10,65 @@ export const LATE_FACTOR = 3;
 export const LATE_MARGIN_MS = 5;
 /** A node is suspected once its late delays in one window add up to this. One such silence is enough. */
 export const LATE_TOTAL_MS = 150;
-/** A suspected node has less work, so it stays suspected at a lower total. */
-const STILL_LATE_TOTAL_MS = 50;
+/**
+ * The most that one delay counts, because a single one may be chance, or the first sign that all nodes are slow. A
+ * suspected node has less work, so it stays suspected at this total.
+ */
+const LATE_STEP_MS = 50;
 const WINDOW_MS = 2_000;
-/** Other nodes count with this quantile of their delays, so that one pause of theirs does not clear a slow node. */
-const USUAL_QUANTILE = 0.9;
+/** Other nodes count with their latest delays and a high quantile, so that one pause does not clear a slow node. */
+const USUAL = { latest: 5, quantile: 0.9 };
 /** How long a suspected node must be on time. The period doubles with each relapse, so that it does not flap. */
 const PROBATION_MS = { min: 1_000, max: 8_000 };
 
 /** One node's delays since the previous round. */
 export interface Delay {
-  /** The longest one that has ended, if any has. */
-  readonly endedMs: number | undefined;
-  /** The age of the oldest one that has not. */
-  readonly pendingMs: number;
+  /** The longest one, if any was measured. */
+  readonly longestMs: number | undefined;
+  /** How long the node has owed a reply. */
+  readonly silentMs: number;
   /** The part that is not held against the node. Infinity for a node that only serves as a comparison. */
   readonly excusedMs: number;
 }
 
 class History {
-  samples: { readonly atMs: number; readonly ms: number; lateMs: number }[] = [];
+  #samples: { readonly atMs: number; readonly ms: number; lateMs: number }[] = [];
+  #relapses = 0;
   isSuspected = false;
   lastLateAtMs = -Infinity;
   onTimeSinceMs = -Infinity;
-  relapses = 0;
 
   /** Records the delay, and returns the one to which other nodes are compared. */
-  add({ endedMs, pendingMs }: Delay, nowMs: number): number {
-    this.samples = this.samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS);
-    if (endedMs !== undefined) this.samples.push({ atMs: nowMs, ms: endedMs, lateMs: 0 });
-    const sorted = this.samples.map(({ ms }) => ms).sort((a, b) => a - b);
-    const usualMs = sorted[Math.floor(USUAL_QUANTILE * (sorted.length - 1))] ?? 0;
-    return Math.max(usualMs, this.samples.at(-1)?.ms ?? 0, pendingMs);
+  add({ longestMs, silentMs }: Delay, nowMs: number): number {
+    this.#samples = this.#samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS);
+    if (longestMs !== undefined) this.#samples.push({ atMs: nowMs, ms: longestMs, lateMs: 0 });
+    const delaysMs = this.#samples.map(({ ms }) => ms);
+    const usualMs = delaysMs.toSorted((a, b) => a - b)[Math.floor(USUAL.quantile * (delaysMs.length - 1))] ?? 0;
+    return Math.max(usualMs, ...delaysMs.slice(-USUAL.latest), silentMs);
   }
 
-  judge({ endedMs = 0, pendingMs, excusedMs }: Delay, boundMs: number, nowMs: number): void {
-    const late = (ms: number): number => (ms - excusedMs > boundMs ? ms - excusedMs : 0);
-    if (late(endedMs) > 0) this.samples.at(-1)!.lateMs = late(endedMs);
-    const totalMs = this.samples.reduce((sum, { lateMs }) => sum + lateMs, late(pendingMs));
-    const totalMinMs = this.isSuspected ? STILL_LATE_TOTAL_MS : LATE_TOTAL_MS;
-    const isLate = late(Math.max(endedMs, pendingMs)) > 0 && totalMs >= totalMinMs;
-    const onTimeMs = nowMs - this.onTimeSinceMs;
-    if (!this.isSuspected) {
-      if (!isLate) return;
+  judge({ longestMs = 0, silentMs, excusedMs }: Delay, boundMs: number, nowMs: number): void {
+    const late = (ms: number): number => (ms > boundMs ? ms : 0);
+    const [latestMs, lateSilenceMs] = [late(longestMs - excusedMs), late(silentMs - excusedMs)];
+    if (latestMs > 0) this.#samples.at(-1)!.lateMs = latestMs;
+    // An earlier delay no longer counts once the other nodes have become as slow.
+    const totalMs = this.#samples.reduce(
+      (sum, { lateMs }) => sum + Math.min(LATE_STEP_MS, late(lateMs)),
+      lateSilenceMs,
+    );
+    const isLate = latestMs + lateSilenceMs > 0 && totalMs >= (this.isSuspected ? LATE_STEP_MS : LATE_TOTAL_MS);
+    if (isLate) {
+      if (!this.isSuspected) this.#relapses = nextFailureCount(this.#relapses, nowMs - this.lastLateAtMs);
       this.isSuspected = true;
-      this.relapses = nextFailureCount(this.relapses, nowMs - this.lastLateAtMs);
-    }
-    if (isLate) this.lastLateAtMs = this.onTimeSinceMs = nowMs;
-    else if (onTimeMs >= exponentialBackoffMs(this.relapses - 1, PROBATION_MS.min, PROBATION_MS.max)) {
+      this.lastLateAtMs = this.onTimeSinceMs = nowMs;
+    } else if (this.isSuspected && nowMs - this.onTimeSinceMs >= this.#probationMs) {
       this.isSuspected = false;
-      for (const sample of this.samples) sample.lateMs = 0;
+      for (const sample of this.#samples) sample.lateMs = 0;
     }
+  }
+
+  get #probationMs(): number {
+    return exponentialBackoffMs(this.#relapses - 1, PROBATION_MS.min, PROBATION_MS.max);
   }
 }
 

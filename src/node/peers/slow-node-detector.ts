@@ -25,8 +25,8 @@ export interface SlowNodeDetectorOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly ring: Pick<Ring, 'survivingNodes' | 'replicas' | 'zones'>;
-  /** Returns the state of this node's disk, and the number of client requests that it has answered. */
-  readonly work: () => Pick<NodeLoad, 'syncMs' | 'syncingMs'> & { readonly calls: number };
+  /** Returns this node's sync time, and the number of client requests that it has answered. */
+  readonly work: () => Pick<NodeLoad, 'syncMs'> & { readonly calls: number };
   /** Called when a node has been set aside, or has returned. `before` is the previous slow node. */
   readonly onSlowNode?: ((before: string | undefined) => void) | undefined;
 }
@@ -89,9 +89,8 @@ export class SlowNodeDetector {
 
   /** What this node reports about itself in a heartbeat reply. */
   get load(): NodeLoad {
-    const { syncMs, syncingMs } = this.options.work();
     const lagMs = Math.max(this.#own.lagMs, this.options.clock.monotonicMs() - this.#dueAtMs);
-    return { ...this.#own, lagMs, syncMs, syncingMs };
+    return { ...this.#own, lagMs, syncMs: this.options.work().syncMs };
   }
 
   /** Measures this node's own load. Call it with each heartbeat. The next one is due in `periodMs`. */
@@ -117,7 +116,7 @@ export class SlowNodeDetector {
     const loads = new Map([[self, own]]);
     for (const { id, linkUp, votes, delays } of peers) if (linkUp && votes && delays.load) loads.set(id, delays.load);
     const rounds = new Map<string, Delay | undefined>();
-    rounds.set(self, { endedMs: own.lagMs + own.syncMs, pendingMs: own.syncingMs, excusedMs: Infinity });
+    rounds.set(self, { longestMs: own.lagMs + own.syncMs, silentMs: 0, excusedMs: Infinity });
     for (const { id, delays } of peers) rounds.set(id, loads.has(id) ? this.#delayOf(id, delays, loads) : undefined);
     const before = this.suspect?.node;
     const node = this.#outlier.judge(rounds, clock.monotonicMs());
@@ -145,18 +144,13 @@ export class SlowNodeDetector {
     const distanceMs = this.distances.explainedMs(id, ring.zones, ring.zones?.[self]);
     const beyondDistance = (ms: number): number => Math.max(0, ms - distanceMs);
     const silentMs = beyondDistance(clock.monotonicMs() - peer.owesSinceMs);
-    const endedMs = slowestMs === undefined ? undefined : beyondDistance(slowestMs);
-    const { syncingMs } = loads.get(id)!;
+    const longestMs = slowestMs === undefined ? undefined : beyondDistance(slowestMs);
     peer.slowestMs = undefined;
-    if (endedMs !== undefined) average.delayMs = averaged(average.delayMs, endedMs);
+    if (longestMs !== undefined) average.delayMs = averaged(average.delayMs, longestMs);
     // The cause stays while the peer is on time again, but has not returned yet.
-    if (Math.max(silentMs, syncingMs, endedMs ?? 0) > LATE_MARGIN_MS)
-      peer.cause = causeOf({ ...average, roundTripMs: beyondDistance(average.roundTripMs) }, silentMs, syncingMs);
-    return {
-      endedMs,
-      pendingMs: Math.max(silentMs, syncingMs),
-      excusedMs: isBusyWithRequests(id, loads) ? LATE_TOTAL_MS : 0,
-    };
+    if (Math.max(silentMs, longestMs ?? 0) > LATE_MARGIN_MS)
+      peer.cause = causeOf({ ...average, roundTripMs: beyondDistance(average.roundTripMs) }, silentMs);
+    return { longestMs, silentMs, excusedMs: isBusyWithRequests(id, loads) ? LATE_TOTAL_MS : 0 };
   }
 }
 
@@ -172,9 +166,7 @@ function isBusyWithRequests(id: string, loads: ReadonlyMap<string, NodeLoad>): b
   return utilization >= TRANSFER_SATURATION && [...loads.values()].every(isAsCostly);
 }
 
-function causeOf(average: PeerDelays['average'], silentMs: number, syncingMs: number): SlowCause {
-  const { delayMs, roundTripMs, lagMs } = average;
-  const syncMs = Math.max(average.syncMs, syncingMs);
+function causeOf({ delayMs, roundTripMs, syncMs, lagMs }: PeerDelays['average'], silentMs: number): SlowCause {
   if (silentMs >= Math.max(LATE_TOTAL_MS, PAUSE_SPREAD * roundTripMs)) return 'unresponsive';
   if (syncMs > PAUSE_SPREAD * Math.max(roundTripMs, lagMs) && PAUSE_SPREAD * syncMs > delayMs) return 'disk';
   return roundTripMs > PAUSE_SPREAD * lagMs && PAUSE_SPREAD * roundTripMs > delayMs ? 'network' : 'cpu';

@@ -167,13 +167,11 @@ export class GroupCommit {
     else this.#idleWaiters.push(run);
   }
 
-  /** The duration of a commit that has ended since about the last heartbeat, and the age of the one in flight. */
-  get syncTimes(): { readonly syncMs: number; readonly syncingMs: number } {
+  /** The duration of a commit that has ended since about the last heartbeat, or the age of the one in flight. */
+  get syncMs(): number {
     const nowMs = this.options.clock.monotonicMs();
-    return {
-      syncMs: nowMs - this.#lastSync.endedAtMs < HEARTBEAT_MS ? this.#lastSync.ms : 0,
-      syncingMs: this.#writing ? nowMs - this.#writeStartedAtMs : 0,
-    };
+    const lastMs = nowMs - this.#lastSync.endedAtMs < HEARTBEAT_MS ? this.#lastSync.ms : 0;
+    return Math.max(lastMs, this.#writing ? nowMs - this.#writeStartedAtMs : 0);
   }
 
   get #hasChanges(): boolean {

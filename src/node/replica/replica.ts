@@ -395,8 +395,8 @@ export class Replica {
     return (this.#recordLoader.cached(key, 'windowless')?.commit ?? 0) > 0;
   }
 
-  get syncTimes(): GroupCommit['syncTimes'] {
-    return this.#commit.syncTimes;
+  get syncMs(): number {
+    return this.#commit.syncMs;
   }
 
   /** Returns the key's newest record, which may not be durable yet, if it is cached and intact. */

@@ -27,7 +27,7 @@ test('heartbeats carry a vote and a load from wire version 15, and are unchanged
   t.like(decodeLinkRequest(encodeRequestFrame(request, 7, 15)), { frame: request });
   t.deepEqual(encodeRequestFrame(request, 7, 14), encodeRequestFrame(HEARTBEAT, 7));
   const viewed = { ...REPLY, view: { votes: true, reachesCaller: true, hasReleasedCaller: false } };
-  const reply = { ...viewed, load: { lagMs: 1.5, syncMs: 2, syncingMs: 300, utilization: 0.25, callsPerSecond: 5 } };
+  const reply = { ...viewed, load: { lagMs: 1.5, syncMs: 2, utilization: 0.25, callsPerSecond: 5 } };
   t.like(decodeLinkReply(encodeReplyFrame(reply, 7, 15)), { frame: reply });
   t.deepEqual(encodeReplyFrame(reply, 7, 14), encodeReplyFrame(viewed, 7, 14));
 });

@@ -14,7 +14,7 @@ function rounds(): (round: Round, count?: number) => string | undefined {
     const delays = new Map(
       Object.entries({ a: 1, b: 1, c: 1, ...round }).map(([id, ms]: [string, number | undefined]) => [
         id,
-        ms === undefined ? undefined : { endedMs: ms, pendingMs: 0, excusedMs: 0 },
+        ms === undefined ? undefined : { longestMs: ms, silentMs: 0, excusedMs: 0 },
       ]),
     );
     return Array.from({ length: count }, () => outlier.judge(delays, (nowMs += 100))).at(-1);
@@ -34,9 +34,13 @@ test('nodes whose delays stay within a factor of three of each other are never s
   );
 });
 
-test('one short pause is not slowness, but a long one or a lasting delay is', (t) => {
-  t.is(rounds()({ a: 140 }), undefined);
-  t.is(rounds()({ a: 150 }), 'a');
+test('one silence is slowness, but a delay must recur', (t) => {
+  const prompt = { longestMs: 1, silentMs: 0, excusedMs: 0 };
+  const afterSilence = (silentMs: number): string | undefined =>
+    new DelayOutlier().judge(new Map(Object.entries({ a: { ...prompt, silentMs }, b: prompt, c: prompt })), 0);
+  t.deepEqual([afterSilence(140), afterSilence(150)], [undefined, 'a']);
+  t.is(rounds()({ a: 900 }, 2), undefined);
+  t.is(rounds()({ a: 900 }, 3), 'a');
   t.is(rounds()({ a: 20 }, 7), undefined);
   t.is(rounds()({ a: 20 }, 8), 'a');
 });
@@ -44,12 +48,12 @@ test('one short pause is not slowness, but a long one or a lasting delay is', (t
 test('a node returns after a second on time, and after twice as long with each relapse', (t) => {
   const judge = rounds();
   for (const probation of [10, 20, 40, 80]) {
-    t.is(judge({ a: 200 }), 'a');
+    t.is(judge({ a: 200 }, 3), 'a');
     t.is(judge({}, probation - 1), 'a');
     t.is(judge({}), undefined);
   }
   judge({}, 600);
-  judge({ a: 200 });
+  t.is(judge({ a: 200 }, 3), 'a');
   t.is(judge({}, 10), undefined);
 });
 
@@ -62,9 +66,9 @@ test('one pause of another node does not clear a slow node', (t) => {
 
 test('a suspected node that disconnects has its probation when it is back, and yields to another slow node', (t) => {
   const judge = rounds();
-  judge({ a: 200, d: 1 });
+  judge({ a: 200, d: 1 }, 3);
   t.is(judge({ a: undefined, d: 1 }, 100), 'a');
-  t.is(judge({ a: undefined, d: 200 }), 'd');
+  t.is(judge({ a: undefined, d: 200 }, 3), 'd');
   t.is(judge({ a: undefined, d: 1 }, 10), 'a');
   t.is(judge({ d: 1 }, 9), 'a');
   t.is(judge({ d: 1 }), undefined);

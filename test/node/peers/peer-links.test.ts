@@ -65,7 +65,7 @@ class Bench {
       addresses: addressesOf(ids),
       clockVoters: () => ids,
       ring: { survivingNodes: ids, replicas: ids.length, zones: undefined },
-      work: () => ({ syncMs: 0, syncingMs: 0, calls: 0 }),
+      work: () => ({ syncMs: 0, calls: 0 }),
       transport,
       heard: new PeerWalPositions(id, {}, ignore),
       clock,

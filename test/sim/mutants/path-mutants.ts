@@ -62,8 +62,8 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a failed takeover reported as definite',
-    file: 'node/writes/forwarded-write',
-    find: '|| !remote.error.definite',
+    file: 'node/requests/takeover',
+    find: '|| !first.error.definite',
     by: '',
   },
   {

@@ -4,6 +4,8 @@ import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { SdkSimulation } from './sdk-simulation.js';
 
 const WRITERS = 120;
+/** Without zones, a node whose links get slower is set aside. */
+const IN_ZONES = { zoning: { zones: { n1: 'a', n2: 'b', n3: 'c' }, isInitial: true } };
 
 async function replicasOf(simulation: SdkSimulation): Promise<readonly string[]> {
   return (await (await simulation.connect()).get('hot', { level: 'ALL' })).receipt.replicas;
@@ -46,7 +48,7 @@ for (const [title, from, to] of [
     [700, { attemptTimeoutMs: 5_000, timeoutMs: 15_000 }],
   ] as const) {
     test(`a burst succeeds with ${title} ${roundTripMs} ms away`, (t) =>
-      new SdkSimulation().run(async (simulation) => {
+      new SdkSimulation(1, 'PC/EC', IN_ZONES).run(async (simulation) => {
         const replicas = await replicasOf(simulation);
         await moveAway(simulation, replicas.slice(from, to), roundTripMs);
         await checkBurst(t, simulation, replicas, options);
@@ -71,7 +73,7 @@ for (const [roundTripMs, timeoutMs] of [
   [1_500, 5_000],
 ] as const) {
   test(`a write with a timeout of ${timeoutMs} ms skips a primary that is ${roundTripMs} ms away`, (t) =>
-    new SdkSimulation().run(async (simulation) => {
+    new SdkSimulation(1, 'PC/EC', IN_ZONES).run(async (simulation) => {
       const [primary, second, third] = await replicasOf(simulation);
       await moveAway(simulation, [primary!], roundTripMs);
       const db = await simulation.connectThrough(third!);
