@@ -81,6 +81,7 @@ export function createNodeContext(
     intents: new IntentWaits(() => context, recover),
     writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
     firstWrites: { peerFloor: 0 },
+    handOver: () => false,
     sampleWrite: () => undefined,
   };
   return context;

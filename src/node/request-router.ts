@@ -57,6 +57,25 @@ export class RequestRouter {
       this.#routeAfterSpaceCheck(pending);
   }
 
+  /** Forwards a write that has waited here and done nothing yet, so that it does not compete (rule 32e). */
+  handOver(pending: PendingRequest<MutateRequest>): boolean {
+    const { context, forwardsWrites } = this.deps;
+    const { request, replicas, startedMs, deadlineMs } = pending;
+    if (!forwardsWrites || !context.links.ranking.hasMovedSince(replicas, startedMs)) return false;
+    // This node's own idempotent writes and decisions are steps of an attempt that runs here.
+    if (request.idempotencyKey !== null || isReservedKey(request.key) || request.operation.form === 'lww') return false;
+    if (this.#isFirstUsableReplica(pending)) return false;
+    const timeoutMs = Math.max(1, Math.floor(deadlineMs - context.clock.monotonicMs()));
+    const rest = pending.attempt(
+      { ...request, timeoutMs },
+      (reply) => pending.answer(reply),
+      context.clock.monotonicMs(),
+    );
+    this.forwarded += 1;
+    new ForwardCall(context, rest, (again) => this.#dispatchAgain(again)).start();
+    return true;
+  }
+
   /** Starts the work that is waiting, so that a shutdown can finish it. */
   stop(): void {
     this.reservations.clear();

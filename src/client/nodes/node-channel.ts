@@ -175,7 +175,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   beat(awakeMs: number): void {
-    this.#connection?.beat(awakeMs);
+    this.#connection?.beat(awakeMs, this.supports('slowNodes'));
     for (const connection of this.#drainingConnections) connection.beat(awakeMs);
   }
 

@@ -2,7 +2,6 @@
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES, LINK_QUEUE_BYTES_MAX, PIPE_HEARTBEAT_MS, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { isLargeRequest } from '../../core/requests/request.js';
-import { supportsFeature } from '../../core/wire-version.js';
 import { IdTable } from './id-table.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
@@ -87,8 +86,6 @@ export class PipeConnection implements PipeEvents {
   #timeoutMs = 0;
   #neededDnsLookup = false;
   #wantsDrain = false;
-  /** Whether the node is pinged even while it answers calls, to measure the link. */
-  #measuresLink = false;
   /** Whether requests were waiting to be uploaded when the last ping was sent. */
   #isPingQueued = false;
   #closesWhenIdle = false;
@@ -139,7 +136,8 @@ export class PipeConnection implements PipeEvents {
     return this.#livenessTracker.isSilent;
   }
 
-  beat(awakeMs: number): void {
+  /** @param measuresLink - whether to ping the node even while it answers calls */
+  beat(awakeMs: number, measuresLink = false): void {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
     const wasSilent = this.#livenessTracker.isSilent;
     const liveness = this.#livenessTracker.beat(awakeMs, this.#queuedBytes);
@@ -150,7 +148,7 @@ export class PipeConnection implements PipeEvents {
     if (this.#staleCheck!.isStale && quietMs >= this.#staleTimeoutMs)
       return this.close(new Error('the connection has not responded since a pause of this process'));
     if (liveness === 'silent' && !wasSilent) this.owner.silent();
-    if (!wasPaused && ((liveness === 'heard' && !this.#measuresLink) || this.#pingsSentMs.length > 0)) return;
+    if (!wasPaused && ((liveness === 'heard' && !measuresLink) || this.#pingsSentMs.length > 0)) return;
     this.#isPingQueued = this.#queuedBytes > 0;
     this.#pingsSentMs.push(this.deps.clock.monotonicMs());
     this.#pipe.echo([PING]);
@@ -211,7 +209,6 @@ export class PipeConnection implements PipeEvents {
   opened(hello: Hello): void {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
-    this.#measuresLink = supportsFeature('slowNodes', hello.wireVersion ?? 0);
     this.#connectTimer?.cancel();
     const exchange = this.#measureRoundTrip(this.#startedAtMs, hello.clock);
     this.#staleCheck = new StaleConnectionDetector(this.deps.clock);

@@ -3,7 +3,8 @@ import { coordinatorOrder } from '../../core/peers/slow-node.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
-import type { PeerLinks } from './peer-links.js';
+import type { PeerClocks } from './peer-clocks.js';
+import type { SlowNodeDetector } from './slow-node-detector.js';
 
 /** How long a replica is passed over after it has failed a request, or answered one late. */
 const AVOID_MS = 1_000;
@@ -14,9 +15,15 @@ export const DISTANCE_STEP_MS = 20;
 
 /** The groups in which peers are asked, the best first. */
 const TIERS = ['prompt', 'warming up', 'slow', 'unreachable'] as const;
-export type Tier = (typeof TIERS)[number];
+type Tier = (typeof TIERS)[number];
 
-type Links = Pick<PeerLinks, 'reachable' | 'isCold' | 'isStopping' | 'clocks' | 'detector'>;
+interface Links {
+  reachable(id: string): boolean;
+  isCold(id: string): boolean;
+  isStopping(id: string): boolean;
+  readonly clocks: PeerClocks;
+  readonly detector: SlowNodeDetector;
+}
 
 export class NodeRanking {
   readonly #failedAtMs = new Map<string, number>();
@@ -45,6 +52,11 @@ export class NodeRanking {
       time: clocks.now(),
       atMs: this.deps.clock.monotonicMs(),
     };
+  }
+
+  /** Whether these replicas' keys have changed their coordinator since the monotonic time. */
+  hasMovedSince(replicas: readonly string[], sinceMs: number): boolean {
+    return sinceMs < this.#change.atMs && this.#change.nodes.includes(replicas[0]);
   }
 
   /** Returns how long these replicas' keys are still changing their coordinator, or at most 0 if they are not. */

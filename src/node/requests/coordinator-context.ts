@@ -80,6 +80,8 @@ export interface CoordinatorContext {
     cancelLock(key: string, attempt: AttemptId): void;
     recover(key: string, intent: Intent, done: () => void): void;
   };
+  /** Forwards a waiting write whose key has got another coordinator meanwhile. Returns false if it stays here. */
+  handOver: (pending: PendingRequest<MutateRequest>) => boolean;
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   sampleWrite: (write: WriteToTime) => SampledWrite | undefined;
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */

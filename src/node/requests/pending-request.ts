@@ -81,9 +81,9 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
   }
 
   /** Creates an attempt that shares this request's deadline and capacity. Its reply goes only to `done`. */
-  attempt(request: R, done: (reply: Reply) => void): PendingRequest<R> {
+  attempt(request: R, done: (reply: Reply) => void, startedMs = this.startedMs): PendingRequest<R> {
     const owner: RequestOwner = { holdMore: (_, bytes) => this.holdMore(bytes), ended: (_, reply) => done(reply) };
-    const attempt = new PendingRequest(owner, request, this.level, this.replicas, this.startedMs, done);
+    const attempt = new PendingRequest(owner, request, this.level, this.replicas, startedMs, done);
     attempt.source = this.source;
     return attempt;
   }

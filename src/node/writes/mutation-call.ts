@@ -73,7 +73,7 @@ export class MutationCall implements QueuedCall, TickListener {
       const slow: RoundWrite[] = [];
       let path: ConsensusPath | undefined;
       for (const member of this.#writes) {
-        if (member.pending.isAnswered) continue;
+        if (member.pending.isAnswered || (!member.mayHaveApplied && this.#context.handOver(member.pending))) continue;
         path = writePaths.startQueued(member, isOnlyWriteOfNewKey);
         if (path === 'slow') slow.push(member);
       }

@@ -225,7 +225,7 @@ scenario('the demo load is measured exactly at its clients', THREE, 'PC/EC', asy
       );
     }
   };
-  cluster.stretchLinks(5);
+  cluster.stretchLinks(4);
   await play(12, 0);
   run.t.true(console.view().levels.ONE.stale > 0);
   await run.partition(SPLIT);

@@ -4,7 +4,8 @@ import { CAUSES, drawCase, quantileMs, runCase, titleOf, type SlowCase } from '.
 
 const P99_MIN_MS = 20;
 const P99_FACTOR = 3;
-const FREEZE_MAX_MS = 300;
+/** A contended key also waits for the handover of rule 32e, and then for its own backlog. */
+const FREEZE_MAX_MS = { usual: 300, contended: 400 };
 /** A CPU that adds less than this to a call may go undetected, or be set aside only for part of the time. */
 const MILD_CPU_P99_MS = 100;
 
@@ -30,7 +31,11 @@ export function testSlowNode(seed: number, overrides: Partial<SlowCase> = {}): v
       t.true(CAUSES[fault].includes(slow?.cause), `the cause is ${slow?.cause}`);
       t.is(slow?.node ?? victim, victim);
     }
-    if (fault === 'a freeze') t.true(quantileMs(judged, 1) <= FREEZE_MAX_MS, `a call took ${quantileMs(judged, 1)} ms`);
+    if (fault === 'a freeze')
+      t.deepEqual(
+        judged.filter(({ kind, ms }) => ms > FREEZE_MAX_MS[kind === 'hot call' ? 'contended' : 'usual']),
+        [],
+      );
     else if (fault !== 'a slow CPU') t.true(changes <= 1, `the verdict changed ${changes} times`);
   });
 }

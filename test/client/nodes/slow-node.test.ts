@@ -1,0 +1,77 @@
+/** Tests routing around a node that the other nodes have set aside. */
+import test from 'ava';
+import type { ClientEvent } from '../../../src/client/events.js';
+import { answersAfter, askedOf, connected, keyOf, operationTimes, settled, type Connected } from '../client-fixture.js';
+import { errorReply } from '../fake-cluster.js';
+
+const KEY = keyOf(['n1', 'n2', 'n3']);
+
+function report({ cluster }: Connected, slowNode: string | undefined, ...nodes: readonly string[]): void {
+  for (const node of nodes) {
+    cluster.slowNodes.set(node, slowNode);
+    cluster.announce(node);
+  }
+}
+
+async function coordinator(here: Connected): Promise<string> {
+  return (await settled(here, here.client.put(KEY, 1))).receipt.coordinator;
+}
+
+test('a client avoids the node that most nodes name, until they stop naming it', async (t) => {
+  const here = await connected();
+  answersAfter(here, { n1: 0, n2: 0, n3: 0 });
+  report(here, 'n1', 'n3');
+  t.is(await coordinator(here), 'n1');
+  report(here, 'n1', 'n2');
+  t.is(await coordinator(here), 'n2');
+  t.is((await settled(here, here.client.get(KEY, { level: 'ONE' }))).receipt.coordinator, 'n2');
+  report(here, undefined, 'n2');
+  t.is(await coordinator(here), 'n1');
+});
+
+test('a write that waits at the slow node goes to the next replica at once, with the same operation ID', async (t) => {
+  const here = await connected({ retryBudget: { tokens: 0 } });
+  answersAfter(here, { n2: 0, n3: 0 });
+  const write = here.client.put(KEY, 1);
+  await here.clock.pass(200);
+  report(here, 'n1', 'n2', 'n3');
+  await here.clock.turn();
+  t.is((await write).receipt.coordinator, 'n2');
+  t.deepEqual(askedOf(here), { n1: 1, n2: 1 });
+  t.is(new Set(operationTimes(here.cluster)).size, 1);
+});
+
+test('a write is not copied in the second half of its timeout', async (t) => {
+  const here = await connected();
+  answersAfter(here, { n1: 450, n2: 0, n3: 0 });
+  const write = here.client.put(KEY, 1, { timeoutMs: 600 });
+  await here.clock.pass(400);
+  report(here, 'n1', 'n2', 'n3');
+  await settled(here, write);
+  t.deepEqual(askedOf(here), { n1: 1 });
+});
+
+test('the slow node is still used when the others refuse', async (t) => {
+  const here = await connected();
+  answersAfter(here, { n1: 0 });
+  const { script } = here.cluster;
+  here.cluster.script = (node, request) => (node === 'n1' ? script!(node, request) : errorReply('OVERLOADED'));
+  report(here, 'n1', 'n1', 'n2', 'n3');
+  t.is(await coordinator(here), 'n1');
+});
+
+for (const [why, reporters] of [
+  ['slow', ['n1', 'n2', 'n3']],
+  ['minority', ['n2', 'n3']],
+  ['unreachable', ['n2', 'n3']],
+] as const)
+  test(`the failover event tells a node that is set aside and ${why} from the others`, async (t) => {
+    const here = await connected();
+    const told: ClientEvent[] = [];
+    here.client.onEvent((event) => event.kind === 'failover' && told.push(event));
+    answersAfter(here, { n1: 0, n2: 0, n3: 0 });
+    if (why === 'unreachable') here.cluster.frozen.add('n1');
+    report(here, 'n1', ...reporters);
+    for (let count = 0; count < 20; count += 1) await here.clock.pass(100).then(() => coordinator(here));
+    t.deepEqual(told, [{ kind: 'failover', node: 'n1', to: 'n2', why }]);
+  });
