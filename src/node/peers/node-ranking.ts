@@ -90,16 +90,23 @@ export class NodeRanking {
     this.#failedAtMs.delete(peer);
   }
 
-  /** Records that a replica, which may be this node, has voted late. It still coordinates, because others may not agree. */
+  /** Records that a replica, which may be this node, has answered a prepare late. */
   wasLate(id: string): void {
     this.#lateAtMs.set(id, this.deps.clock.monotonicMs());
+  }
+
+  /**
+   * Whether a round may depend on the replica's disk. A late prepare does not lower its tier, because all are late at
+   * times under overload, and reads would then crowd on the other peers.
+   */
+  syncsPromptly(id: string): boolean {
+    return this.tierOf(id) === 'prompt' && !this.#isRecent(this.#lateAtMs.get(id));
   }
 
   tierOf(id: string): Tier {
     const { links } = this;
     if (id !== this.deps.self && !links.reachable(id)) return 'unreachable';
-    if (this.isSetAside(id) || id === links.detector.suspect?.node || this.#isRecent(this.#lateAtMs.get(id)))
-      return 'slow';
+    if (this.isSetAside(id) || id === links.detector.suspect?.node) return 'slow';
     return links.isCold(id) ? 'warming up' : 'prompt';
   }
 

@@ -49,7 +49,7 @@ export class PrepareQuorums {
   #choose(replicas: readonly string[]): readonly string[] {
     const { self, links } = this;
     const size = majority(replicas.length);
-    const responsive = replicas.filter((id) => links.ranking.tierOf(id) === 'prompt');
+    const responsive = replicas.filter((id) => links.ranking.syncsPromptly(id));
     if (size === replicas.length || !responsive.includes(self)) return replicas;
     const roundTripMs = (id: string): number => links.clocks.measured(id)?.roundTripMs ?? Infinity;
     const peers = responsive

@@ -129,7 +129,7 @@ export class WritePaths {
     // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
     if (replicas.every((id) => id === self.node || isFar(id))) return isIdempotencyRecordKey(key);
     const isBusy = this.deps.load.requests >= (this.deps.firstWriteLoadMin ?? FIRST_WRITE_LOAD_MIN);
-    return isBusy && links.ranking.tierOf(self.node) === 'prompt';
+    return isBusy && links.ranking.syncsPromptly(self.node);
   }
 
   #isFirstWriteAllowed({ key, replicas, level, unreachable }: PendingWrite): boolean {
