@@ -44,7 +44,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       crash n5
       empty-disk n5
       start n5 meanwhile
-      run 250ms
+      run 350ms
       members                               => n1 voting, n2 voting, n3 voting, n4 voting, n5 voting
       disks                                 => n1 1, n2 0, n3 0, n4 0, n5 0
       heal accept:n1>n2
@@ -94,7 +94,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
       crash n5
       empty-disk n5
       start n5 meanwhile
-      run 350ms
+      run 250ms
       b: put x 2 if z within 20s meanwhile via n1 => waiting
       run 9s
       b                                     => ok linearizable

@@ -208,25 +208,54 @@ export function createSimulation(
   return simulation;
 }
 
+async function connectClients(simulation: CostlySimulation, slowCase: SlowCase, victim: string, random: Prng) {
+  const others = simulation.cluster.nodes.filter(({ name }) => name !== victim);
+  const through = (node: string): Promise<Client> => simulation.connectThrough(node, {}, undefined, 14);
+  const clients: Client[] = [];
+  for (let count = 0; count < slowCase.clients; count += 1)
+    clients.push(await (slowCase.isPlain ? through(random.pick(others).name) : simulation.connect()));
+  const pinned = slowCase.hasPinnedClient ? await through(victim) : undefined;
+  await clients[0]!.atomic().put('enables transactions', 1).commit();
+  await simulation.sleep(1_000);
+  return { clients, pinned };
+}
+
+function keyOfPrimary(simulation: CostlySimulation, node: string): string {
+  return Array.from({ length: 99 }, (_, n) => `hot/${n}`).find((key) => simulation.replicasOf(key)[0] === node)!;
+}
+
+type Verdicts = Pick<Outcome, 'named' | 'namedWhileHealthy' | 'changes'>;
+
+async function playFault(
+  simulation: CostlySimulation,
+  { fault, victim, random, elapsedMs }: { fault: Fault; victim: string; random: Prng; elapsedMs: () => number },
+): Promise<Verdicts> {
+  const { nodes } = simulation.cluster;
+  const others = nodes.filter(({ name }) => name !== victim);
+  await simulation.sleep(PHASES.healthy + random.between(50, 150));
+  const namedWhileHealthy = nodes.flatMap(({ slowNode }) => slowNode?.node ?? []);
+  const end = FAULTS[fault](simulation, victim, random);
+  let changes = 0;
+  for (let last: string | undefined; elapsedMs() < PHASES.lasting; await simulation.sleep(20)) {
+    if (others[0]!.slowNode?.node !== last) changes += 1;
+    last = others[0]!.slowNode?.node;
+  }
+  const named = others.map(({ slowNode }) => slowNode);
+  end();
+  return { named, namedWhileHealthy, changes };
+}
+
 export async function runCase(slowCase: SlowCase): Promise<Outcome> {
-  const { seed, fault, level, isPlain, hotWriters } = slowCase;
+  const { seed, fault, level, hotWriters } = slowCase;
   const random = new Prng(seed, 'slow run');
   const simulation = createSimulation(slowCase);
   simulation.slowdown = 0.3;
   const { cluster, clock } = simulation;
   const victim = random.pick(cluster.nodes).name;
-  const others = cluster.nodes.filter(({ name }) => name !== victim);
   const [samples, failures, history]: [Sample[], string[], HistoryEvent[]] = [[], [], []];
-  const seen = { named: [] as Outcome['named'], namedWhileHealthy: [] as string[], changes: 0 };
+  let seen!: Verdicts;
   await simulation.run(async () => {
-    const clients: Client[] = [];
-    for (let count = 0; count < slowCase.clients; count += 1)
-      clients.push(
-        await (isPlain ? simulation.connectThrough(random.pick(others).name, {}, undefined, 14) : simulation.connect()),
-      );
-    const pinned = slowCase.hasPinnedClient ? await simulation.connectThrough(victim, {}, undefined, 14) : undefined;
-    await clients[0]!.atomic().put('enables transactions', 1).commit();
-    await simulation.sleep(1_000);
+    const { clients, pinned } = await connectClients(simulation, slowCase, victim, random);
     const startMs = clock.monotonicMs();
     const elapsedMs = (): number => clock.monotonicMs() - startMs;
     const timed = async (kind: Sample['kind'], call: () => Promise<unknown>): Promise<unknown> => {
@@ -240,20 +269,8 @@ export async function runCase(slowCase: SlowCase): Promise<Outcome> {
         return void failures.push(`${kind} at ${Math.round(atMs)} ms: ${String(error)}`);
       }
     };
-    const faults = (async () => {
-      await simulation.sleep(PHASES.healthy + random.between(50, 150));
-      seen.namedWhileHealthy = cluster.nodes.flatMap(({ slowNode }) => slowNode?.node ?? []);
-      const end = FAULTS[fault](simulation, victim, random);
-      for (let last: string | undefined; elapsedMs() < PHASES.lasting; await simulation.sleep(20)) {
-        if (others[0]!.slowNode?.node !== last) seen.changes += 1;
-        last = others[0]!.slowNode?.node;
-      }
-      seen.named = others.map(({ slowNode }) => slowNode);
-      end();
-    })();
-    const hotKey = Array.from({ length: 99 }, (_, n) => `hot/${n}`).find(
-      (key) => simulation.replicasOf(key)[0] === victim,
-    )!;
+    const faults = playFault(simulation, { fault, victim, random, elapsedMs }).then((outcome) => (seen = outcome));
+    const hotKey = keyOfPrimary(simulation, victim);
     const calls = Array.from({ length: hotWriters }, async (_, writer) => {
       for (let count = 0; elapsedMs() < PHASES.recovery; count += 1) {
         await timed('hot call', () =>
