@@ -1,7 +1,15 @@
 /** Pure functions that apply operations to a key's state (docs/protocol.md rules 6b, 7b, 7c and 13). */
 import { CLOCK_BOUND_MS } from '../defaults.js';
 import type { Ballot, Micros, ProcessId } from './ballot.js';
-import { expiryOf, isOutcomeLookup, isTentative, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
+import {
+  expiryOf,
+  isLockOrRelease,
+  isOutcomeLookup,
+  isTentative,
+  KEEP_EXPIRY,
+  type Mutation,
+  type Operation,
+} from './operation.js';
 import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
@@ -144,6 +152,17 @@ export function blockingIntent(state: State, op: Operation, now: Micros): Intent
   if (state.intent === null) return undefined;
   const outcome = outcomeWithoutChange(draftOf(state, null, state.retained), op, now);
   return outcome?.kind === 'blocked' ? outcome.intent : undefined;
+}
+
+/**
+ * Returns what a chosen state of any age tells about a write: its recorded outcome, that it is too old, or the intent
+ * to wait for (rule 13). A condition is never evaluated, because that needs a current state.
+ */
+export function knownOutcome(state: State, op: Operation, now: Micros): Outcome | undefined {
+  if (isLockOrRelease(op.mutation)) return undefined;
+  const recorded = recordedOutcome(draftOf(state, null, state.retained), op, now);
+  const intent = blockingIntent(state, op, now);
+  return recorded ?? (intent && { kind: 'blocked', intent });
 }
 
 /** Whether the state fails the lock's check or refuses its increment. The state must not have expired. */

@@ -3,14 +3,15 @@
  * queue up in the meantime are combined into one round (docs/protocol.md rule 13).
  */
 import { TransientMap } from '../../core/util/transient-map.js';
+import type { Micros } from '../../core/register/ballot.js';
 import type { Proposer } from '../../core/register/proposer.js';
 
 export interface QueuedCall {
   /** Whether the call has finished or timed out. The queue skips such calls. */
   readonly hasEnded: boolean;
-  /** Whether the call retries owner writes. Such calls go ahead of all other waiting calls (rule 6f). */
-  readonly isRetry?: boolean;
-  /** Called on a waiting retry when another round has chosen a state, which may already include its writes. */
+  /** The operation time of a retried owner write. Retries go ahead of all other calls, oldest first (rule 6f). */
+  readonly retryTime?: Micros | undefined;
+  /** Called on a waiting call when another round has chosen a state, which may already decide its writes. */
   onChosen?(replicas: readonly string[], proposer: Proposer): void;
   /** Starts the call when it reaches the head of the queue. It must call {@link KeyQueue.leave} when it ends. */
   enter(): void;
@@ -41,16 +42,15 @@ export class KeyQueue {
       return call.enter();
     }
     const { waiting } = queue;
-    const position = call.isRetry === true ? waiting.findLastIndex(({ isRetry }) => isRetry) + 1 : waiting.length;
+    const { retryTime: time = Infinity } = call;
+    const position = waiting.findLastIndex(({ retryTime = Infinity }) => retryTime <= time) + 1;
     const before = waiting.findLast((other, index) => index < position && !other.hasEnded);
     if (before?.absorb(call) !== true) waiting.splice(position, 0, call);
   }
 
-  /** Shows the result of a successful round to the key's waiting retries. */
+  /** Shows the result of a successful round to the key's waiting calls. */
   chosen(key: string, replicas: readonly string[], proposer: Proposer): void {
-    const waiting = this.#queues.get(key)?.waiting;
-    if (waiting?.[0]?.isRetry !== true) return;
-    for (const call of waiting.filter(({ isRetry }) => isRetry)) call.onChosen?.(replicas, proposer);
+    for (const call of this.#queues.get(key)?.waiting.slice() ?? []) call.onChosen?.(replicas, proposer);
   }
 
   /** Releases the key and starts the next waiting call. */

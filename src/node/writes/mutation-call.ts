@@ -1,7 +1,7 @@
 /** Holds writes in their key's queue, and runs those that need the slow path (docs/protocol.md rules 7, 10 and 13). */
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
-import { blockingIntent, type DecidedOutcome, type Outcome } from '../../core/register/mutation.js';
+import { blockingIntent, knownOutcome, type DecidedOutcome, type Outcome } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
 import { withCounter, type Reply } from '../../core/requests/request.js';
 import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
@@ -12,7 +12,7 @@ import type { TickListener } from '../requests/calls-in-progress.js';
 import type { ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
 import type { WriteContext } from './context.js';
 import { includesOwnerWrite } from '../../core/register/owner-path.js';
-import type { Ballot } from '../../core/register/ballot.js';
+import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { isLockOrRelease, readsState } from '../../core/register/operation.js';
 import type { Intent } from '../../core/register/intent.js';
 import { BLOCKED_REPLY } from '../../core/transaction/transaction-replies.js';
@@ -26,8 +26,10 @@ interface RoundWrite extends QueuedWrite {
   readonly waitUntilMs?: number;
 }
 
+type FinalOutcome = Exclude<Outcome, { readonly kind: 'blocked' }>;
+
 export class MutationCall implements QueuedCall, TickListener {
-  readonly isRetry: boolean;
+  readonly retryTime: Micros | undefined;
   readonly #context: WriteContext;
   readonly #key: string;
   readonly #replicas: readonly string[];
@@ -40,7 +42,7 @@ export class MutationCall implements QueuedCall, TickListener {
     this.#key = member.pending.key;
     this.#replicas = member.pending.replicas;
     this.#writes = [member];
-    this.isRetry = member.ownerOutcome !== undefined;
+    this.retryTime = member.ownerOutcome && member.pending.request.operation.id.time;
   }
 
   get hasEnded(): boolean {
@@ -89,7 +91,7 @@ export class MutationCall implements QueuedCall, TickListener {
   absorb(other: QueuedCall): boolean {
     // A rebalance may have moved the key between the two calls, and replica bitmasks depend on the replica list.
     if (!(other instanceof MutationCall) || other.#replicas !== this.#replicas) return false;
-    if (other.isRetry !== this.isRetry) return false;
+    if ((other.retryTime === undefined) !== (this.retryTime === undefined)) return false;
     if (this.#writes.length + other.#writes.length > COMBINED_OPERATIONS_MAX) return false;
     this.#writes = [...this.#writes, ...other.#writes];
     other.#writes = [];
@@ -97,15 +99,22 @@ export class MutationCall implements QueuedCall, TickListener {
     return true;
   }
 
-  /** Answers the writes that the chosen state includes. A write at ALL runs its own round, to reach every replica. */
+  /** Concludes the writes that the chosen state decides. A write at ALL runs its own round, to reach every replica. */
   onChosen(replicas: readonly string[], proposer: Proposer): void {
-    if (replicas !== this.#replicas) return;
-    for (const member of this.#writes) {
-      const outcome = member.pending.level === 'ALL' ? undefined : includedOutcome(member, proposer);
-      if (outcome !== undefined)
-        member.pending.answer(this.#buildAppliedReply(proposer, member, outcome, proposer.acknowledgedMask));
-    }
+    if (replicas !== this.#replicas || this.hasEnded) return;
+    const now = this.#context.links.now();
+    const decided: [RoundWrite, Outcome][] = [];
+    this.#writes = this.#writes.flatMap((member) => {
+      const { level, request, isAnswered } = member.pending;
+      if (level === 'ALL' || isAnswered) return member;
+      const outcome = includedOutcome(member, proposer) ?? knownOutcome(proposer.chosen.state, request.operation, now);
+      if (outcome === undefined) return asNewWrite(member);
+      decided.push([member, outcome]);
+      return [];
+    });
     this.#dropAnswered();
+    // A caller may react with another write to the key, which this call may absorb.
+    for (const [member, outcome] of decided) this.#conclude(proposer, member, outcome, proposer.acknowledgedMask);
   }
 
   tick(nowMs: number): void {
@@ -196,19 +205,24 @@ export class MutationCall implements QueuedCall, TickListener {
 
   /** Replies to all requests. `acknowledged` is the bitmask of replicas with the chosen state or a later one. */
   #answerAll(proposer: Proposer, acknowledged: number): void {
-    for (const [index, { pending }] of this.#writes.entries()) {
-      const reply = pending.isAnswered ? undefined : this.#buildReplyOrWait(proposer, index, acknowledged);
-      if (reply !== undefined) pending.answer(reply);
+    for (const [index, write] of this.#writes.entries()) {
+      if (write.pending.isAnswered) continue;
+      const member = { ...write, mayHaveApplied: proposer.mayHaveApplied(index) };
+      if (proposer.failure !== undefined) member.pending.answer(this.#buildFailureReply(proposer, member));
+      else
+        this.#conclude(proposer, member, includedOutcome(member, proposer) ?? proposer.outcomes[index]!, acknowledged);
     }
     this.#writes = [];
   }
 
-  /** Returns undefined if the write waits for a transaction. */
-  #buildReplyOrWait(proposer: Proposer, index: number, acknowledged: number): Reply | undefined {
-    const member = this.#writes[index]!;
-    const may = proposer.mayHaveApplied(index);
-    if (proposer.failure !== undefined) return this.#buildFailureReply(proposer, member, may);
-    const outcome = includedOutcome(member, proposer) ?? proposer.outcomes[index]!;
+  /** Answers the write, or makes it wait for a transaction. */
+  #conclude(proposer: Proposer, member: RoundWrite, outcome: Outcome, acknowledged: number): void {
+    if (outcome.kind === 'blocked') this.#wait(asNewWrite(member), outcome.intent, proposer.chosen.ballot);
+    else member.pending.answer(this.#buildReply(proposer, member, outcome, acknowledged));
+  }
+
+  #buildReply(proposer: Proposer, member: RoundWrite, outcome: FinalOutcome, acknowledged: number): Reply {
+    const may = member.mayHaveApplied;
     switch (outcome.kind) {
       case 'applied':
         return this.#buildAppliedReply(proposer, member, outcome, acknowledged);
@@ -224,13 +238,11 @@ export class MutationCall implements QueuedCall, TickListener {
         return refusals.opMismatch();
       case 'conflict':
         return may ? refusals.outcomeUnknown('an earlier attempt may have been applied') : BLOCKED_REPLY;
-      case 'blocked':
-        this.#wait({ ...member, mayHaveApplied: may }, outcome.intent, proposer.chosen.ballot);
-        return undefined;
     }
   }
 
-  #buildFailureReply({ failure, skew }: Proposer, member: RoundWrite, may: boolean): Reply {
+  #buildFailureReply({ failure, skew }: Proposer, member: RoundWrite): Reply {
+    const may = member.mayHaveApplied;
     const shortfall = shortfallOf(this.#context, member.pending, 0);
     switch (failure) {
       case 'unavailable':
@@ -277,6 +289,23 @@ function tooOldReply({ floor, isRenewable }: Extract<Outcome, { kind: 'too-old' 
     ? refusals.outcomeUnknown("the operation is older than the key's deduplication window")
     : refusals.tooOld(floor);
   return isRenewable === true ? { ...reply, renewAbove: floor } : reply;
+}
+
+/**
+ * Lets a retried write take any path again, once a chosen state has shown that it lacks the write (rule 6f). A replica
+ * may have shown the earlier attempt to a reader, so a failure is still reported as unknown (rule 7f).
+ */
+function asNewWrite(member: RoundWrite): RoundWrite {
+  const { pending, mayHaveApplied } = member;
+  if (!mayHaveApplied || isLockOrRelease(pending.request.operation.mutation)) return member;
+  const attempt = pending.attempt(pending.request, (reply) => {
+    if (reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH')
+      return pending.answer(reply);
+    const unknown = refusals.outcomeUnknown('an earlier attempt may have been applied');
+    pending.answer(reply.renewAbove === undefined ? unknown : { ...unknown, renewAbove: reply.renewAbove });
+  });
+  attempt.unreachable = pending.unreachable;
+  return { ...member, pending: attempt, mayHaveApplied: false };
 }
 
 /** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */

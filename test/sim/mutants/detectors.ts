@@ -19,6 +19,7 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'an increment missing from the log': 'increment recovery',
   'a discarded owner write confirmed by an earlier one': 'discarded writes',
   'a discarded owner write confirmed by another chain': 'other chain',
+  'a discarded owner write that fails definitely': 'discarded write that was read',
   'a failed takeover reported as definite': 'failed takeover',
   'an unrelated newer state counted as a vote for a read repair': 'repair of a discarded write',
   'write order: a newer state left out of a round at ALL': 'backdated at ALL',

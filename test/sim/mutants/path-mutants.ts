@@ -211,6 +211,12 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     by: '',
   },
   {
+    name: 'a discarded owner write that fails definitely',
+    file: 'node/writes/mutation-call',
+    find: '!reply.error.definite ||',
+    by: 'true ||',
+  },
+  {
     name: 'a write at ALL that keeps its key while it waits for a slow replica',
     file: 'node/requests/slow-path',
     find: '!this.#context.queue.hasWaiting(this.#plan.key)',

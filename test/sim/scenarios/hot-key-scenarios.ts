@@ -1,10 +1,12 @@
-/** Scenarios in which pipelined owner writes to one key overlap other rounds (rules 6f, 9 and 25). */
+/** Scenarios in which pipelined owner writes to one key overlap other rounds (rules 6f, 9, 13 and 25). */
 import type { DirectedScenario } from './directed-scenario.js';
 
 /** Repeats a line, with `$` replaced by 1 to `count`. */
 function repeated(count: number, line: string): string {
   return Array.from({ length: count }, (_, index) => line.replaceAll('$', String(index + 1))).join('\n');
 }
+
+const SLOW_DISKS = repeated(3, 'slow-disk n$');
 
 export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -37,6 +39,53 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       ${repeated(50, 'a$ => ok linearizable')}
       ${repeated(50, 'b$ => ok linearizable')}
       r: get x at ALL via n2                => 10050 linearizable
+    `,
+  },
+  {
+    name: 'backlog of discarded writes',
+    title: 'discarded owner writes need no round for each batch, so slow disks do not make them time out',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      y: put x 0 at ALL via n1              => ok linearizable
+      cut n1>n2 n1>n3 n2>n1
+      ${repeated(200, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
+      c: put x 999 via n2                   => ok linearizable
+      ${SLOW_DISKS}
+      heal
+      run 3s
+      ${repeated(200, 'a$ => ok linearizable')}
+    `,
+  },
+  {
+    name: 'backlog of duplicates',
+    title: 'one round answers all queued writes that are duplicates or too old',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      ${repeated(100, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
+      run 100ms
+      ${SLOW_DISKS}
+      ${repeated(100, 'a$ again meanwhile via n2')}
+      run 500ms
+      a68                                   => TOO_OLD
+      a69                                   => ok linearizable replayed
+      a100                                  => ok linearizable replayed
+    `,
+  },
+  {
+    name: 'discarded write that was read',
+    title: 'a discarded write whose condition fails on the owner path is unknown, because a read has returned it',
+    text: `
+      y: put x 0 at ALL via n1              => ok linearizable
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut n1>n2 n1>n3 n2>n1
+      ${repeated(8, 'b$: put x 10$ if y within 4s minted +$us meanwhile via n1')}
+      a: put x 1 if z within 4s minted +9us via n1 => waiting
+      r: get x at ONE via n1                => 1 eventual
+      c: put x 2 via n2                     => ok linearizable
+      heal
+      run 2s
+      b8                                    => CONDITION_FAILED
+      a                                     => OUTCOME_UNKNOWN (unknown)
     `,
   },
   {

@@ -31,7 +31,7 @@ async function unknownAfterMove(t: ExecutionContext, seed: number): Promise<numb
 }
 
 // If the previous coordinator keeps its waiting writes, every run leaves dozens to hundreds unknown. The key is
-// saturated, so about one run in twenty still does.
+// saturated, so about one run in twenty still leaves some.
 test('the previous coordinator hands its waiting writes over, instead of competing', async (t) => {
   const counts: number[] = [];
   for (let seed = 1; seed <= 8; seed += 1) counts.push(await unknownAfterMove(t, seed));
