@@ -306,7 +306,7 @@ function withModes(command: Command): Command {
       listOf(storeName),
     )
     .option('--overload', 'offer multiples of the capacity to Fulcrum and etcd (about 12 minutes for each store)')
-    .option('--slow-node', 'measure the latency of Fulcrum and etcd while one node has a fault (about 6 minutes)')
+    .option('--slow-node', 'measure the latency of Fulcrum and etcd while one node has a fault (about 11 minutes)')
     .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
     .option('--cpu', 'compare the CPU time per call with that of --baseline, or of this checkout again (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')

@@ -76,7 +76,7 @@ export const MODE_DEFAULTS = {
   '--overload': { seconds: 10, warmup: 10 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
   '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
-  '--slow-node': { keys: 10_000, seconds: 10, warmup: 3 },
+  '--slow-node': { keys: 10_000, seconds: 10, warmup: 20 },
 } as const;
 
 /** Returns a usage error for the flags on the command line, or undefined if the selected mode uses all of them. */
