@@ -32,7 +32,7 @@ export interface Delay {
 }
 
 class History {
-  #samples: { readonly atMs: number; readonly ms: number; lateMs: number }[] = [];
+  readonly #samples: { readonly atMs: number; readonly ms: number; lateMs: number }[] = [];
   #relapses = 0;
   isSuspected = false;
   lastLateAtMs = -Infinity;
@@ -40,7 +40,7 @@ class History {
 
   /** Records the delay, and returns the one to which other nodes are compared. */
   add({ longestMs, silentMs }: Delay, nowMs: number): number {
-    this.#samples = this.#samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS);
+    while (this.#samples.length > 0 && nowMs - this.#samples[0]!.atMs >= WINDOW_MS) this.#samples.shift();
     if (longestMs !== undefined) this.#samples.push({ atMs: nowMs, ms: longestMs, lateMs: 0 });
     const delaysMs = this.#samples.map(({ ms }) => ms);
     const usualMs = delaysMs.toSorted((a, b) => a - b)[Math.floor(USUAL.quantile * (delaysMs.length - 1))] ?? 0;
@@ -73,19 +73,21 @@ class History {
 }
 
 export class DelayOutlier {
-  #histories = new Map<string, History>();
+  readonly #histories = new Map<string, History>();
 
   /**
    * Takes one round of delays, and returns the suspected node that was late last. A disconnected node has no delay. It
    * stays suspected if it was, and its probation starts when it is back.
    */
   judge(delays: ReadonlyMap<string, Delay | undefined>, nowMs: number): string | undefined {
-    this.#histories = new Map(Array.from(delays.keys(), (id) => [id, this.#histories.get(id) ?? new History()]));
-    const nodes = [...this.#histories].flatMap(([id, history]) => {
-      const delay = delays.get(id);
+    const nodes: { readonly delay: Delay; readonly history: History; readonly usualMs: number }[] = [];
+    for (const id of this.#histories.keys()) if (!delays.has(id)) this.#histories.delete(id);
+    for (const [id, delay] of delays) {
+      const history = this.#histories.get(id) ?? new History();
+      this.#histories.set(id, history);
       if (delay === undefined) history.onTimeSinceMs = nowMs;
-      return delay === undefined ? [] : [{ delay, history, usualMs: history.add(delay, nowMs) }];
-    });
+      else nodes.push({ delay, history, usualMs: history.add(delay, nowMs) });
+    }
     const [highest, second] = nodes.toSorted((a, b) => b.usualMs - a.usualMs);
     for (const node of nodes) {
       // The observer is one of the nodes, and cannot tell a slow peer from its own slow link without a third.

@@ -90,7 +90,9 @@ export class SlowNodeDetector {
   /** What this node reports about itself in a heartbeat reply. */
   get load(): NodeLoad {
     const lagMs = Math.max(this.#own.lagMs, this.options.clock.monotonicMs() - this.#dueAtMs);
-    return { ...this.#own, lagMs, syncMs: this.options.work().syncMs };
+    // Field by field, because an object spread is slow, and this runs for every heartbeat and ping.
+    const { utilization, callsPerSecond } = this.#own;
+    return { lagMs, utilization, callsPerSecond, syncMs: this.options.work().syncMs };
   }
 
   /** Measures this node's own load. Call it with each heartbeat. The next one is due in `periodMs`. */
