@@ -49,6 +49,8 @@ export interface NodeChannelOwner {
   /** The node's breaker opened, closed, or became half-open. */
   breakerChanged(pipe: NodeChannel): void;
   onRoundTrip(pipe: NodeChannel, exchange: ClockRoundTrip): void;
+  /** Whether this heartbeat pings a node even while it answers calls. */
+  readonly measuresLinks: boolean;
   measuredLink(pipe: NodeChannel, roundTripMs: number): void;
 }
 
@@ -175,7 +177,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   beat(awakeMs: number): void {
-    this.#connection?.beat(awakeMs, this.supports('slowNodes'));
+    this.#connection?.beat(awakeMs, this.#owner.measuresLinks && this.supports('slowNodes'));
     for (const connection of this.#drainingConnections) connection.beat(awakeMs);
   }
 

@@ -264,6 +264,10 @@ export class NodePool implements NodeChannelOwner {
     if (pipe.id !== undefined) this.#clusterClock.learn(pipe.id, exchange);
   }
 
+  get measuresLinks(): boolean {
+    return this.#slowChannels.measuresLinks;
+  }
+
   measuredLink(pipe: NodeChannel, roundTripMs: number): void {
     this.#slowChannels.measured(pipe.name, roundTripMs);
   }

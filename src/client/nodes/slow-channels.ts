@@ -3,7 +3,7 @@
  * client's own link is slow (docs/protocol.md rule 32c).
  */
 import { PIPE_HEARTBEAT_MS } from '../../core/defaults.js';
-import { DelayOutlier, type Delay } from '../../core/peers/delay-outlier.js';
+import { DelayOutlier, LATE_FACTOR, LATE_MARGIN_MS, type Delay } from '../../core/peers/delay-outlier.js';
 import { LinkDistances } from '../../core/peers/link-distances.js';
 import { SLOW_NODE_REPLICAS_MIN } from '../../core/peers/slow-node.js';
 import type { Ring } from '../../core/placement/ring.js';
@@ -12,6 +12,8 @@ import type { NodeChannel } from './node-channel.js';
 
 /** Stands for this process among the nodes, none of which has an empty name. */
 const SELF = '';
+/** Busy links that are all alike are pinged on one heartbeat in this many, because pings cost both ends CPU time. */
+const BEATS_PER_PING = 4;
 
 interface SlowChannelsDeps {
   readonly clock: Clock;
@@ -25,6 +27,9 @@ interface SlowChannelsDeps {
 
 export class SlowChannels {
   slow: NodeChannel | undefined;
+  /** Whether this heartbeat also pings the nodes that are answering calls. */
+  measuresLinks = true;
+  #beats = 0;
   readonly #distances = new LinkDistances();
   readonly #outlier = new DelayOutlier();
   /** The nodes that have answered a ping since the last heartbeat. */
@@ -45,12 +50,18 @@ export class SlowChannels {
     const nowMs = clock.monotonicMs();
     const lagMs = Math.max(0, nowMs - this.#beatAtMs - PIPE_HEARTBEAT_MS);
     const delays = new Map<string, Delay>([[SELF, { longestMs: lagMs, silentMs: 0, excusedMs: Infinity }]]);
+    const latestMs = [0, 0];
     for (const { name, open } of channels) {
       const roundTripsMs = this.#distances.recentMs(name).slice(-2);
       if (!open || roundTripsMs.length === 0) continue;
-      const delayMs = Math.max(0, Math.min(...roundTripsMs) - this.#distances.explainedMs(name, ring().zones, zone));
+      const distanceMs = this.#distances.explainedMs(name, ring().zones, zone);
+      const delayMs = Math.max(0, Math.min(...roundTripsMs) - distanceMs);
+      latestMs.push(roundTripsMs.at(-1)! - distanceMs);
       delays.set(name, { longestMs: this.#measured.has(name) ? delayMs : undefined, silentMs: 0, excusedMs: 0 });
     }
+    const [highestMs, secondMs] = latestMs.sort((a, b) => b - a);
+    this.#beats += 1;
+    this.measuresLinks = this.#beats % BEATS_PER_PING === 0 || highestMs! > LATE_MARGIN_MS + LATE_FACTOR * secondMs!;
     this.#measured.clear();
     this.#beatAtMs = nowMs;
     this.#slowLink = this.#outlier.judge(delays, nowMs);

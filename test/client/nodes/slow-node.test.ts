@@ -1,7 +1,18 @@
 /** Tests routing around a node that the other nodes have set aside. */
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
-import { answersAfter, askedOf, connected, keyOf, operationTimes, settled, type Connected } from '../client-fixture.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
+import {
+  answersAfter,
+  askedOf,
+  connected,
+  createFixture,
+  keyOf,
+  opening,
+  operationTimes,
+  settled,
+  type Connected,
+} from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
@@ -75,3 +86,27 @@ for (const [why, reporters] of [
     for (let count = 0; count < 20; count += 1) await here.clock.pass(100).then(() => coordinator(here));
     t.deepEqual(told, [{ kind: 'failover', node: 'n1', to: 'n2', why }]);
   });
+
+test('a busy client pings each node once a second, and four times while one link is slower', async (t) => {
+  const fixture = createFixture();
+  for (const node of ['n1', 'n2', 'n3']) fixture.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
+  const here = { ...fixture, client: await settled(fixture, opening(fixture)) };
+  const { cluster, clock, client } = here;
+  answersAfter(here, { n1: 0, n2: 0, n3: 0 });
+  const keys = [KEY, keyOf(['n2', 'n3', 'n1']), keyOf(['n3', 'n1', 'n2'])];
+  const pingsOfN3In4s = async (n1DelayMs: number): Promise<number> => {
+    let pings = 0;
+    cluster.onPing = ({ address, events }) => {
+      if (cluster.nodeAt(address) === 'n3') pings += 1;
+      clock.setTimer(cluster.nodeAt(address) === 'n1' ? n1DelayMs : 0, () => events.echoed([], undefined, 0));
+    };
+    for (let count = 0; count < 80; count += 1) {
+      await settled(here, Promise.all(keys.map((key) => client.put(key, count))));
+      await clock.pass(50);
+    }
+    return pings;
+  };
+  t.is(await pingsOfN3In4s(0), 4);
+  t.true((await pingsOfN3In4s(100)) >= 12);
+  t.is(await coordinator(here), 'n2');
+});
