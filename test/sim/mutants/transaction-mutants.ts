@@ -150,8 +150,8 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a lock answered by rule 6f',
     scenario: 'S6',
     file: 'node/writes/mutation-call',
-    find: '|| isLockOrRelease(pending.request.operation.mutation)',
-    by: '',
+    find: "!== 'applied' || isLockOrRelease(pending.request.operation.mutation)",
+    by: "!== 'applied'",
   },
   {
     name: "a lock answered by the owner's record",
