@@ -25,6 +25,8 @@ export interface RoundPlan {
 export interface RoundResult {
   /** The replies by node, each with its rows. */
   readonly replies: ReadonlyMap<string, RangeReply>;
+  /** The peers that were still expected to reply. */
+  readonly late: readonly string[];
   /** True if a peer declined to read, which it does while the policy or membership is changing. */
   readonly wasDeclined: boolean;
 }
@@ -136,7 +138,9 @@ export class RangeRound implements ReplySink, TickListener {
     if (this.#isOver) return;
     this.#isOver = true;
     this.deps.context.calls.ends(this);
-    this.done(error ?? { replies: new Map(this.#replies), wasDeclined: this.#wasDeclined });
+    this.done(
+      error ?? { replies: new Map(this.#replies), late: [...this.#waitingFor], wasDeclined: this.#wasDeclined },
+    );
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { requiredReplicas, type Level } from '../../core/level.js';
 import * as refusals from '../../core/requests/refusals.js';
+import type { ReplicaShortfall } from '../../core/requests/refusals.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { afterSpan, type DeletedSpan, type DeletedSpans } from '../../core/scan/deleted-spans.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
@@ -73,7 +74,8 @@ export class RangeReader {
     if (!usable.slice(1).every((peer) => context.links.supports(peer, 'rangeReads')))
       return done(refusals.scanUnsupported());
     const choice = chooser.choose(usable, level, asksAll);
-    if (choice.short !== undefined) return done(this.#incompleteScanError(choice.short, usable));
+    if (choice.short !== undefined)
+      return done(refusals.scanIncomplete(choice.short, this.#shortfall(choice.short, usable)));
     const signature = `${epochs.policy} ${epochs.config} ${level} ${choice.asked.join(' ')}`;
     const skipped = this.#skipsDeletedSpans ? spans.at(range, signature) : undefined;
     const rest = skipped === undefined ? range : afterSpan(range, skipped);
@@ -101,7 +103,7 @@ export class RangeReader {
   #onRoundEnded(attempt: RangeAttempt, result: RoundResult | Error): void {
     const { range, keys, epochs, plan, done } = attempt;
     if (result instanceof Error) return done(refusals.unreadable(result.message));
-    const { clock, self } = this.deps.context;
+    const { clock, self, links } = this.deps.context;
     const again = (): void => this.read(range, keys, done);
     const now = this.deps.epochs();
     if (now?.policy !== epochs.policy || now.config !== epochs.config) return again();
@@ -110,8 +112,13 @@ export class RangeReader {
     const short = isComplete ? undefined : plan.choice.findUncovered(nodes);
     if (!nodes.includes(self.node)) return done(refusals.timeout('this node did not read the range from its disk'));
     if (short !== undefined) {
-      const mayRetry = result.wasDeclined && clock.monotonicMs() + EPOCH_RETRY_MS < plan.deadlineMs;
-      return mayRetry ? void clock.setTimer(EPOCH_RETRY_MS, again) : done(this.#incompleteScanError(short, nodes));
+      if (result.wasDeclined && clock.monotonicMs() + EPOCH_RETRY_MS < plan.deadlineMs)
+        return void clock.setTimer(EPOCH_RETRY_MS, again);
+      const shortfall = this.#shortfall(short, nodes);
+      const reachable = [...nodes, ...result.late.filter((node) => links.reachable(node))];
+      return plan.choice.findUncovered(reachable) === undefined
+        ? done(refusals.timeout('the replicas did not return the range', shortfall))
+        : done(refusals.scanIncomplete(short, shortfall));
     }
     if (plan.skipped !== undefined && !this.#confirm(plan.skipped, result)) return again();
     done(this.#merge(attempt, result, isComplete));
@@ -148,10 +155,10 @@ export class RangeReader {
     return { rows, through, choice, missing: [...choice.missing, ...silent] };
   }
 
-  #incompleteScanError(replicas: readonly string[], answered: readonly string[]): ErrorReply {
+  #shortfall(replicas: readonly string[], answered: readonly string[]): ReplicaShortfall {
     const { level } = this.options;
     const missing = replicas.filter((node) => !answered.includes(node));
     const required = requiredReplicas(level, replicas.length);
-    return refusals.scanIncomplete(replicas, { level, required, received: replicas.length - missing.length, missing });
+    return { level, required, received: replicas.length - missing.length, missing };
   }
 }

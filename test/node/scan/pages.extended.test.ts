@@ -118,7 +118,21 @@ test('a scan fails rather than omit keys if no peer answers, or if the local dis
   t.is(cluster.error(cluster.scan()).code, 'TIMEOUT');
   store.range = range;
   cluster.network.passes = (sent) => !isRangeRead(sent);
-  t.is(cluster.error(cluster.scan()).code, 'UNAVAILABLE');
+  t.like(cluster.error(cluster.scan()), { code: 'TIMEOUT', missing: ['n2', 'n3'] });
+});
+
+test('a late page is UNAVAILABLE only if too few of its replicas are reachable', (t) => {
+  for (const level of ['QUORUM', 'ALL'] as const)
+    for (const lost of [[], ['n2'], ['n3'], ['n2', 'n3']])
+      for (const way of ['disconnects', 'falls silent']) {
+        const cluster = new Scanned(['a']);
+        cluster.network.passes = (sent) => !isRangeRead(sent) && !lost.includes(sent.to) && !lost.includes(sent.from);
+        const answer = cluster.scan({ level, timeoutMs: 3_000 });
+        cluster.timeline.settle();
+        if (way === 'disconnects') for (const node of lost) cluster.network.isolate(node);
+        const isShort = lost.length > (level === 'ALL' ? 0 : 1);
+        t.is(cluster.error(answer).code, isShort ? 'UNAVAILABLE' : 'TIMEOUT', `${level}: ${lost.join()} ${way}`);
+      }
 });
 
 test('a node whose peers use wire version 9 sends them no range read, and tells the SDK to list keys', (t) => {
