@@ -57,6 +57,8 @@ const FEATURE_VERSIONS = {
   retainedOutcomes: 13,
   /** An error carries its cause and its reason beside its message. */
   errorCauses: 14,
+  /** An SDK limits its calls in flight by the nodes' load reports, and queues the rest itself. */
+  clientBacklog: 14,
   /** Heartbeats carry loads and votes for a slow node. A node tells its clients the result, and its lag. */
   slowNodes: 15,
 } as const;

@@ -159,7 +159,8 @@ class PipeSession {
 
   constructor(options: PipeServerOptions, caller: Caller, wireVersion: number, forget: () => void) {
     this.#options = options;
-    this.#caller = { ...caller, onLoad: (report) => this.#reportWithOwnDelay(report) };
+    const holdsBacklog = supportsFeature('clientBacklog', wireVersion);
+    this.#caller = { ...caller, holdsBacklog, onLoad: (report) => this.#reportWithOwnDelay(report) };
     this.#wireVersion = wireVersion;
     this.#unregister = forget;
   }

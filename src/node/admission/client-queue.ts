@@ -129,6 +129,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
   readonly #floor: LimitFloor;
   #timer: Timer | undefined;
   #tickDueAtMs = 0;
+  #lagMs = 0;
   #activeMs = 0;
   #lastWriteAtMs = -Infinity;
   #longestWait = { ms: 0, atMs: -Infinity };
@@ -179,7 +180,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
 
   resume(item: ClientRequest, nowMs: number): boolean {
     this.#endWait(item, nowMs);
-    if (item.isLate(nowMs) || item.flow.refusalOf(item, nowMs) !== undefined) {
+    const refusal = item.isLate(nowMs) ? 'late' : item.flow.refusalOf(item, nowMs);
+    // Property 2: only the queue that holds the backlog refuses early. Otherwise the client refills this one at once.
+    if (refusal === 'late' || (refusal === 'overloaded' && item.source.holdsBacklog !== true)) {
       this.#refuse(item, refusals.queuedTooLong(item.waitedMs));
       return false;
     }
@@ -214,7 +217,9 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const steps = item.stepCount;
     const latencyMs = nowMs - item.startedMs - item.waitedMs;
     const { timeoutMs } = item.request;
-    const queuedMs = latencyMs - steps * this.#floor.roundTripMs;
+    // Property 2: a busy event loop delays new requests by its lag, even if this one has ended within one iteration.
+    const lagMs = this.#floor.hasTimeToSpare ? 0 : this.#lagMs;
+    const queuedMs = Math.max(lagMs, latencyMs - steps * this.#floor.roundTripMs);
     const targetMs = this.#floor.hasTimeToSpare
       ? TARGET_SHARE.spare * timeoutMs
       : Math.min(steps * STEP_TARGET_MS, TARGET_SHARE.busy * timeoutMs);
@@ -284,6 +289,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     const isHigh = queues.some(({ limit }) => 4 * limit.inFlightCost > LIMIT_MIN * this.#floor.scale);
     this.#floor.adapt(lagMs, activeMs / (TICK_MS + lagMs), isQueued ? 'queued' : isHigh ? 'high' : 'low');
     this.#timer = undefined;
+    this.#lagMs = this.#connections.size === 0 ? 0 : lagMs;
     if (this.#connections.size === 0) return;
     this.#startTimer();
     for (const { queue } of queues) queue.admit();

@@ -353,6 +353,7 @@ test('small frames are read ahead of their turn, so their wait shortens their ti
   const timeoutsMs: number[] = [];
   const execute: Kv['execute'] = (request, _done, caller) => {
     nowMs += 5;
+    t.true(caller!.holdsBacklog);
     if (timeoutsMs.push(request.timeoutMs) === 100) caller!.onLoad!({ queuedMs: 7, isWriting: true });
   };
   const { server } = await startWire({ clock, kv: { execute } });

@@ -10,6 +10,14 @@ import { FakeClock } from '../../client/fake-clock.js';
 
 const nothing = (): void => undefined;
 const READ = { kind: 'get', key: 'k', timeoutMs: 60_000 } as Request;
+const writeWithin = (timeoutMs: number): Request =>
+  ({
+    kind: 'mutate',
+    key: '',
+    idempotencyKey: null,
+    operation: { mutation: { kind: 'delete' } },
+    timeoutMs,
+  }) as Request;
 
 function linksOf(baseMs: number, isSteady = true): PeerLinks {
   const clocks = {
@@ -30,9 +38,10 @@ function startQueue(gate = { blocks: () => false }) {
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
     refuse: (request: Request) => refused.push(request),
   } as unknown as ConstructorParameters<typeof ClientQueue>[0]);
-  const submit = (connection: string, count: number, request = READ): void => {
+  const submit = (connection: string, count: number, request = READ, holdsBacklog = false): void => {
     const onLoad = ({ queuedMs }: LoadReport): void => void reportedMs.set(connection, queuedMs);
-    for (let sent = 0; sent < count; sent += 1) queue.submit(request, nothing, { connection, onLoad } as RequestSource);
+    const source = { connection, onLoad, holdsBacklog } as RequestSource;
+    for (let sent = 0; sent < count; sent += 1) queue.submit(request, nothing, source);
   };
   return { clock, running, refused, reportedMs, submit };
 }
@@ -55,6 +64,33 @@ test('a waiting request is refused before its deadline, even if nothing finishes
   t.is(refused.length, 0);
   await clock.pass(150);
   t.is(refused.length, 72);
+});
+
+for (const holdsBacklog of [false, true])
+  test(`under overload, a client that ${holdsBacklog ? 'holds' : 'does not hold'} its backlog has ${holdsBacklog ? 'only late' : 'also its oldest'} requests refused`, async (t) => {
+    const { clock, running, refused, submit } = startQueue();
+    const [late, timely] = [writeWithin(2_000), writeWithin(2_600)];
+    submit('a', 64, writeWithin(60_000), holdsBacklog);
+    submit('a', 1, late, holdsBacklog);
+    submit('a', 1_000, timely, holdsBacklog);
+    await clock.pass(540);
+    running.shift()!({ kind: 'written' } as unknown as Reply);
+    t.is(refused[0], late);
+    t.is(refused.includes(timely), !holdsBacklog);
+  });
+
+test('requests that end at once do not raise the limit of a node whose event loop lags', async (t) => {
+  const limitAfter = async (lagMs: number): Promise<number> => {
+    const { clock, running, submit } = startQueue();
+    submit('a', 1);
+    clock.nowMs += 50 + lagMs;
+    await clock.pass(0);
+    submit('a', 2_000);
+    for (let ended = 0; ended < 128; ended += 1) running.pop()!({ kind: 'value' } as Reply);
+    return running.length;
+  };
+  t.true((await limitAfter(0)) > 200);
+  t.true((await limitAfter(300)) <= 128);
 });
 
 /** Returns the scale after each tick with this lag and utilization, while requests are waiting. */

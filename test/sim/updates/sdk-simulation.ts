@@ -156,7 +156,7 @@ export class SdkSimulation {
       const caller = {
         client: connection,
         connection: `${connection} to ${node}`,
-        ...(transport.reportsLoad && { onLoad }),
+        ...(transport.reportsLoad && { onLoad, holdsBacklog: true }),
       };
       const answer = (reply: Reply): void =>
         this.#travel(target.name, 'out', () =>
