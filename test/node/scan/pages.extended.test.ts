@@ -129,7 +129,7 @@ test('a late page is UNAVAILABLE only if too few of its replicas are reachable',
         cluster.network.passes = (sent) => !isRangeRead(sent) && !lost.includes(sent.to) && !lost.includes(sent.from);
         const answer = cluster.scan({ level, timeoutMs: 3_000 });
         cluster.timeline.settle();
-        if (way === 'disconnects') for (const node of lost) cluster.network.isolate(node);
+        for (const node of way === 'disconnects' ? lost : []) cluster.network.isolate(node);
         const isShort = lost.length > (level === 'ALL' ? 0 : 1);
         t.is(cluster.error(answer).code, isShort ? 'UNAVAILABLE' : 'TIMEOUT', `${level}: ${lost.join()} ${way}`);
       }
