@@ -31,6 +31,7 @@ interface LaterComponents {
   readonly hintSender: () => HintSender;
   /** Returns the number of client requests answered so far. */
   readonly calls: () => number;
+  readonly onSlowNode: () => void;
 }
 
 export function createNodeContext(
@@ -38,7 +39,7 @@ export function createNodeContext(
   heard: PeerWalPositions,
   ring: Ring,
   admission: Admission,
-  { execute, recover, hintSender, calls }: LaterComponents,
+  { execute, recover, hintSender, calls, onSlowNode }: LaterComponents,
 ): CoordinatorContext {
   const { self, random, memory, firstWriteLoadMin } = options;
   const { policyState, floor, membershipConfig } = memory;
@@ -53,6 +54,7 @@ export function createNodeContext(
     isFull: () => space.isFull,
     clockVoters: () => (options.trustsOwnClock === true ? [self.node] : ring.survivingNodes),
     onTimeJump: options.onLayout,
+    onSlowNode,
   });
   const clock = links.clocks.corrected;
   // The replica takes ballots up to the latest time that may be correct (docs/protocol.md rule 1).

@@ -62,6 +62,10 @@ export class NodeComponents {
       execute: this.executeInternal,
       recover: (key, { attempt }, done) => this.router.transactions.releases.recover(attempt, [key], done),
       hintSender: () => this.background,
+      onSlowNode: () => {
+        this.router.coordinatorsChanged();
+        options.onSlowNode?.();
+      },
       calls: () => this.live.calls,
     });
     this.live = new LiveStatsCollector({

@@ -76,6 +76,12 @@ export class RequestRouter {
     return true;
   }
 
+  /** Drops the reservations that their holders would now release at another node (rule 32e). */
+  coordinatorsChanged(): void {
+    const { links, ring, self } = this.deps.context;
+    this.reservations.clear((key) => links.ranking.coordinator(ring.replicasOf(key)) !== self.node);
+  }
+
   /** Starts the work that is waiting, so that a shutdown can finish it. */
   stop(): void {
     this.reservations.clear();

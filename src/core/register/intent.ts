@@ -81,3 +81,8 @@ export function sameIntent(a: Intent | null, b: Intent | null): boolean {
 export function pendingBytes({ write }: { readonly write: Pick<PendingWrite, 'value'> | Addition | null }): number {
   return isAddition(write) ? 0 : (write?.value?.length ?? 0);
 }
+
+/** The order is total, because two coordinators can run attempts of one transaction, which have the same time. */
+export function isOlderAttempt(a: AttemptId, b: AttemptId): boolean {
+  return a.time === b.time ? a.incarnation < b.incarnation : a.time < b.time;
+}

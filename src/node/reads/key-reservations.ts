@@ -65,10 +65,10 @@ export class KeyReservations {
     return marked;
   }
 
-  /** Drops all reservations and starts the waiting reads. */
-  clear(): void {
+  /** Drops the reservations of the matching keys, and starts their waiting reads and all observers. */
+  clear(matches: (key: string) => boolean = () => true): void {
     this.#observers.clear();
-    for (const key of [...this.#keys.keys()]) this.#drop(key);
+    for (const key of [...this.#keys.keys()].filter(matches)) this.#drop(key);
   }
 
   #acquire(key: string, client: string, waitMs: number, read: StartRead): void {

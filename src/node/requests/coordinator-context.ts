@@ -78,7 +78,7 @@ export interface CoordinatorContext {
     resumeIfReleased(key: string): void;
     /** Ends the wait of the attempt's lock, if there is one. */
     cancelLock(key: string, attempt: AttemptId): void;
-    recover(key: string, intent: Intent, done: () => void): void;
+    recover(key: string, intent: Pick<Intent, 'attempt'>, done: () => void): void;
   };
   /** Forwards a waiting write whose key has got another coordinator meanwhile. Returns false if it stays here. */
   handOver: (pending: PendingRequest<MutateRequest>) => boolean;
@@ -141,8 +141,8 @@ export interface IntentWaiter {
   readonly isWrite: boolean;
   /** Set if the request is a lock. */
   readonly lock?: Lock | undefined;
-  /** Set on a lock with priority: the time of its attempt. It cancels younger attempts (rule T16). */
-  readonly priorityTime?: Micros | undefined;
+  /** Set on a lock with priority: its attempt. It cancels younger attempts (rule T16). */
+  readonly priority?: AttemptId | undefined;
   /** Runs the request again. `mayBeStale` means that the local record still has the intent after a recovery. */
   resume(mayBeStale: boolean): void;
   timeOut(): void;

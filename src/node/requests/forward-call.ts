@@ -7,9 +7,10 @@ import type { TickListener } from './calls-in-progress.js';
 import type { CoordinatorContext, PeerContext } from './coordinator-context.js';
 import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
+import { sameVersion } from '../../core/register/version.js';
 import { isInconclusive, Takeover } from './takeover.js';
 
-type ForwardContext = PeerContext & Pick<CoordinatorContext, 'calls' | 'clock' | 'ring'>;
+type ForwardContext = PeerContext & Pick<CoordinatorContext, 'calls' | 'clock' | 'intents' | 'ring'>;
 
 export class ForwardCall implements ReplySink, TickListener {
   readonly #context: ForwardContext;
@@ -19,6 +20,8 @@ export class ForwardCall implements ReplySink, TickListener {
   #target = '';
   /** Whether the target was already known to be stopping or slow, so that no better one is left. */
   #isLastResort = false;
+  /** The reply that has answered the request. */
+  #reply: Reply | undefined;
 
   constructor(context: ForwardContext, pending: PendingRequest, route: (pending: PendingRequest) => void) {
     this.#route = route;
@@ -93,7 +96,17 @@ export class ForwardCall implements ReplySink, TickListener {
   }
 
   #end(reply: Reply): void {
+    if (this.#reply !== undefined) return this.#onLateReply(this.#reply, reply);
+    this.#reply = reply;
     this.#pending.answer(reply);
     this.#context.calls.ends(this);
+  }
+
+  /** A copy of a lock can be applied after the lock's release, and would then hold its key for nobody (rule 32d). */
+  #onLateReply(first: Reply, late: Reply): void {
+    const { key, request } = this.#pending;
+    if (request.kind !== 'mutate' || request.operation.mutation.kind !== 'lock' || late.kind !== 'mutated') return;
+    if (first.kind === 'mutated' && sameVersion(first.version, late.version)) return;
+    this.#context.intents.recover(key, request.operation.mutation, () => undefined);
   }
 }

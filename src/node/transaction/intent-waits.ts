@@ -1,6 +1,6 @@
 /** Holds the requests that wait for a transaction's lock, in arrival order (docs/protocol.md rules T7 and T16). */
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
-import { sameAttempt, sameIntent, type AttemptId, type Intent } from '../../core/register/intent.js';
+import { isOlderAttempt, sameAttempt, sameIntent, type AttemptId, type Intent } from '../../core/register/intent.js';
 import { isLockRefused } from '../../core/register/mutation.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import type { RecordStep } from '../replica/record-watcher.js';
@@ -23,7 +23,7 @@ export class IntentWaits implements TickListener {
   /** @param recover - runs rule T6, and calls `done` whether or not that succeeded */
   constructor(
     private readonly context: () => TransactionContext,
-    readonly recover: (key: string, intent: Intent, done: () => void) => void,
+    readonly recover: (key: string, intent: Pick<Intent, 'attempt'>, done: () => void) => void,
   ) {}
 
   get hasWaiters(): boolean {
@@ -115,5 +115,5 @@ export class IntentWaits implements TickListener {
 }
 
 function isPreempted({ intent, waiters }: LockedKey): boolean {
-  return waiters.some(({ priorityTime = Infinity }) => priorityTime < intent.attempt.time);
+  return waiters.some(({ priority }) => priority !== undefined && isOlderAttempt(priority, intent.attempt));
 }

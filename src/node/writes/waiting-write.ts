@@ -15,13 +15,13 @@ type PendingWrite = PendingRequest<MutateRequest>;
 export function queuePosition(
   { clock, links }: WriteContext,
   { request, startedMs }: PendingWrite,
-): Pick<IntentWaiter, 'startedMs' | 'priorityTime'> {
+): Pick<IntentWaiter, 'startedMs' | 'priority'> {
   const { mutation } = request.operation;
   // Plain writes go first, because they do not hold the key.
   if (mutation.kind !== 'lock') return { startedMs: -Infinity };
   if (mutation.holdMs < PRIORITY_HOLD_MS) return { startedMs };
-  const priorityTime = mutation.attempt.time;
-  return { startedMs: clock.monotonicMs() - (links.now() - priorityTime) / 1_000, priorityTime };
+  const priority = mutation.attempt;
+  return { startedMs: clock.monotonicMs() - (links.now() - priority.time) / 1_000, priority };
 }
 
 /** Returns when the write stops waiting, so that its result still reaches a node that has forwarded it. */

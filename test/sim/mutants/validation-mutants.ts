@@ -118,8 +118,8 @@ export const VALIDATION_MUTANTS: readonly (Mutant & { readonly scenario: string 
     name: 'an attempt that cancels an older one',
     scenario: 'S20 younger',
     file: 'node/transaction/intent-waits',
-    find: '< intent.attempt.time',
-    by: '< Infinity',
+    find: 'isOlderAttempt(priority, intent.attempt)',
+    by: 'true',
   },
   {
     name: 'an attempt that locks without a majority of its slot',
