@@ -69,6 +69,7 @@ export class InvariantChecker implements Observer {
   readonly #droppedBallots = new Map<string, Ballot>();
   /** Nodes that were unreachable from the node that committed their removal. */
   readonly #unreached = new Set<string>();
+  #membershipBallot = NO_BALLOT;
   highestBallotTime = 0;
   /** Every value that has been on a disk, as text. */
   readonly storedValues = new Set<string>();
@@ -126,6 +127,9 @@ export class InvariantChecker implements Observer {
   }
 
   #membershipWritten(writer: string, before: ReplicaRecord | undefined, after: ReplicaRecord): void {
+    // A node that has missed its own removal still writes the configuration that lists it.
+    if (compareBallots(after.accepted, this.#membershipBallot) < 0) return;
+    this.#membershipBallot = after.accepted;
     for (const node of membersIn(before))
       if (this.#placement.reaches?.(writer, node) === false) this.#unreached.add(node);
     for (const node of membersIn(after)) this.#unreached.delete(node);
