@@ -78,6 +78,9 @@ export const OP_WINDOW_SIZE = 32;
  * stay in it long enough to be retried.
  */
 export const COMBINED_OPERATIONS_MAX = OP_WINDOW_SIZE / 4;
+/** A busy key's history extends its window to this many operations, and this far back in time (rule 14b). */
+export const HISTORY_ENTRIES_MAX = 4_096;
+export const HISTORY_LIFETIME_MS = 5_000;
 /** The maximum number of times that a write refused as TOO_OLD is restarted with a new operation ID (rule 7c). */
 export const WRITE_RESTARTS_MAX = 16;
 /** How long a write can be retried. After this time, replicas may discard its deduplication entry (rule 14). */

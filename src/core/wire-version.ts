@@ -61,6 +61,8 @@ const FEATURE_VERSIONS = {
   clientBacklog: 14,
   /** Heartbeats carry loads and votes for a slow node. A node tells its clients the result, and its lag. */
   slowNodes: 15,
+  /** Promises and accepts carry a busy key's history, and an owner can apply a write that its window has passed. */
+  histories: 15,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

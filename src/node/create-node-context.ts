@@ -1,5 +1,5 @@
 /** Builds the context that all modules of a node share. */
-import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
+import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS, OP_WINDOW_SIZE } from '../core/defaults.js';
 import { scaledTimeoutMs } from '../core/limits/scaled-timeout.js';
 import { ReceiptShapeCache } from '../core/receipt.js';
 import type { Micros } from '../core/register/ballot.js';
@@ -73,6 +73,7 @@ export function createNodeContext(
     inFlightBytes: () => admission.bytes,
     prepareQuorums: new PrepareQuorums(self.node, links, clock),
     queue: new KeyQueue(),
+    windowSize: options.windowSize ?? OP_WINDOW_SIZE,
     calls: new CallsInProgress(clock),
     mint: new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),
     shapes: new ReceiptShapeCache(policyState.policy, self.node, policyState.settled),
@@ -83,7 +84,7 @@ export function createNodeContext(
     intents: new IntentWaits(() => context, recover),
     writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
     firstWrites: { peerFloor: 0 },
-    handOver: () => false,
+    handover: { hasMoved: () => false, handOver: () => undefined },
     sampleWrite: () => undefined,
   };
   return context;

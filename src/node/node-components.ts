@@ -102,7 +102,7 @@ export class NodeComponents {
     this.shutdown = new Shutdown(this.context, this.admission, options.store, () => this.#stopBackground());
     this.readiness = new Readiness(this.context, options.store, () => this.acceptsRequests && this.#users.isKnown);
     this.requests = this.#createRequestLifecycle();
-    this.context.handOver = (pending) => this.router.handOver(pending);
+    this.context.handover = this.router;
     this.context.sampleWrite = (write) => this.live.sampleWrite(write);
     this.context.replica.watchedBy(this.background);
   }

@@ -38,6 +38,9 @@ export interface NodeOptions {
   readonly memoryScale?: number | undefined;
   /** How many created keys the replica remembers for scans. Only tests set it. */
   readonly createdKeysMax?: number | undefined;
+  /** The lengths of a key's operation window and of its history. Only tests set them. */
+  readonly windowSize?: number | undefined;
+  readonly historyEntriesMax?: number | undefined;
   /** False makes a replica coordinate every write that it receives. Only tests set it, to make coordinators compete. */
   readonly forwardsWrites?: boolean | undefined;
   /** True makes the node ignore its peers' clocks, as older releases do for ballots. Only tests set it. */

@@ -57,14 +57,19 @@ export class RequestRouter {
       this.#routeAfterSpaceCheck(pending);
   }
 
-  /** Forwards a write that has waited here and done nothing yet, so that it does not compete (rule 32e). */
-  handOver(pending: PendingRequest<MutateRequest>): boolean {
+  /** Whether the write should go to its key's new coordinator, instead of competing with it (rule 32e). */
+  hasMoved(pending: PendingRequest<MutateRequest>): boolean {
     const { context, forwardsWrites } = this.deps;
-    const { request, replicas, startedMs, deadlineMs } = pending;
+    const { request, replicas, startedMs } = pending;
     if (!forwardsWrites || !context.links.ranking.hasMovedSince(replicas, startedMs)) return false;
     // This node's own idempotent writes and decisions are steps of an attempt that runs here.
     if (request.idempotencyKey !== null || isReservedKey(request.key) || request.operation.form === 'lww') return false;
-    if (this.#isFirstUsableReplica(pending)) return false;
+    return !this.#isFirstUsableReplica(pending);
+  }
+
+  handOver(pending: PendingRequest<MutateRequest>): void {
+    const { context } = this.deps;
+    const { request, deadlineMs } = pending;
     const timeoutMs = Math.max(1, Math.floor(deadlineMs - context.clock.monotonicMs()));
     const rest = pending.attempt(
       { ...request, timeoutMs },
@@ -73,7 +78,6 @@ export class RequestRouter {
     );
     this.forwarded += 1;
     new ForwardCall(context, rest, (again) => this.#dispatchAgain(again)).start();
-    return true;
   }
 
   /** Drops the reservations that their holders would now release at another node (rule 32e). */

@@ -16,6 +16,7 @@ import { CodecError } from './codec-error.js';
 export interface FieldCodec<T> {
   pack(value: T): unknown;
   unpack(raw: unknown): T;
+  readonly isOptionalTrailing?: true;
 }
 
 /** Maps each property of a message, except `kind`, to its field codec. */
@@ -26,23 +27,31 @@ type Schema<M extends { readonly kind: string }> = {
 };
 
 /**
- * A flag that a later wire version added as the last field of a message or group. It is omitted unless it is set, so
- * that older releases can read the rest.
+ * A field that a later wire version added at the end of a message or group. It is omitted unless it is set, so that
+ * older releases can read the rest.
  */
-export const optionalTrailingFlag: FieldCodec<true | undefined> = {
+export function optionalTrailing<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
+  return {
+    pack: (value) => (value === undefined ? undefined : field.pack(value)),
+    unpack: (raw) => field.unpack(raw),
+    isOptionalTrailing: true,
+  };
+}
+
+export const optionalTrailingFlag = optionalTrailing<true>({
   pack: identity,
   unpack: (raw) => raw === true || fail('true'),
-};
+});
 
 type FieldList = readonly (readonly [name: string, field: FieldCodec<unknown>])[];
 
-function withoutUnsetFlag(fields: FieldList, raw: unknown[]): unknown[] {
-  if (raw.at(-1) === undefined && fields.at(-1)?.[1] === optionalTrailingFlag) raw.pop();
+function withoutUnsetField(fields: FieldList, raw: unknown[]): unknown[] {
+  if (raw.at(-1) === undefined && fields.at(-1)?.[1].isOptionalTrailing) raw.pop();
   return raw;
 }
 
 function isFieldCount(fields: FieldList, count: number): boolean {
-  return count === fields.length || (count === fields.length - 1 && fields[count]?.[1] === optionalTrailingFlag);
+  return count === fields.length || (count === fields.length - 1 && fields[count]?.[1].isOptionalTrailing === true);
 }
 
 const packr = new Packr({ useRecords: false, moreTypes: false });
@@ -70,7 +79,7 @@ export function messageCodec<M extends { readonly kind: string }>(schema: Schema
     const index = indexes.get(message.kind)!;
     const raw: unknown[] = [index];
     for (const [name, field] of kinds[index]!.fields) raw.push(field.pack(message[name as keyof M]));
-    return withoutUnsetFlag(kinds[index]!.fields, raw);
+    return withoutUnsetField(kinds[index]!.fields, raw);
   };
   const messageOf = (raw: unknown): M => {
     if (!Array.isArray(raw)) return fail('a message');
@@ -167,7 +176,7 @@ export function objectField<T extends object>(fields: { readonly [F in keyof T]:
   const entries = Object.entries<FieldCodec<unknown>>(fields);
   return {
     pack: (value) =>
-      withoutUnsetFlag(
+      withoutUnsetField(
         entries,
         entries.map(([name, field]) => field.pack(value[name as keyof T])),
       ),

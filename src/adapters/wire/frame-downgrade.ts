@@ -18,7 +18,9 @@ export function downgradeRequest(wireVersion: number, request: Request): Request
   return known;
 }
 
-export function downgradeRequestFrame(wireVersion: number, frame: RequestFrame): RequestFrame {
+export function downgradeRequestFrame(wireVersion: number, newest: RequestFrame): RequestFrame {
+  if (supportsFeature('histories', wireVersion)) return newest;
+  const frame = withoutHistories(newest);
   if (supportsFeature('retainedOutcomes', wireVersion)) return frame;
   if (frame.kind === 'forward')
     return { ...frame, messages: frame.messages.map((request) => downgradeRequest(wireVersion, request)) };
@@ -28,7 +30,9 @@ export function downgradeRequestFrame(wireVersion: number, frame: RequestFrame):
     : frame;
 }
 
-export function downgradeReplyFrame(wireVersion: number, frame: ReplyFrame): ReplyFrame {
+export function downgradeReplyFrame(wireVersion: number, newest: ReplyFrame): ReplyFrame {
+  if (supportsFeature('histories', wireVersion)) return newest;
+  const frame = newest.kind === 'replies' ? { ...newest, replies: newest.replies.map(stripHistory) } : newest;
   if (supportsFeature('retainedOutcomes', wireVersion)) return frame;
   if (frame.kind === 'forwarded' && !supportsFeature('increments', wireVersion))
     return { ...frame, replies: frame.replies.map(stripCounter) };
@@ -38,6 +42,15 @@ export function downgradeReplyFrame(wireVersion: number, frame: ReplyFrame): Rep
     reply.kind === 'records' ? { ...reply, records: reply.records.map(withoutRetained) } : stripRetainedOutcomes(reply),
   );
   return { ...frame, replies };
+}
+
+function withoutHistories(frame: RequestFrame): RequestFrame {
+  if (frame.kind === 'prepare') return { ...frame, messages: frame.messages.map(stripHistory) };
+  return frame.kind === 'accept' ? { ...frame, messages: frame.messages.map(stripHistory) } : frame;
+}
+
+function stripHistory<M extends object>(message: M): M {
+  return 'history' in message && message.history !== undefined ? { ...message, history: undefined } : message;
 }
 
 /** A node without increments can still forward a look-up of one. */

@@ -92,8 +92,8 @@ function snapshotBytes({ values }: SnapshotReply): number {
 export function peerReplyBytes(reply: PeerReply): number {
   if (reply.kind === 'alarm') return ITEM_OVERHEAD_BYTES + reply.reason.length * BYTES_PER_CODE_UNIT_MAX;
   if (reply.kind !== 'promised' && reply.kind !== 'found') return ITEM_OVERHEAD_BYTES;
-  const { state } = reply;
-  return ITEM_OVERHEAD_BYTES * 2 + (state?.size ?? 0);
+  const history = reply.kind === 'promised' ? reply.history : undefined;
+  return ITEM_OVERHEAD_BYTES * 2 + (reply.state?.size ?? 0) + (history?.bytes.length ?? 0);
 }
 
 export function repairReplyBytes(reply: RepairReply): number {

@@ -10,11 +10,13 @@ import type { StreamedRecord } from '../../core/register/replica-catch-up.js';
 import { POLICIES, type PolicyState } from '../../core/policy.js';
 import type { BackgroundMessage, RepairReply } from '../../core/repair/repair-message.js';
 import type { PeerMessage, PeerReply } from '../../core/register/peer-message.js';
+import { areSortedEntries, type EncodedHistory } from '../../core/register/op-history.js';
 import type { SkewEvidence } from '../../core/register/register.js';
 import { CodecError } from './codec-error.js';
 import type { FrameReader } from './frame-reader.js';
 import type { FrameWriter } from './frame-writer.js';
 import {
+  optionalTrailing,
   optionalTrailingFlag,
   nullable,
   ballotField,
@@ -85,9 +87,22 @@ const nonEmptyBallotField: FieldCodec<Ballot> = {
 
 const skewEvidence = orUndefined(objectField<SkewEvidence>({ above: nonEmptyBallotField, clock: uint() }));
 
+const historyEntriesField: FieldCodec<Uint8Array> = {
+  pack: (bytes) => bytes,
+  unpack: (raw) => {
+    const bytes = bytesField.unpack(raw);
+    if (!areSortedEntries(bytes)) throw new CodecError("the key's history is malformed");
+    return new Uint8Array(bytes);
+  },
+};
+
+const history = optionalTrailing(
+  objectField<EncodedHistory>({ floor: nullable(microsField), bytes: historyEntriesField }),
+);
+
 export const peerMessageCodec = messageCodec<PeerMessage>({
-  prepare: { key: keyField, ballot: nonEmptyBallotField, skewEvidence },
-  accept: { key: keyField, ballot: nonEmptyBallotField, state, skewEvidence, base: orUndefined(ballotField) },
+  prepare: { key: keyField, ballot: nonEmptyBallotField, skewEvidence, history: optionalTrailing(ballotField) },
+  accept: { key: keyField, ballot: nonEmptyBallotField, state, skewEvidence, base: orUndefined(ballotField), history },
   read: { key: keyField, known: ballotField },
 });
 
@@ -98,6 +113,7 @@ export const peerReplyCodec = messageCodec<PeerReply>({
     maxOpTime: microsField,
     incarnation: incarnationField,
     floor: ballotField,
+    history,
   },
   accepted: {},
   same: {},

@@ -409,13 +409,13 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (delayMs === undefined || waitedMs < delayMs) return;
     call.hedges += 1;
     const channel = this.#hedgeChannel(call, now);
-    if (channel !== undefined && this.#retries.tryHedge(call, this.#admission.inFlight))
+    if (channel?.queuedMs === 0 && this.#retries.tryHedge(call, this.#admission.inFlight))
       this.#sendHedge(call, channel, now);
   }
 
   /**
-   * Sends the calls that wait at a slow node to the next replica too, before any newer call can push a write out of its
-   * key's deduplication window. This happens once for each verdict, so it needs no budget.
+   * Sends the calls that wait at a slow node to the next replica too. This happens once for each verdict, and that replica
+   * gets the new calls anyway, so neither the budget nor its queue applies.
    */
   #hedgeAll(attempts: readonly CallAttempt[]): void {
     const now = this.exactNow();
@@ -429,11 +429,12 @@ export class Engine implements AttemptListener, AdmissionHandler {
     }
   }
 
-  /** Returns another replica that can take the call at once. */
+  /** Returns another replica that can take the call without waiting for a rate limit. */
   #hedgeChannel(call: Call, now: number): AttemptChannel | undefined {
     const channel = this.nodes.routeHedge(call, now);
-    if (channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)) return undefined;
-    return channel.queuedMs > 0 ? undefined : channel;
+    return channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)
+      ? undefined
+      : channel;
   }
 
   #sendHedge(call: Call, channel: AttemptChannel, now: number): void {

@@ -10,6 +10,8 @@ import {
   type Mutation,
   type Operation,
 } from './operation.js';
+import type { OutcomeLookup } from './op-history.js';
+import type { OperationId, OutcomeEntry } from './outcome-entry.js';
 import { State, type StateFields } from './state.js';
 import { OpWindow, type WindowEntry } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
@@ -83,6 +85,8 @@ export interface ApplyContext {
   readonly lifetime: Micros;
   /** The retained outcomes that the new state starts from. Without them, it retains none (rule 20i). */
   readonly retained?: RetainedOutcomes | null | undefined;
+  /** The history of the base state (rule 14b). */
+  readonly history?: OutcomeLookup | undefined;
 }
 
 interface ApplyResult {
@@ -101,10 +105,11 @@ type StateDraft = { -readonly [Field in Exclude<keyof StateFields, 'isDamaged'>]
 export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): ApplyResult {
   const draft = draftOf(base, context.owner, context.retained ?? null);
   const outcomes = new Array<Outcome>(operations.length);
+  const history = operations.length > 1 ? batchHistory(base, operations, outcomes, context.history) : context.history;
   let changed = false;
   for (let index = 0; index < operations.length; index += 1) {
     const op = operations[index]!;
-    const known = outcomeWithoutChange(draft, op, context.now);
+    const known = outcomeWithoutChange(draft, op, context.now, history);
     changed ||= known === undefined;
     // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
     // through consensus.
@@ -114,6 +119,43 @@ export function applyOperations(base: State, operations: readonly Operation[], c
       retainOutcome(draft, op, outcomes[index] as DecidedOutcome, context.now);
   }
   return { state: changed ? new State(draft) : base, outcomes };
+}
+
+/** Adds the outcomes of a batch to the history of its base, because one write can evict another of the same batch. */
+function batchHistory(
+  base: State,
+  operations: readonly Operation[],
+  outcomes: readonly (Outcome | undefined)[],
+  history: OutcomeLookup | undefined,
+): OutcomeLookup {
+  const find = (id: OperationId): OutcomeEntry | undefined =>
+    recordedEntries(operations, outcomes).find(
+      ({ opTime, opIncarnation }) => opTime === id.time && opIncarnation === id.incarnation,
+    ) ??
+    base.window.outcomeOf(id) ??
+    history?.find(id);
+  return { floor: Math.min(base.windowFloor, history?.floor ?? Infinity), find };
+}
+
+/** Returns the entries that the operations have added to the window. */
+export function recordedEntries(
+  operations: readonly Operation[],
+  outcomes: readonly (Outcome | undefined)[],
+): OutcomeEntry[] {
+  const entries: OutcomeEntry[] = [];
+  for (let index = 0; index < operations.length; index += 1) {
+    const [op, outcome] = [operations[index]!, outcomes[index]];
+    if (outcome?.kind !== 'applied' && outcome?.kind !== 'mismatch') continue;
+    if (!outcome.replayed && outcome.superseded !== true && !isLockOrRelease(op.mutation))
+      entries.push(entryOf(op, outcome));
+  }
+  return entries;
+}
+
+function entryOf({ id, fingerprint }: Operation, outcome: DecidedOutcome): OutcomeEntry {
+  const { kind, existed, afterLww, version, counter } = outcome;
+  const applied = kind === 'applied';
+  return { opTime: id.time, opIncarnation: id.incarnation, fingerprint, applied, existed, afterLww, version, counter };
 }
 
 /**
@@ -148,9 +190,9 @@ export function lwwState(op: Operation): State {
 }
 
 /** Returns the intent that the operation would have to wait for, if there is one. */
-export function blockingIntent(state: State, op: Operation, now: Micros): Intent | undefined {
+export function blockingIntent(state: State, op: Operation, now: Micros, history?: OutcomeLookup): Intent | undefined {
   if (state.intent === null) return undefined;
-  const outcome = outcomeWithoutChange(draftOf(state, null, state.retained), op, now);
+  const outcome = outcomeWithoutChange(draftOf(state, null, state.retained), op, now, history);
   return outcome?.kind === 'blocked' ? outcome.intent : undefined;
 }
 
@@ -158,10 +200,10 @@ export function blockingIntent(state: State, op: Operation, now: Micros): Intent
  * Returns what a chosen state of any age tells about a write: its recorded outcome, that it is too old, or the intent
  * to wait for (rule 13). A condition is never evaluated, because that needs a current state.
  */
-export function knownOutcome(state: State, op: Operation, now: Micros): Outcome | undefined {
+export function knownOutcome(state: State, op: Operation, now: Micros, history?: OutcomeLookup): Outcome | undefined {
   if (isLockOrRelease(op.mutation)) return undefined;
-  const recorded = recordedOutcome(draftOf(state, null, state.retained), op, now);
-  const intent = blockingIntent(state, op, now);
+  const recorded = recordedOutcome(draftOf(state, null, state.retained), op, now, history);
+  const intent = blockingIntent(state, op, now, history);
   return recorded ?? (intent && { kind: 'blocked', intent });
 }
 
@@ -175,23 +217,44 @@ export function isLockRefused(state: State, lock: Lock): boolean {
 /**
  * Returns the outcome of an operation that leaves the state as it is, or undefined if the operation must be applied.
  */
-function outcomeWithoutChange(draft: StateDraft, op: Operation, now: Micros): Outcome | undefined {
+function outcomeWithoutChange(
+  draft: StateDraft,
+  op: Operation,
+  now: Micros,
+  history: OutcomeLookup | undefined,
+): Outcome | undefined {
   const { mutation } = op;
   const { intent } = draft;
   if (mutation.kind === 'release') return undefined;
   if (mutation.kind === 'lock')
     return intent === null || sameAttempt(intent.attempt, mutation.attempt) ? undefined : { kind: 'blocked', intent };
-  const known = recordedOutcome(draft, op, now) ?? supersededOutcome(draft, op, now);
+  const known = recordedOutcome(draft, op, now, history) ?? supersededOutcome(draft, op, now);
   if (known !== undefined) return known;
   if (intent !== null) return { kind: 'blocked', intent };
   return isTentative(mutation) && !conditionHolds(draft, mutation) ? { kind: 'conflict' } : undefined;
 }
 
-function recordedOutcome(draft: StateDraft, op: Operation, now: Micros): Outcome | undefined {
+function recordedOutcome(
+  draft: StateDraft,
+  op: Operation,
+  now: Micros,
+  history: OutcomeLookup | undefined,
+): Outcome | undefined {
   const entry = draft.window.find(op.id);
   if (entry !== undefined)
     return replayOf(op, entry, op.mutation.kind === 'put' ? undefined : draft.window.counterOf(entry));
-  return op.id.time <= draft.windowFloor ? outcomeBeforeWindow(draft, op, floorForNewId(draft, now)) : undefined;
+  if (op.id.time > draft.windowFloor) return undefined;
+  if (!isCoveredBy(history, op)) return outcomeBeforeWindow(draft, op, floorForNewId(draft, now));
+  const earlier = history.find(op.id);
+  return earlier && replayOf(op, earlier, earlier.counter);
+}
+
+/**
+ * Whether the history decides the operation. Rule 20g relies on the window's floor being final for a write with an
+ * idempotency key, and only the window can show that an LWW write is superseded.
+ */
+export function isCoveredBy(history: OutcomeLookup | undefined, op: Operation): history is OutcomeLookup {
+  return history !== undefined && op.id.time > history.floor && op.retention === undefined && op.form !== 'lww';
 }
 
 /**
@@ -227,26 +290,8 @@ function replayOf(op: Operation, entry: WindowEntry, counter: CounterResult | un
 }
 
 /** Adds the operation's outcome to the key's retained outcomes, which outlast the deduplication window (rule 20f). */
-function retainOutcome(
-  draft: StateDraft,
-  { id, fingerprint, retention }: Operation,
-  outcome: DecidedOutcome,
-  now: Micros,
-): void {
-  const { kind, existed, afterLww, version, counter } = outcome;
-  const { idempotencyKey, recorder } = retention!;
-  const entry = {
-    opTime: id.time,
-    opIncarnation: id.incarnation,
-    fingerprint,
-    applied: kind === 'applied',
-    existed,
-    afterLww,
-    version,
-    counter,
-    idempotencyKey,
-    recorder,
-  };
+function retainOutcome(draft: StateDraft, op: Operation, outcome: DecidedOutcome, now: Micros): void {
+  const entry = Object.assign(entryOf(op, outcome), op.retention!);
   draft.retained &&= draft.retained.with(entry, now);
 }
 

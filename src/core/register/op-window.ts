@@ -20,8 +20,9 @@
  *   incarnation: marker 4 | tag 1 | high bits of the magnitude 3
  *   fingerprint: low 32 bits of the magnitude
  */
-import type { Ballot, Micros } from './ballot.js';
+import type { Micros } from './ballot.js';
 import { COUNTER_FAILURES, type CounterResult } from './counter.js';
+import type { OperationId, OutcomeEntry } from './outcome-entry.js';
 import {
   INCARNATION_BYTES,
   incarnationAt,
@@ -111,7 +112,7 @@ export class OpWindow {
   }
 
   /** Returns the operation's recorded outcome, or undefined if it was never recorded or has been evicted. */
-  find({ time, incarnation }: Pick<Ballot, 'time' | 'incarnation'>): WindowEntry | undefined {
+  find({ time, incarnation }: OperationId): WindowEntry | undefined {
     const at = offsetOf(this.bytes, time, incarnation);
     return at < 0 ? undefined : entryAt(this.bytes, at);
   }
@@ -121,6 +122,11 @@ export class OpWindow {
     const { bytes } = this;
     const next = offsetOf(bytes, opTime, opIncarnation) + ENTRY_BYTES;
     return next < bytes.length && readUint64(bytes, next) === opTime ? resultAt(bytes, next) : undefined;
+  }
+
+  outcomeOf(id: OperationId): OutcomeEntry | undefined {
+    const entry = this.find(id);
+    return entry && { ...entry, counter: this.counterOf(entry) };
   }
 
   /** Whether any recorded operation created or observed this version. */

@@ -13,6 +13,7 @@ import {
   type ProcessId,
 } from './ballot.js';
 import { applyOperations, type DecidedOutcome } from './mutation.js';
+import type { OutcomeLookup } from './op-history.js';
 import type { Operation } from './operation.js';
 import { highestBallotOf, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
@@ -48,6 +49,9 @@ export interface OwnerWriteMessage {
 
 export const NOTHING_DROPPED: readonly number[] = [];
 
+/** The history that a replica assumes for an owner's write: the owner has found that it is no duplicate (rule 14b). */
+export const CHECKED_BY_OWNER: OutcomeLookup = { floor: 0, find: () => undefined };
+
 export interface RetentionPolicy {
   /** Whether a key without retained outcomes should start to retain them, which takes a full state (rule 20i). */
   readonly mayStart: boolean;
@@ -70,6 +74,8 @@ export interface OwnerWriteOptions {
   /** Whether a new value needs a recent ballot (rule 24a). */
   readonly ordersByTime?: boolean;
   readonly retention?: RetentionPolicy;
+  /** Whether the replicas can follow a write that only the key's history allows (rule 14b). */
+  readonly mayUseHistory?: () => boolean;
 }
 
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
@@ -97,13 +103,14 @@ export function applyOwnerWrite(
   operation: Operation,
   context: OwnerWriteContext,
   dropped?: readonly number[],
+  history?: OutcomeLookup,
 ): AppliedOwnerWrite | undefined {
   const { state: base } = record;
   const ballot = nextBallot(record);
   if (base === null || base.blind || ballot === undefined) return undefined;
   const { now, windowSize, lifetime } = context;
   const retained = dropped === undefined ? null : base.retained?.without(dropped);
-  const terms = { ballot, owner: base.owner, now, windowSize, lifetime, retained };
+  const terms = { ballot, owner: base.owner, now, windowSize, lifetime, retained, history };
   const { state, outcomes } = applyOperations(base, [operation], terms);
   const outcome = outcomes[0];
   if (state === base || (outcome?.kind !== 'applied' && outcome?.kind !== 'mismatch')) return undefined;

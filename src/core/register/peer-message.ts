@@ -1,5 +1,6 @@
 /** The per-key requests and replies that replicas exchange. */
 import type { Ballot, Micros } from './ballot.js';
+import type { EncodedHistory } from './op-history.js';
 import type { Operation } from './operation.js';
 import type { Alarm, ClockSkew, Nack, SkewEvidence } from './register.js';
 import type { State } from './state.js';
@@ -11,6 +12,8 @@ export interface PrepareMessage {
   readonly key: string;
   readonly ballot: Ballot;
   readonly skewEvidence?: SkewEvidence | undefined;
+  /** The ballot whose history the coordinator has, so that a promise need not send it (rule 14b). */
+  readonly history?: Ballot | undefined;
 }
 
 export interface AcceptMessage {
@@ -19,8 +22,10 @@ export interface AcceptMessage {
   readonly ballot: Ballot;
   readonly state: State;
   readonly skewEvidence?: SkewEvidence | undefined;
-  /** The ballot of the state that the coordinator based this write on. Used only to detect conflicts. */
+  /** The ballot of the state that the coordinator based this write on. */
   readonly base?: Ballot | undefined;
+  /** The history of the proposed state (docs/protocol.md rule 14b). */
+  readonly history?: EncodedHistory | undefined;
 }
 
 /** A last-writer-wins write. The replica derives the state from the operation (docs/protocol.md rule 11). */
@@ -64,6 +69,8 @@ export interface PromiseReply {
    * key.
    */
   readonly floor: Ballot;
+  /** The history of the accepted state (rule 14b). */
+  readonly history?: EncodedHistory | undefined;
 }
 
 /** A successful reply to an accept request: the replica has synced the proposed state to disk. */

@@ -17,7 +17,9 @@ import {
 import { adopt, mayAdopt, type RepairSeed } from './adopt-state.js';
 import { isDamaged } from './damaged-record.js';
 import { countBits, majority } from '../level.js';
-import { applyOperations, writesValue, type Outcome } from './mutation.js';
+import { applyOperations, recordedEntries, writesValue, type Outcome } from './mutation.js';
+import type { EncodedHistory, OpHistory, OutcomeLookup } from './op-history.js';
+import { ProposedHistory } from './proposed-history.js';
 import type { PromiseReply, ReplyOrUnreachable } from './peer-message.js';
 import { highestBallotOf, type Nack, type ReplicaRecord } from './register.js';
 import { SeenBallots, type Skew } from './seen-ballots.js';
@@ -42,6 +44,8 @@ export interface ProposerOptions {
   readonly postponesExpiry?: (() => boolean) | undefined;
   /** Returns the retained outcomes that a state derived from `base` starts from. Default: none. */
   readonly retainedAfter?: ((base: State) => RetainedOutcomes | null) | undefined;
+  /** Returns the local replica's history of a state. Without it, the proposer neither uses nor sends one. */
+  readonly historyAt?: ((accepted: Ballot) => OpHistory | undefined) | undefined;
   /** The maximum clock skew (D in docs/protocol.md rule 1). */
   readonly clockBound: Micros;
   /** A state supplied by repair, which is adopted if it is newer than those of the replicas. */
@@ -64,6 +68,7 @@ export type Step =
       readonly state: State;
       readonly above: Ballot;
       readonly base: Ballot;
+      readonly history: EncodedHistory | undefined;
     }
   /**
    * Send a prepare. `above` is the existing ballot to exceed; citing it lets replicas allow a ballot that is ahead of
@@ -95,6 +100,7 @@ export class Proposer {
   #state: State = State.absent(0);
   /** The ballot of the adopted state from which `#state` was derived. */
   #baseBallot: Ballot = NO_BALLOT;
+  #history: ProposedHistory | undefined;
   #promises: (PromiseReply | undefined)[] = [];
   #acceptedMask = 0;
   /**
@@ -169,6 +175,10 @@ export class Proposer {
   /** The ballot and state that a majority accepted. A read that needed a consensus round returns this state. */
   get chosen(): { readonly ballot: Ballot; readonly state: State } {
     return { ballot: this.#ballot, state: this.#state };
+  }
+
+  get chosenHistory(): OutcomeLookup | undefined {
+    return this.#history?.chosen;
   }
 
   /** The latest operation timestamp that any replica reported in the prepare round. */
@@ -307,14 +317,21 @@ export class Proposer {
 
   #adopt(promises: readonly PromiseReply[], now: Micros): Step {
     const { accepted, base } = adopt(promises, this.#options.seed);
+    const { historyAt, operations } = this.#options;
     this.#baseBallot = accepted;
+    const earlier = { base: accepted, above: this.#ballotToExceed };
+    this.#history = historyAt && new ProposedHistory(this.#ballot, earlier, promises, historyAt(accepted));
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
     if (this.#isBackdated && this.writesValue) return this.#retry(this.#unreachableMask);
     const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted) && !isDamaged(promise));
     // If a last-writer-wins write was skipped as outdated, still run the accept round: a replica may hold that write
     // under a higher ballot than the current value's.
     const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
-    if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll) return this.#propose(this.#ballot);
+    if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll)
+      return this.#propose(
+        this.#ballot,
+        this.#history?.forAccept(base, this.#state, recordedEntries(operations, this.#outcomes), now),
+      );
     // Skip the accept round: the state is unchanged and a majority already holds it (rule 7d).
     this.#acceptedMask = this.#promisedMask;
     this.#ballot = accepted;
@@ -350,11 +367,11 @@ export class Proposer {
     return this.#finish();
   }
 
-  #propose(ballot: Ballot): Step {
+  #propose(ballot: Ballot, history: EncodedHistory | undefined): Step {
     this.#beginRound('accepting', ballot);
     const before = this.#mayHaveApplied;
     this.#mayHaveApplied = this.#outcomes.map((outcome, index) => before[index] === true || outcome.kind === 'applied');
-    return { do: 'accept', ballot, state: this.#state, above: this.#ballotToExceed, base: this.#baseBallot };
+    return { do: 'accept', ballot, state: this.#state, above: this.#ballotToExceed, base: this.#baseBallot, history };
   }
 
   #beginRound(phase: Phase, ballot: Ballot): void {
@@ -382,6 +399,7 @@ export class Proposer {
       windowSize,
       lifetime,
       retained,
+      history: this.#history?.adopted,
     });
     this.#state = state;
     this.#outcomes = outcomes;

@@ -2,24 +2,28 @@
  * The outcomes that a key keeps outside its window, until their idempotency records have them (docs/protocol.md rule
  * 20f). The entries have the same encoding in memory, on disk and on the wire. Sizes in bytes:
  *
- *   entry: opTime 8 | opIncarnation 8 | recorder 8 | fingerprint 4 | flags 1 | version 22
- *          | counter tag 1 | counter magnitude 8 | idempotency key length 2 | idempotency key
+ *   entry: outcome 60 | idempotency key length 2 | idempotency key
  */
 import { IDEMPOTENCY_LIFETIME_MS } from '../defaults.js';
-import type { Ballot, Micros } from './ballot.js';
-import { COUNTER_FAILURES, type CounterResult } from './counter.js';
-import type { WindowEntry } from './op-window.js';
+import type { Micros } from './ballot.js';
+import {
+  isOutcomeOf,
+  isWellFormedOutcome,
+  OUTCOME_BYTES,
+  outcomeAt,
+  RECORDER_AT,
+  writeOutcome,
+  type OperationId,
+  type OutcomeEntry,
+} from './outcome-entry.js';
 import {
   incarnationAt,
   isIncarnationAt,
   packedIncarnation,
   putIncarnation,
   readUint16,
-  readUint32,
   readUint64,
   writeUint16,
-  writeUint32,
-  writeUint64,
 } from './packed-numbers.js';
 import { slabAllocator } from './slab-allocator.js';
 
@@ -30,29 +34,13 @@ export interface Retention {
   readonly recorder: string;
 }
 
-export interface RetainedOutcome extends WindowEntry, Retention {
-  readonly counter: CounterResult | undefined;
-}
-
-type OperationId = Pick<Ballot, 'time' | 'incarnation'>;
+export interface RetainedOutcome extends OutcomeEntry, Retention {}
 
 /** Beyond this size, the oldest entries are evicted. */
 export const RETAINED_BYTES_MAX = 256 * 1024;
 
-const INCARNATION_AT = 8;
-const RECORDER_AT = 16;
-const FINGERPRINT_AT = 24;
-const FLAGS_AT = 28;
-const VERSION_AT = 29;
-const COUNTER_TAG_AT = 51;
-const MAGNITUDE_AT = 52;
-const KEY_LENGTH_AT = 60;
-const KEY_AT = 62;
-
-const APPLIED = 1;
-const EXISTED = 2;
-const AFTER_LWW = 4;
-const COUNTER_TAGS = [undefined, 'positive', 'negative', ...COUNTER_FAILURES] as const;
+const KEY_LENGTH_AT = OUTCOME_BYTES;
+const KEY_AT = KEY_LENGTH_AT + 2;
 
 const NO_BYTES = new Uint8Array(0);
 const allocateBytes = slabAllocator(8_192);
@@ -83,10 +71,7 @@ export class RetainedOutcomes {
   get isWellFormed(): boolean {
     const { bytes } = this;
     let at = 0;
-    for (; at + KEY_AT <= bytes.length; at = nextEntry(bytes, at)) {
-      const largest = Math.max(...[0, VERSION_AT, MAGNITUDE_AT].map((offset) => readUint64(bytes, at + offset)));
-      if (largest > Number.MAX_SAFE_INTEGER || bytes[at + COUNTER_TAG_AT]! >= COUNTER_TAGS.length) return false;
-    }
+    for (; at + KEY_AT <= bytes.length; at = nextEntry(bytes, at)) if (!isWellFormedOutcome(bytes, at)) return false;
     return at === bytes.length;
   }
 
@@ -99,11 +84,9 @@ export class RetainedOutcomes {
     return at < 0 ? undefined : entryAt(this.bytes, at);
   }
 
-  private offsetOf({ time, incarnation }: OperationId): number {
+  private offsetOf(id: OperationId): number {
     const { bytes } = this;
-    for (let at = 0; at < bytes.length; at = nextEntry(bytes, at))
-      if (readUint64(bytes, at) === time && isIncarnationAt(bytes, at + INCARNATION_AT, packedIncarnation(incarnation)))
-        return at;
+    for (let at = 0; at < bytes.length; at = nextEntry(bytes, at)) if (isOutcomeOf(bytes, at, id)) return at;
     return -1;
   }
 
@@ -129,7 +112,7 @@ export class RetainedOutcomes {
     for (let at = 0, index = 0; at < bytes.length; at = nextEntry(bytes, at), index += 1) {
       const opTime = readUint64(bytes, at);
       const isRecovered =
-        recovered?.has(opTime) === true && recovered.get(opTime) === incarnationAt(bytes, at + INCARNATION_AT);
+        recovered?.has(opTime) === true && recovered.get(opTime) === outcomeAt(bytes, at).opIncarnation;
       if (isRecovered || (isIncarnationAt(bytes, at + RECORDER_AT, own) && !unrecorded.has(opTime)))
         indexes.push(index);
     }
@@ -181,42 +164,15 @@ function nextEntry(bytes: Uint8Array, at: number): number {
 }
 
 function writeEntry(bytes: Uint8Array, at: number, entry: RetainedOutcome): void {
-  const { version, counter } = entry;
-  writeUint64(bytes, at, entry.opTime);
-  putIncarnation(bytes, at + INCARNATION_AT, entry.opIncarnation);
+  writeOutcome(bytes, at, entry);
   putIncarnation(bytes, at + RECORDER_AT, entry.recorder);
-  writeUint32(bytes, at + FINGERPRINT_AT, entry.fingerprint);
-  bytes[at + FLAGS_AT] =
-    (entry.applied ? APPLIED : 0) | (entry.existed ? EXISTED : 0) | (entry.afterLww ? AFTER_LWW : 0);
-  writeUint64(bytes, at + VERSION_AT, version.time);
-  putIncarnation(bytes, at + VERSION_AT + 8, version.incarnation);
-  writeUint32(bytes, at + VERSION_AT + 16, version.sub);
-  writeUint16(bytes, at + VERSION_AT + 20, version.index);
-  const isSum = typeof counter === 'number';
-  bytes[at + COUNTER_TAG_AT] = COUNTER_TAGS.indexOf(isSum ? (counter < 0 ? 'negative' : 'positive') : counter);
-  writeUint64(bytes, at + MAGNITUDE_AT, isSum ? Math.abs(counter) : 0);
   writeUint16(bytes, at + KEY_LENGTH_AT, encoder.encodeInto(entry.idempotencyKey, bytes.subarray(at + KEY_AT)).written);
 }
 
 function entryAt(bytes: Uint8Array, at: number): RetainedOutcome {
-  const flags = bytes[at + FLAGS_AT]!;
-  const tag = COUNTER_TAGS[bytes[at + COUNTER_TAG_AT]!];
-  const magnitude = readUint64(bytes, at + MAGNITUDE_AT);
   return {
-    opTime: readUint64(bytes, at),
-    opIncarnation: incarnationAt(bytes, at + INCARNATION_AT),
+    ...outcomeAt(bytes, at),
     recorder: incarnationAt(bytes, at + RECORDER_AT),
-    fingerprint: readUint32(bytes, at + FINGERPRINT_AT),
-    applied: (flags & APPLIED) !== 0,
-    existed: (flags & EXISTED) !== 0,
-    afterLww: (flags & AFTER_LWW) !== 0,
-    version: {
-      time: readUint64(bytes, at + VERSION_AT),
-      incarnation: incarnationAt(bytes, at + VERSION_AT + 8),
-      sub: readUint32(bytes, at + VERSION_AT + 16),
-      index: readUint16(bytes, at + VERSION_AT + 20),
-    },
-    counter: tag === 'positive' ? magnitude : tag === 'negative' ? -magnitude : tag,
     idempotencyKey: decoder.decode(bytes.subarray(at + KEY_AT, nextEntry(bytes, at))),
   };
 }

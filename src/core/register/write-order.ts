@@ -5,7 +5,7 @@
 import { BALLOT_LAG_MAX_MS } from '../defaults.js';
 import type { RepairSeed } from './adopt-state.js';
 import type { Ballot, Micros } from './ballot.js';
-import { applyOperations, writesValue } from './mutation.js';
+import { applyOperations, writesValue, type ApplyContext } from './mutation.js';
 import { isOutcomeLookup, type Operation } from './operation.js';
 import type { OwnerWriteContext } from './owner-path.js';
 import { highestBallotOf, BALLOT_STEP_MAX_MICROS, type ReplicaRecord } from './register.js';
@@ -26,7 +26,7 @@ export function isRecentBallot(ballot: Ballot, { id }: Operation, now: Micros): 
 export function expectsWrite(
   record: ReplicaRecord,
   operations: readonly Operation[],
-  context: OwnerWriteContext,
+  context: OwnerWriteContext & Pick<ApplyContext, 'history'>,
 ): boolean {
   // A damaged record predicts nothing. If an operation writes after all, the round prepares again (rule 24c).
   if (record.state?.isDamaged === true) return false;

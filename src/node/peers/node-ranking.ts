@@ -8,8 +8,6 @@ import type { SlowNodeDetector } from './slow-node-detector.js';
 
 /** How long a replica is passed over after it has failed a request, or answered one late. */
 const AVOID_MS = 1_000;
-/** The time in which nodes and clients learn of a new coordinator, and send it the writes that were in flight. */
-const HANDOVER_MS = 50;
 /** Round-trip times are rounded down to a multiple of this, so that noise does not send all reads to one peer. */
 export const DISTANCE_STEP_MS = 20;
 
@@ -57,12 +55,6 @@ export class NodeRanking {
   /** Whether these replicas' keys have changed their coordinator since the monotonic time. */
   hasMovedSince(replicas: readonly string[], sinceMs: number): boolean {
     return sinceMs < this.#change.atMs && this.#change.nodes.includes(replicas[0]);
-  }
-
-  /** Returns how long these replicas' keys are still changing their coordinator, or at most 0 if they are not. */
-  handoverLeftMs(replicas: readonly string[]): number {
-    const { nodes, atMs } = this.#change;
-    return nodes.includes(replicas[0]) ? atMs + HANDOVER_MS - this.deps.clock.monotonicMs() : 0;
   }
 
   /** Whether work on these replicas that began at `time` was probably coordinated by the node that is now set aside. */

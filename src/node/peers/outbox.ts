@@ -80,6 +80,7 @@ function draftKeyOf(kind: FrameKind, bulk: boolean, targets: readonly string[]):
 function bytesOf(message: LinkMessage): number {
   switch (message.kind) {
     case 'accept':
+      return message.key.length + message.state.size + (message.history?.bytes.length ?? 0);
     case 'hint':
     case 'settle':
       return message.key.length + message.state.size;

@@ -7,28 +7,38 @@ import { isDamaged, replayOnDamaged } from '../../core/register/damaged-record.j
 import { sameBallot, successor, type Ballot, type ProcessId } from '../../core/register/ballot.js';
 import {
   applyOwnerWrite,
+  CHECKED_BY_OWNER,
   ownerBallot,
   type OwnerWriteContext,
   type AppliedOwnerWrite,
   type OwnerWriteMessage,
   type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
-import { hasComputedWrite, isTentative, readsState, type Operation } from '../../core/register/operation.js';
+import {
+  hasComputedWrite,
+  isLockOrRelease,
+  isTentative,
+  readsState,
+  type Operation,
+} from '../../core/register/operation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { isRecentBallot } from '../../core/register/write-order.js';
 import type { OwnerWriteCodec, OwnerWrites, PackedOwnerWrites } from '../../ports/codecs.js';
-import type { FrameReplay, StoreChange } from '../../ports/store.js';
+import type { FrameReplay } from '../../ports/store.js';
 import type { CachedRecord } from '../records/record-table.js';
 import type { SpacePolicy } from './space-policy.js';
 import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
 import type { RecordLoader } from './record-loader.js';
 import type { RecordStep } from './record-watcher.js';
-import { writesValue } from '../../core/register/mutation.js';
+import type { HistoryTable } from './history-table.js';
+import { needsHistory, type OpHistory } from '../../core/register/op-history.js';
+import { recordedEntries, writesValue } from '../../core/register/mutation.js';
 
 interface OwnerPathDeps {
   readonly self: ProcessId;
   readonly registers: RecordLoader;
   readonly commit: GroupCommit;
+  readonly histories: HistoryTable;
   readonly ownerWriteCodec: OwnerWriteCodec;
   /** Decides what may be stored when the disk is full. If omitted, no write is refused for lack of space. */
   readonly space?: Pick<SpacePolicy, 'mayAccept'> | undefined;
@@ -43,7 +53,12 @@ export interface OwnWrite extends AppliedOwnerWrite {
   /** The record's accepted ballot before the write. */
   readonly parent: Ballot;
   readonly dropped: OwnerWriteMessage['dropped'];
-  readonly change: NewRecord;
+  readonly change: OwnerChange;
+}
+
+interface OwnerChange extends NewRecord {
+  /** Whether the log holds the operation instead of the resulting record. */
+  readonly isFramed: boolean;
 }
 
 export class OwnerPath {
@@ -62,7 +77,8 @@ export class OwnerPath {
     const { retained } = entry.record.state!;
     if (retained === null && terms.retention?.mayStart === true) return undefined;
     const dropped = retained === null ? undefined : terms.retention?.droppable(key, retained);
-    const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context, dropped);
+    const history = this.#historyFor(key, entry.record, terms);
+    const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context, dropped, history);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;
     const { record, outcome } = ownerWriteApplied;
@@ -73,21 +89,26 @@ export class OwnerPath {
       outcome,
       parent,
       dropped,
-      change: this.#replace(key, entry.record, record, this.deps.self.node, terms.operation),
+      change: this.#replace(key, entry.record, ownerWriteApplied, this.deps.self.node, terms.operation, context),
     };
   }
 
+  #historyFor(key: string, record: ReplicaRecord, terms: OwnerWriteOptions): OpHistory | undefined {
+    const isUsed = isBeforeWindow(record, terms.operation) && terms.mayUseHistory?.() === true;
+    return isUsed ? this.deps.histories.at(key, record.accepted) : undefined;
+  }
+
   /** Encodes the operations applied by {@link own} as one frame and adds it, with its changes, to the next commit. */
-  sent(ownerWrites: OwnerWrites, changes: readonly StoreChange[]): PackedOwnerWrites {
+  sent(ownerWrites: OwnerWrites, changes: readonly OwnerChange[]): PackedOwnerWrites {
     const packed = this.pack(ownerWrites);
     this.#logFrame(ownerWrites, packed.packed, changes);
     return packed;
   }
 
   /** Logs the encoded operations, except those whose records are logged instead. `changes` has one per message. */
-  #logFrame({ context, messages }: OwnerWrites, bytes: Uint8Array, changes: readonly StoreChange[]): void {
+  #logFrame({ context, messages }: OwnerWrites, bytes: Uint8Array, changes: readonly OwnerChange[]): void {
     const { commit, ownerWriteCodec } = this.deps;
-    const isFramed = (_: unknown, index: number): boolean => isLoggedInFrame(messages[index]!.operation);
+    const isFramed = (_: unknown, index: number): boolean => changes[index]!.isFramed;
     if (messages.every(isFramed)) return commit.addFrame({ bytes, changes });
     const framed = messages.filter(isFramed);
     if (framed.length > 0)
@@ -120,7 +141,7 @@ export class OwnerPath {
     done: (exceptions: readonly number[]) => void,
   ): void {
     const exceptions: number[] = [];
-    const changes: StoreChange[] = [];
+    const changes: OwnerChange[] = [];
     const applied: OwnerWriteMessage[] = [];
     let left = 1;
     const finish = (): void => {
@@ -176,36 +197,53 @@ export class OwnerPath {
     message: OwnerWriteMessage,
     context: OwnerWriteContext,
     from: string,
-  ): NewRecord | undefined {
+  ): OwnerChange | undefined {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
     if (isDamaged(entry.record)) return undefined;
     // The owner may reply as soon as a majority has accepted, so each of them must retain the outcome (rule 20j).
     if (operation.retention !== undefined && message.dropped !== undefined && entry.record.state?.retained === null)
       return undefined;
-    const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context, message.dropped);
+    const ownerWriteApplied = applyOwnerWrite(entry.record, operation, context, message.dropped, CHECKED_BY_OWNER);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;
-    return this.#replace(key, entry.record, ownerWriteApplied.record, from, operation);
+    return this.#replace(key, entry.record, ownerWriteApplied, from, operation, context);
   }
 
   #hasSpace(key: string, before: ReplicaRecord, after: ReplicaRecord): boolean {
     return this.deps.space?.mayAccept(key, before.state, after.state!) ?? true;
   }
 
-  #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string, operation: Operation): NewRecord {
+  #replace(
+    key: string,
+    before: ReplicaRecord,
+    { record: after, outcome }: AppliedOwnerWrite,
+    from: string,
+    operation: Operation,
+    { now }: OwnerWriteContext,
+  ): OwnerChange {
     this.deps.assertVote(key, before, after);
-    const change = newRecord(key, before, after);
-    if (isLoggedInFrame(operation)) this.deps.commit.addFramed(change);
+    // The cache overwrites the bytes of `before`.
+    if (needsHistory(after.state, now))
+      this.deps.histories.extend(key, before, after, recordedEntries([operation], [outcome]), now);
+    const { overwrites, keepsValue } = newRecord(key, before, after);
+    const change = { key, record: after, overwrites, keepsValue, isFramed: isLoggedInFrame(before, operation) };
+    if (change.isFramed) this.deps.commit.addFramed(change);
     else this.deps.commit.add(change);
     this.deps.ownerWriteApplied({ key, before, after, from });
     return change;
   }
 }
 
-/** An operation that an older release could not replay is logged as the resulting record (rule 26c). */
-function isLoggedInFrame({ mutation }: Operation): boolean {
-  return mutation.kind !== 'increment' && !hasComputedWrite(mutation);
+/** An operation that an older release could not replay is logged as the resulting record (rules 14b and 26c). */
+function isLoggedInFrame(before: ReplicaRecord, operation: Operation): boolean {
+  const { mutation } = operation;
+  if (mutation.kind === 'increment' || hasComputedWrite(mutation)) return false;
+  return isLockOrRelease(mutation) || !isBeforeWindow(before, operation);
+}
+
+function isBeforeWindow({ state }: ReplicaRecord, { id }: Operation): boolean {
+  return id.time <= state!.windowFloor;
 }
 
 /** Whether the message has already been applied. The network may deliver a frame twice. */

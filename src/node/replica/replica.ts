@@ -59,6 +59,7 @@ import type { ReplySink } from '../peers/pending-replies.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyOrderCache } from './key-order-cache.js';
+import { HistoryTable } from './history-table.js';
 import { RowCache } from './row-cache.js';
 import type { Log } from '../../ports/log.js';
 import type { OwnerWriteCodec, RecordCodec, RecordReadMode } from '../../ports/codecs.js';
@@ -73,6 +74,8 @@ interface ReplicaOptions {
   readonly cacheBytesMax: number;
   /** How many created keys the replica remembers for scans. Only tests set it. */
   readonly createdKeysMax?: number | undefined;
+  readonly historyEntriesMax?: number | undefined;
+  readonly memoryScale?: number | undefined;
   readonly ownerWriteCodec: OwnerWriteCodec;
   readonly recordCodec: RecordCodec;
   /**
@@ -93,6 +96,7 @@ const KEY_ORDER_BYTES_MAX = 256 * 1024 * 1024;
 /** Decoded rows are objects that the garbage collector must trace, so their cache stays small. */
 const ROW_CACHE_SHARE = 1 / 8;
 const ROW_CACHE_BYTES_MAX = 64 * 1024 * 1024;
+const HISTORY_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Creates the caches that serve repeated scans, in proportion to the record cache. */
 function createScanCaches(cacheBytesMax: number): { readonly order: KeyOrderCache; readonly rows: RowCache } {
@@ -143,12 +147,14 @@ export class Replica {
   readonly ranges: RangeLoader;
   readonly bulk: BulkWriter;
   readonly created: CreatedKeys;
+  readonly histories: HistoryTable;
   readonly #context: ReplicaContext;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
     this.#floor = options.floor;
     this.created = new CreatedKeys(options.createdKeysMax);
+    this.histories = new HistoryTable(HISTORY_BYTES_MAX * (options.memoryScale ?? 1), options.historyEntriesMax);
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     const onDamaged = (key: string): void => this.#watcher.damaged?.(key);
     this.#recordLoader = new RecordLoader({ ...options, cache, onDamaged }, () => emptyRecord(this.#floor));
@@ -172,6 +178,7 @@ export class Replica {
       ...options,
       registers: this.#recordLoader,
       commit: this.#commit,
+      histories: this.histories,
       assertVote: (key, before, after) => this.#assertChange('vote', key, before, after),
       ownerWriteApplied,
     });
@@ -427,6 +434,8 @@ export class Replica {
     const result = accept(entry.record, ballot, state, this.#context, skewEvidence);
     if (result.kind === 'changed') {
       if (this.#options.space?.mayAccept(key, entry.record.state, state) === false) return NO_SPACE;
+      if (message.history !== undefined)
+        this.histories.accepted(message, entry.record, result.record, this.#context.now);
       this.#change('vote', key, entry, result.record, from, base);
       return ACCEPTED;
     }
@@ -445,7 +454,8 @@ export class Replica {
     return result;
   }
 
-  #prepare(entry: CachedRecord, { key, ballot, skewEvidence }: PrepareMessage, from: string): PeerReply {
+  #prepare(entry: CachedRecord, message: PrepareMessage, from: string): PeerReply {
+    const { key, ballot, skewEvidence } = message;
     const before = raiseToFloor(entry.record, this.#floor);
     const result = prepare(before, ballot, this.#context, skewEvidence);
     if (result.kind !== 'changed') return result;
@@ -453,7 +463,10 @@ export class Replica {
     this.#change('vote', key, entry, result.record, from);
     const { accepted, state, maxOpTime } = before;
     const floor = state === null ? this.#floor : NO_BALLOT;
-    return { kind: 'promised', accepted, state, maxOpTime, incarnation: this.#options.self.incarnation, floor };
+    const { node, incarnation } = this.#options.self;
+    const promise = { kind: 'promised', accepted, state, maxOpTime, incarnation, floor } as const;
+    const history = from === node ? undefined : this.histories.forPromise(message, before, this.#context.now);
+    return history === undefined ? promise : { ...promise, history };
   }
 
   #change(

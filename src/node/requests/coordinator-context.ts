@@ -39,6 +39,8 @@ export interface CoordinatorContext {
   readonly inFlightBytes: () => number;
   readonly prepareQuorums: PrepareQuorums;
   readonly queue: KeyQueue;
+  /** The number of operations that a key's window holds (docs/protocol.md rule 13). */
+  readonly windowSize: number;
   readonly mint: BallotGenerator;
   readonly shapes: ReceiptShapeCache;
   readonly log: Log;
@@ -80,8 +82,11 @@ export interface CoordinatorContext {
     cancelLock(key: string, attempt: AttemptId): void;
     recover(key: string, intent: Pick<Intent, 'attempt'>, done: () => void): void;
   };
-  /** Forwards a waiting write whose key has got another coordinator meanwhile. Returns false if it stays here. */
-  handOver: (pending: PendingRequest<MutateRequest>) => boolean;
+  /** Forwards a write whose key has got another coordinator meanwhile (rule 32e). */
+  handover: {
+    hasMoved(pending: PendingRequest<MutateRequest>): boolean;
+    handOver(pending: PendingRequest<MutateRequest>): void;
+  };
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   sampleWrite: (write: WriteToTime) => SampledWrite | undefined;
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
@@ -104,6 +109,7 @@ export type ConsensusContext = BatchContext &
     | 'mint'
     | 'shapes'
     | 'queue'
+    | 'windowSize'
     | 'prepareQuorums'
     | 'firstWrites'
     | 'uncommitted'

@@ -6,12 +6,11 @@
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import {
   CLOCK_BOUND_MS,
-  OP_WINDOW_SIZE,
   OPERATION_LIFETIME_MS,
   SLOW_PATH_BACKOFF_MAX_MS,
   SLOW_PATH_BACKOFF_MIN_MS,
 } from '../../core/defaults.js';
-import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
+import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { isNoBallot, type Ballot, type Micros } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
@@ -40,6 +39,8 @@ interface SlowPathPlan extends Pick<ProposerOptions, ProposerOptionName> {
   readonly operations?: () => readonly Operation[];
   /** Arrival time of the earliest client request. If set, the round may be sampled for latency statistics. */
   readonly startedMs?: number;
+  /** Called before each retry. Returns true to end the round instead. */
+  readonly yields?: (proposer: Proposer) => boolean;
 }
 
 export class SlowPath implements QueuedCall, ReplySink, TickListener {
@@ -83,6 +84,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     const { calls, links, replica, self } = this.#context;
     const { key, replicas, operations, mayHaveApplied, waitForAll, seed, requiredReplica, promises } = this.#plan;
     this.#isAtQueueHead = true;
+    this.#context.uncommitted.send(key);
     this.#operations = operations?.() ?? [];
     const proposer = new Proposer({
       self,
@@ -95,10 +97,11 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
       promises,
       // The attempt that writes an idempotency record also stores the outcome in it. A slow primary writes nothing.
       takesOwnership: isIdempotencyRecordKey(key) || links.ranking.primary(replicas) !== replicas[0],
-      windowSize: OP_WINDOW_SIZE,
+      windowSize: this.#context.windowSize,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
       postponesExpiry: () => !this.#context.links.clocks.isSupported,
       retainedAfter: (base) => this.#context.retention.carriedOver(key, base),
+      historyAt: isReservedKey(key) ? undefined : (accepted) => replica.histories.at(key, accepted),
       clockBound: CLOCK_BOUND_MS * 1_000,
     });
     this.proposer = proposer;
@@ -168,7 +171,9 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     if (!isOrderedByTime(this.#context, key) || promises === replicas.length) return false;
     const now = this.#context.links.now();
     const lifetime = OPERATION_LIFETIME_MS * 1_000;
-    return !expectsWrite(record, this.#operations, { now, windowSize: OP_WINDOW_SIZE, lifetime });
+    const { replica, windowSize } = this.#context;
+    const history = replica.histories.at(key, record.accepted);
+    return !expectsWrite(record, this.#operations, { now, windowSize, lifetime, history });
   }
 
   #end(proposer: Proposer | undefined): void {
@@ -200,19 +205,25 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     this.#majorityPrepare = undefined;
     switch (step.do) {
       case 'accept': {
-        const { ballot, state, above } = step;
+        const { ballot, state, above, history } = step;
         const base = isNoBallot(step.base) ? undefined : step.base;
-        const message = { kind: 'accept', key, ballot, state, skewEvidence: this.#skewEvidence(above), base } as const;
-        return this.#ask(message, this.#createTimedSink(step));
+        const skewEvidence = this.#skewEvidence(above);
+        return this.#ask(
+          { kind: 'accept', key, ballot, state, skewEvidence, base, history },
+          this.#createTimedSink(step),
+        );
       }
-      case 'prepare':
+      case 'prepare': {
         this.#context.counters.slowRounds += 1;
-        this.#sendPrepare({ kind: 'prepare', key, ballot: step.ballot, skewEvidence: this.#skewEvidence(step.above) });
-        return;
+        const history = this.#context.replica.histories.latest(key)?.ballot;
+        const skewEvidence = this.#skewEvidence(step.above);
+        return this.#sendPrepare({ kind: 'prepare', key, ballot: step.ballot, skewEvidence, history });
+      }
       case 'retry':
         this.#attemptEndsMs = Infinity;
         this.#runAfterBackoff(() => {
-          this.#prepare();
+          if (this.#plan.yields?.(this.proposer) === true) this.stop();
+          else this.#prepare();
         });
         return;
       case 'finish':

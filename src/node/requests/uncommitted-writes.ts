@@ -11,6 +11,8 @@ export interface UncommittedWrite {
   readonly batch: {
     /** Moves the batch's uncommitted writes to the key onto the slow path. */
     retry(key: string): void;
+    /** Sends the batch, unless it has been sent. */
+    close(): void;
   };
 }
 
@@ -36,6 +38,11 @@ export class UncommittedWrites {
   /** Returns the ballot of the key's oldest uncommitted write, if there is one. */
   oldestBallot(key: string): Ballot | undefined {
     return this.#byKey.get(key)?.[0]!.write.record.accepted;
+  }
+
+  /** Sends the key's writes now. A prepare that overtook them would make the replicas refuse them. */
+  send(key: string): void {
+    this.#byKey.get(key)?.at(-1)!.batch.close();
   }
 
   /** Moves the key's uncommitted writes onto the slow path, oldest first. */

@@ -2,7 +2,7 @@
  * Creates a batch of keys in one round trip (docs/protocol.md rule 27). With three replicas, this node's promise and
  * one peer's complete the prepare round, so a peer that has no state for a key can accept immediately.
  */
-import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS, PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
+import { OPERATION_LIFETIME_MS, PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
 import { majority, replicasInMask } from '../../core/level.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import * as refusals from '../../core/requests/refusals.js';
@@ -51,7 +51,7 @@ export class FirstWriteBatch extends RequestBatch<BatchedFirstWrite, WriteContex
     const ballot = mint.mint(key, clock.physicalMicros(), operation.id.time);
     const lifetime = OPERATION_LIFETIME_MS * 1_000;
     const retained = this.context.retention.carriedOver(key, base);
-    const terms = { ballot, owner: self, now: this.#now, windowSize: OP_WINDOW_SIZE, lifetime, retained };
+    const terms = { ballot, owner: self, now: this.#now, windowSize: this.context.windowSize, lifetime, retained };
     const { state, outcomes } = applyOperations(base, [operation], terms);
     const outcome = outcomes[0]!;
     const message = { kind: 'accept', key, ballot, state, skewEvidence: undefined, base: undefined } as const;

@@ -75,7 +75,7 @@ export class MutationCall implements QueuedCall, TickListener {
       const slow: RoundWrite[] = [];
       let path: ConsensusPath | undefined;
       for (const member of this.#writes) {
-        if (member.pending.isAnswered || (!member.mayHaveApplied && this.#context.handOver(member.pending))) continue;
+        if (member.pending.isAnswered || this.#tryHandOver(member)) continue;
         path = writePaths.startQueued(member, isOnlyWriteOfNewKey);
         if (path === 'slow') slow.push(member);
       }
@@ -86,6 +86,23 @@ export class MutationCall implements QueuedCall, TickListener {
       // A first write keeps the head of the queue until it ends.
       if (path !== 'first') queue.leave(this.#key);
     });
+  }
+
+  #tryHandOver(member: RoundWrite): boolean {
+    const { handover } = this.#context;
+    if (!handover.hasMoved(member.pending)) return false;
+    handover.handOver(member.mayHaveApplied ? repeated(member.pending) : member.pending);
+    return true;
+  }
+
+  /** Gives up a preempted round if the key has another coordinator by now (rule 32e). */
+  #yieldsRound(proposer: Proposer): boolean {
+    const writes = this.#writes;
+    if (!writes.every(({ pending }) => pending.isAnswered || this.#context.handover.hasMoved(pending))) return false;
+    this.#writes = [];
+    for (const [index, write] of writes.entries())
+      if (!write.pending.isAnswered) this.#tryHandOver({ ...write, mayHaveApplied: proposer.mayHaveApplied(index) });
+    return true;
   }
 
   absorb(other: QueuedCall): boolean {
@@ -103,11 +120,13 @@ export class MutationCall implements QueuedCall, TickListener {
   onChosen(replicas: readonly string[], proposer: Proposer): void {
     if (replicas !== this.#replicas || this.hasEnded) return;
     const now = this.#context.links.now();
+    const { chosen, chosenHistory } = proposer;
     const decided: [RoundWrite, Outcome][] = [];
     this.#writes = this.#writes.flatMap((member) => {
       const { level, request, isAnswered } = member.pending;
       if (level === 'ALL' || isAnswered) return member;
-      const outcome = includedOutcome(member, proposer) ?? knownOutcome(proposer.chosen.state, request.operation, now);
+      const outcome =
+        includedOutcome(member, proposer) ?? knownOutcome(chosen.state, request.operation, now, chosenHistory);
       if (outcome === undefined) return asNewWrite(member);
       decided.push([member, outcome]);
       return [];
@@ -134,7 +153,8 @@ export class MutationCall implements QueuedCall, TickListener {
     if (member.mayBeStale === true || member.mayHaveApplied) return false;
     const record = this.#context.replica.cachedNewest(this.#key);
     if (record?.state == null) return false;
-    const intent = blockingIntent(record.state, member.pending.request.operation, this.#context.links.now());
+    const history = this.#context.replica.histories.at(this.#key, record.accepted);
+    const intent = blockingIntent(record.state, member.pending.request.operation, this.#context.links.now(), history);
     if (intent !== undefined) this.#wait(member, intent, record.accepted);
     return intent !== undefined;
   }
@@ -188,6 +208,7 @@ export class MutationCall implements QueuedCall, TickListener {
       startedMs: members.every(isPlainWrite) ? Math.min(...members.map(({ pending }) => pending.startedMs)) : undefined,
       waitForAll: members.some(({ pending, degraded }) => pending.level === 'ALL' && !degraded),
       deadlineMs: Infinity,
+      yields: (proposer: Proposer) => this.#yieldsRound(proposer),
     };
     this.#slowPath = new SlowPath(this.#context, plan, (proposer) => this.#onEnd(proposer!));
     this.#slowPath.enter();
@@ -298,6 +319,11 @@ function tooOldReply({ floor, isRenewable }: Extract<Outcome, { kind: 'too-old' 
 function asNewWrite(member: RoundWrite): RoundWrite {
   const { pending, mayHaveApplied } = member;
   if (!mayHaveApplied || isLockOrRelease(pending.request.operation.mutation)) return member;
+  return { ...member, pending: repeated(pending), mayHaveApplied: false };
+}
+
+/** Returns another attempt of a write that may have been applied, whose failure is reported as unknown. */
+function repeated(pending: QueuedWrite['pending']): QueuedWrite['pending'] {
   const attempt = pending.attempt(pending.request, (reply) => {
     if (reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH')
       return pending.answer(reply);
@@ -305,7 +331,7 @@ function asNewWrite(member: RoundWrite): RoundWrite {
     pending.answer(reply.renewAbove === undefined ? unknown : { ...unknown, renewAbove: reply.renewAbove });
   });
   attempt.unreachable = pending.unreachable;
-  return { ...member, pending: attempt, mayHaveApplied: false };
+  return attempt;
 }
 
 /** Returns the outcome of an owner write if the chosen state derives from it (docs/protocol.md rule 6f). */

@@ -3,7 +3,7 @@
  * (docs/protocol.md rule 6). A replica that lacks the key's previous state is sent the whole new record. A write that
  * still has no majority is retried with two-phase consensus.
  */
-import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
+import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
 import {
@@ -12,7 +12,7 @@ import {
   type OwnerWriteMessage,
   type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
-import { floorForNewId } from '../../core/register/mutation.js';
+import { floorForNewId, isCoveredBy } from '../../core/register/mutation.js';
 import { isOutcomeLookup, isLockOrRelease, readsState } from '../../core/register/operation.js';
 import { skewEvidenceOf } from '../../core/register/register.js';
 import type { ReceiptShape } from '../../core/receipt.js';
@@ -45,7 +45,7 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     super(context, bulk);
     this.#context = {
       now: context.links.now(),
-      windowSize: OP_WINDOW_SIZE,
+      windowSize: context.windowSize,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
     };
     context.replica.ownerPath.beforeCommit(() => this.close());
@@ -64,7 +64,16 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     // Replicas count a TTL from the operation ID (rule 30g).
     if (operation.ttlStart !== undefined) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
-    const terms = { self, operation, above, uncommitted: uncommitted.oldestBallot(key), ordersByTime, retention };
+    const mayUseHistory = (): boolean => !links.hasOlderPeer(replicas, 'histories');
+    const terms = {
+      self,
+      operation,
+      above,
+      uncommitted: uncommitted.oldestBallot(key),
+      ordersByTime,
+      retention,
+      mayUseHistory,
+    };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
     const { afterLww } = write.outcome;
@@ -98,6 +107,8 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     if (record?.state == null || ownerBallot(record, terms) === undefined) return false;
     const { window, windowFloor } = record.state;
     if (id.time > windowFloor || window.find(id) !== undefined) return false;
+    const history = this.context.replica.histories.at(pending.key, record.accepted);
+    if (isCoveredBy(history, terms.operation) && terms.mayUseHistory!()) return false;
     // This floor may not be chosen yet, and an older replica needs a chosen floor to refuse a placeholder id.
     if (this.context.links.hasOlderPeer(pending.replicas, 'writeForwarding')) return false;
     pending.answer(refusals.tooOld(floorForNewId(record.state, this.#context.now)));

@@ -11,7 +11,6 @@ import { isTransaction, type MutateRequest } from '../../core/requests/request.j
 import { unreachableMaskOf } from '../requests/key-replicas.js';
 import type { WriteContext } from './context.js';
 import { ForwardedWrite, type ForwardingNode } from './forwarded-write.js';
-import { Handover } from './handover.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { distanceMs, quorumDistanceMs } from '../requests/replica-distance.js';
 
@@ -33,15 +32,11 @@ const FORWARD_TIMEOUT_SHARE = 0.3;
 type PendingWrite = PendingRequest<MutateRequest>;
 
 export class WriteRouter implements ForwardingNode {
-  readonly #handover: Handover;
-
   /** @param execute - coordinates a write on this node */
   constructor(
     private readonly context: WriteContext,
     private readonly execute: (pending: PendingWrite) => void,
-  ) {
-    this.#handover = new Handover(context, (pending) => this.#start(pending));
-  }
+  ) {}
 
   /**
    * Extends the timeout of a client's write to distant replicas. The client still accepts a late reply, whereas its
@@ -71,10 +66,6 @@ export class WriteRouter implements ForwardingNode {
   }
 
   coordinate(pending: PendingWrite): void {
-    if (!this.#handover.holds(pending)) this.#start(pending);
-  }
-
-  #start(pending: PendingWrite): void {
     const { operation } = pending.request;
     if (!hasPlaceholderId(operation)) this.execute(pending);
     else if (hasUnassignedId(operation) && this.#mayAssignId(pending)) this.#assignId(pending, 0);

@@ -52,6 +52,18 @@ test('a write that waits at the slow node goes to the next replica at once, with
   t.is(new Set(operationTimes(here.cluster)).size, 1);
 });
 
+test('a waiting write goes to the next replica even if that one has a queue', async (t) => {
+  const here = await connected();
+  answersAfter(here, { n2: 0, n3: 0 });
+  const write = here.client.put(KEY, 1);
+  await here.clock.pass(200);
+  here.cluster.pipeTo('n2').report({ queuedMs: 3, isWriting: false }, 0);
+  report(here, 'n1', 'n2', 'n3');
+  await here.clock.turn();
+  t.deepEqual(askedOf(here), { n1: 1, n2: 1 });
+  await settled(here, write);
+});
+
 test('a write is not copied in the second half of its timeout', async (t) => {
   const here = await connected();
   answersAfter(here, { n1: 450, n2: 0, n3: 0 });

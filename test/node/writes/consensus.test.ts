@@ -1,4 +1,5 @@
 import test from 'ava';
+import { HISTORY_LIFETIME_MS } from '../../../src/core/defaults.js';
 import { compareBallots } from '../../../src/core/register/ballot.js';
 import { ATTEMPT_TIMEOUT_MS, COMBINED_OPERATIONS_MAX, VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
@@ -143,6 +144,8 @@ test('an operation too old to deduplicate fails with TOO_OLD and reports the cut
   const key = cluster.key('n1');
   const old = putOperation(cluster.opTime(), 'old');
   for (let i = 0; i < 40; i += 1) cluster.written('n1', key, `v${i}`);
+  cluster.timeline.advance(HISTORY_LIFETIME_MS + 1);
+  cluster.written('n1', key, 'newest');
   const error = cluster.error(cluster.mutate('n1', key, old));
   t.like(error, { code: 'TOO_OLD', definite: true, retryable: false });
   t.true(error.floor! >= old.id.time);

@@ -1,5 +1,6 @@
 /** Replicas forward consensus writes to one coordinator (docs/protocol.md rule 25). */
 import test from 'ava';
+import { HISTORY_ENTRIES_MAX } from '../../../src/core/defaults.js';
 import { operationsAfterRestarts } from '../../../src/core/register/assigned-id.js';
 import type { Policy } from '../../../src/core/policy.js';
 import { putOperation } from '../../core/register/operations.js';
@@ -85,7 +86,7 @@ test('the next replica coordinates while the links of the primary are slower tha
 test('the key owner rejects an outdated operation ID without a consensus round, and then assigns a new ID', (t) => {
   const [cluster, key] = ownedKey();
   const late = putOperation(cluster.opTime(), 'late');
-  for (let count = 0; count < 40; count += 1) cluster.written('n1', key, 'newer');
+  for (let count = 0; count < HISTORY_ENTRIES_MAX + 1; count += 1) cluster.written('n1', key, 'newer');
   cluster.network.log.length = 0;
   t.is(cluster.error(cluster.mutate('n2', key, late)).code, 'TOO_OLD');
   cluster.mutated(cluster.mutate('n2', key, operationsAfterRestarts(2, late).first));

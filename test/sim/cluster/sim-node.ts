@@ -187,6 +187,8 @@ export class SimNode {
       createdKeysMax: this.#options.createdKeysMax,
       firstWriteLoadMin: settings.firstWrites ? 0 : undefined,
       forwardsWrites: settings.forwardsWrites,
+      windowSize: settings.windowSize,
+      historyEntriesMax: settings.historyEntriesMax,
       trustsOwnClock: settings.trustsOwnClock,
       counterfactualShare: settings.counterfactualShare,
       scrubPeriodMs: settings.scrubPeriodMs,

@@ -99,7 +99,7 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
     name: "a lock's increment logged as an operation",
     scenario: 'transaction increment on a damaged record',
     file: 'node/replica/owner-path',
-    find: '&& !hasComputedWrite(mutation)',
+    find: '|| hasComputedWrite(mutation)',
     by: '',
   },
   {

@@ -2,6 +2,7 @@
 import { PRODUCTION_SETTINGS, type NodeSettings } from '../plan/node-settings.js';
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
+import { HISTORY_MUTANTS } from './history-mutants.js';
 import { SECOND_CLUSTER_MUTANTS } from './member-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 import { RETAINED_MUTANTS } from './retained-mutants.js';
@@ -45,7 +46,9 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a first write that ignores the floor': 'first write after a purge',
   'a first write accepted from another epoch': 'first write from an old epoch',
   'an operation id replaced although another attempt is listed': 'an outcome that an LWW write erased stays unknown',
-  ...Object.fromEntries([...RETAINED_MUTANTS, ...TIME_MUTANTS].map(({ name, scenario }) => [name, scenario])),
+  ...Object.fromEntries(
+    [...HISTORY_MUTANTS, ...RETAINED_MUTANTS, ...TIME_MUTANTS].map(({ name, scenario }) => [name, scenario]),
+  ),
   'repair state adopted below the ballot floor': 'D5',
   'one version for a combined batch': 'batch',
   'every operation of a batch applied to the initial state': 'batch',

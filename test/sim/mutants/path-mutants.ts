@@ -39,7 +39,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'an increment missing from the log',
     file: 'node/replica/owner-path',
-    find: 'if (isLoggedInFrame(operation))',
+    find: 'if (change.isFramed)',
     by: 'if (true)',
   },
   {

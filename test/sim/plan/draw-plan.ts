@@ -110,7 +110,7 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
 
 /** Departs from a real node's settings only to reach states that a short run with few clients would miss. */
 function drawSettings(seed: number): NodeSettings {
-  const random = new Prng(seed, 'settings');
+  const [random, lengths] = [new Prng(seed, 'settings'), new Prng(seed, 'window')];
   return {
     ...PRODUCTION_SETTINGS,
     // Real coordinators compete too, but only while they disagree on which replicas are usable.
@@ -118,6 +118,11 @@ function drawSettings(seed: number): NodeSettings {
     // Half of the runs stand for busy nodes.
     firstWrites: seed % 2 === 0,
     forgesVotes: new Prng(seed, 'forged votes').chance(0.25),
+    // A short run fills only a short window.
+    ...(lengths.chance(0.3) && {
+      windowSize: lengths.pick([1, 2, 4]),
+      historyEntriesMax: lengths.pick([0, 6, undefined, undefined]),
+    }),
     // The share that `npm start` samples.
     ...(random.chance(0.1) && { counterfactualShare: 0.2 }),
   };

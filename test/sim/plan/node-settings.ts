@@ -10,6 +10,9 @@ export interface NodeSettings {
   readonly trustsOwnClock: boolean;
   /** Whether the votes in heartbeats are replaced, so that nodes set healthy ones aside, and disagree on which. */
   readonly forgesVotes: boolean;
+  /** The lengths of a key's window and history (rule 14), or undefined for those of a real node. */
+  readonly windowSize: number | undefined;
+  readonly historyEntriesMax: number | undefined;
   /** The fraction of requests that nodes sample for their statistics. */
   readonly counterfactualShare: number;
   /** The time between background scrubs, or undefined for none. */
@@ -22,6 +25,8 @@ export const PRODUCTION_SETTINGS: NodeSettings = {
   firstWrites: false,
   trustsOwnClock: false,
   forgesVotes: false,
+  windowSize: undefined,
+  historyEntriesMax: undefined,
   counterfactualShare: COUNTERFACTUAL_SHARE,
   scrubPeriodMs: SCRUB_PERIOD_MS,
 };
@@ -35,6 +40,8 @@ export const PINNED_SETTINGS: NodeSettings = {
   firstWrites: false,
   trustsOwnClock: false,
   forgesVotes: false,
+  windowSize: undefined,
+  historyEntriesMax: undefined,
   counterfactualShare: 0,
   scrubPeriodMs: undefined,
 };

@@ -60,6 +60,7 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
     name: 'backlog of duplicates',
     title: 'one round answers all queued writes that are duplicates or too old',
     text: `
+      history off
       z: put x 0 at ALL via n1              => ok linearizable
       ${repeated(100, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
       run 100ms
@@ -69,6 +70,19 @@ export const HOT_KEY_SCENARIOS: readonly DirectedScenario[] = [
       a68                                   => TOO_OLD
       a69                                   => ok linearizable replayed
       a100                                  => ok linearizable replayed
+    `,
+  },
+  {
+    name: 'backlog of duplicates in the history',
+    title: 'one round answers all queued writes that the history holds',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      ${repeated(100, 'a$: put x $ within 4s minted +$us meanwhile via n1')}
+      run 100ms
+      ${SLOW_DISKS}
+      ${repeated(100, 'a$ again meanwhile via n2')}
+      run 500ms
+      ${repeated(100, 'a$ => ok linearizable replayed')}
     `,
   },
   {

@@ -8,6 +8,7 @@
  *     own-clocks on                          nodes ignore each other's clocks, as older releases do for ballots
  *     grace 60s                              the tombstone grace period
  *     segments large                         checkpoints follow their timer (default: every second WAL entry)
+ *     history off                            busy keys have no history beyond their window
  *     a: put x 1 via n1 => ok linearizable   send operation `a` at QUORUM; also `get x` and `delete x`
  *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
  *     ... ttl 1s within 90ms minted +400ms   set the TTL, the timeout and the timestamp offset
@@ -187,6 +188,7 @@ class Scenario {
         'replicas',
         'forwarding',
         'first-writes',
+        'history',
         'own-clocks',
         'grace',
         'segments',

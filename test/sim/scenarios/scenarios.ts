@@ -6,6 +6,7 @@ import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
 import { DAMAGE_SCENARIOS } from './damage-scenarios.js';
 import { FULL_DISK_SCENARIOS } from './full-disk-scenarios.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
+import { HISTORY_SCENARIOS } from './history-scenarios.js';
 import { SCAN_SCENARIOS } from './scan-scenarios.js';
 import { LOG_SCENARIOS } from './log-scenarios.js';
 import { MEMBER_SCENARIOS } from './member-scenarios.js';
@@ -208,6 +209,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'evicted',
     title: 'retrying an operation evicted from the deduplication window fails with TOO_OLD',
     text: `
+      history off
       a: put x 1 via n1                     => ok linearizable
       fill 40
       a again via n2                        => TOO_OLD
@@ -285,6 +287,7 @@ export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...REBALANCE_SCENARIOS,
   ...ZONE_SCENARIOS,
   ...HANDOVER_SCENARIOS,
+  ...HISTORY_SCENARIOS,
   ...REMOVAL_SCENARIOS,
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,

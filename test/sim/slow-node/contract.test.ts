@@ -3,7 +3,7 @@ import { testSlowNode } from './contract.js';
 import { FAULTS } from './slow-case.js';
 
 for (let seed = 1; seed <= Object.keys(FAULTS).length; seed += 1) testSlowNode(seed, { hotWriters: 0 });
-// Without the handover of rule 32e, some of these writes end unknown.
+// Without the history of rule 14b, some of these writes end unknown.
 testSlowNode(1, {
   fault: 'stutter',
   nodes: 3,

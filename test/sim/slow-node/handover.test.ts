@@ -1,39 +1,44 @@
-/** A wrong verdict moves a key that has a long queue, because its commits wait for slow disks (rule 32e). */
-import test, { type ExecutionContext } from 'ava';
-import type { FulcrumError } from '../../../src/core/errors.js';
+/** A wrong verdict moves a key that has a long queue, because its commits wait for slow disks (rules 14b and 32e). */
+import test from 'ava';
 import { SdkSimulation } from '../updates/sdk-simulation.js';
 
-const [INCREMENTS, COMMITS] = [900, 30];
+const RUN_MS = 6_000;
 
-/** Returns the number of unknown outcomes. */
-async function unknownAfterMove(t: ExecutionContext, seed: number): Promise<number> {
-  let unknown = 0;
+/** Returns the errors of the increments and of the commits, and how many failed calls were applied. */
+async function moveKey(seed: number, commitPeriodMs: number) {
+  let result!: { increments: string[]; commits: string[]; surplus: number };
   await new SdkSimulation(seed).run(async (simulation) => {
     const { cluster, clock } = simulation;
     const db = await simulation.connect();
     await db.atomic().put('total', 0).commit();
     for (const { disk } of cluster.nodes) disk.speed.writeMs = 100;
-    const fromMs = clock.monotonicMs() + 500 * seed;
+    const fromMs = clock.monotonicMs() + 500 * (seed % 9);
     const isForged = (): boolean => clock.monotonicMs() > fromMs && clock.monotonicMs() < fromMs + 1_000;
     cluster.network.options.forgedVote = () => (isForged() ? simulation.replicasOf('total')[0] : undefined);
-    const every = (ms: number, length: number, call: (n: number) => Promise<unknown>) =>
-      Array.from({ length }, (_, n) => simulation.sleep(ms * n).then(() => call(n)));
-    const results = await Promise.allSettled([
-      ...every(7, INCREMENTS, () => db.increment('total')),
-      ...every(200, COMMITS, (n) => db.atomic().increment('total').put(`entry/${n}`, n).commit()),
+    let applied = 0;
+    const every = async (ms: number, call: (n: number) => Promise<unknown>): Promise<string[]> => {
+      const calls = Array.from({ length: RUN_MS / ms }, (_, n) => simulation.sleep(ms * n).then(() => call(n)));
+      const errors = (await Promise.allSettled(calls)).flatMap((one) => ('reason' in one ? String(one.reason) : []));
+      applied += calls.length - errors.length;
+      return errors;
+    };
+    const [increments, commits] = await Promise.all([
+      every(7, () => db.increment('total')),
+      every(commitPeriodMs, (n) => db.atomic().increment('total').put(`entry/${n}`, n).commit()),
     ]);
-    const errors = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as FulcrumError] : []));
-    unknown = errors.filter(({ definite }) => !definite).length;
-    const applied = Number((await db.get('total')).value) - (results.length - errors.length);
-    t.true(applied >= 0 && applied <= unknown, `${applied} failed calls were applied`);
+    result = { increments, commits, surplus: Number((await db.get('total')).value) - applied };
   });
-  return unknown;
+  return result;
 }
 
-// If the previous coordinator keeps its waiting writes, every run leaves dozens to hundreds unknown. The key is
-// saturated, so about one run in twenty still leaves some.
-test('the previous coordinator hands its waiting writes over, instead of competing', async (t) => {
-  const counts: number[] = [];
-  for (let seed = 1; seed <= 8; seed += 1) counts.push(await unknownAfterMove(t, seed));
-  t.true(counts.filter((count) => count <= 2).length >= 6, counts.join(' '));
-});
+for (let seed = 1; seed <= 6; seed += 1) {
+  test(`seed ${seed}: moving a key with a backlog fails no call`, async (t) => {
+    t.deepEqual(await moveKey(seed, 1_000), { increments: [], commits: [], surplus: 0 });
+  });
+
+  test(`seed ${seed}: moving a key that gets more commits than it can serve fails no increment`, async (t) => {
+    const { increments, commits, surplus } = await moveKey(seed, 200);
+    t.deepEqual(increments, []);
+    t.true(surplus >= 0 && surplus <= commits.filter((error) => error.includes('unknown')).length, `${surplus}`);
+  });
+}

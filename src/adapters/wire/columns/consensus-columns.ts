@@ -15,11 +15,11 @@ import { readTexts, writeTexts } from './variable-length-columns.js';
 type Proposal = PrepareMessage | AcceptMessage;
 
 /**
- * Whether the message can be encoded in columns. There is no column for `skewEvidence`, and a `base` of NO_BALLOT would
- * be decoded as a missing `base`.
+ * Whether the message can be encoded in columns. There is no column for `skewEvidence` or `history`, and a `base` of
+ * NO_BALLOT would be decoded as a missing `base`.
  */
 export function fitsColumns(message: Proposal): boolean {
-  if (message.skewEvidence !== undefined) return false;
+  if (message.skewEvidence !== undefined || message.history !== undefined) return false;
   return message.kind === 'prepare' || message.base === undefined || !isNoBallot(message.base);
 }
 

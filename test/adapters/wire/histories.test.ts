@@ -1,0 +1,60 @@
+import test from 'ava';
+import { decodeLinkRequest, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
+import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
+import { CodecError } from '../../../src/adapters/wire/codec-error.js';
+import { NO_BALLOT } from '../../../src/core/register/ballot.js';
+import { encodeEntries, type EncodedHistory } from '../../../src/core/register/op-history.js';
+import { State } from '../../../src/core/register/state.js';
+import { versionOf } from '../../../src/core/register/version.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
+import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
+
+const ballot = { time: 9, node: 'n1', incarnation: '1'.repeat(16), sub: 0 };
+const state = State.absent(5);
+const outcome = { opIncarnation: '2'.repeat(16), fingerprint: 1, applied: true, existed: false, afterLww: false };
+const bytes = encodeEntries(
+  [3, 4].map((opTime) => ({ ...outcome, opTime, version: versionOf(ballot, 0), counter: -2 })),
+);
+const head = { id: 1, bulk: false, epochs: { policy: 1, config: 1 } };
+
+function accept(history?: EncodedHistory): RequestFrame {
+  return { kind: 'accept', ...head, messages: [{ kind: 'accept', key: 'k', ballot, state, base: ballot, history }] };
+}
+
+function promise(history?: EncodedHistory): ReplyFrame {
+  const fields = { accepted: ballot, state, maxOpTime: 5, incarnation: ballot.incarnation, floor: NO_BALLOT, history };
+  return { kind: 'replies', to: 1, bulk: false, indexes: [0], replies: [{ kind: 'promised', ...fields }] };
+}
+
+const prepare: RequestFrame = {
+  kind: 'prepare',
+  ...head,
+  messages: [{ kind: 'prepare', key: 'k', ballot, history: ballot }],
+};
+
+function received(frame: RequestFrame | ReplyFrame, wireVersion: number): unknown {
+  const decoded =
+    frame.kind === 'replies'
+      ? decodeLinkReply(encodeReplyFrame(frame, 0, wireVersion))
+      : decodeLinkRequest(encodeRequestFrame(frame as RequestFrame, 0, wireVersion));
+  const { messages, replies } = (decoded as { frame: object }).frame as Record<string, { history?: unknown }[]>;
+  return (messages ?? replies)![0]!.history;
+}
+
+test('prepares, promises and accepts carry a history', (t) => {
+  t.deepEqual(received(prepare, WIRE_VERSION_MAX), ballot);
+  t.deepEqual(received(promise({ floor: 2, bytes }), WIRE_VERSION_MAX), { floor: 2, bytes });
+  for (const floor of [2, null]) t.deepEqual(received(accept({ floor, bytes }), WIRE_VERSION_MAX), { floor, bytes });
+});
+
+test('an older node gets no history', (t) => {
+  for (const wireVersion of [9, 10, 12, 13, 14])
+    for (const frame of [prepare, promise({ floor: 2, bytes }), accept({ floor: 2, bytes })])
+      t.is(received(frame, wireVersion), undefined);
+});
+
+test('a truncated or unsorted history is refused', (t) => {
+  const half = bytes.length / 2;
+  for (const wrong of [bytes.subarray(1), Uint8Array.of(...bytes.subarray(half), ...bytes.subarray(0, half))])
+    t.throws(() => received(accept({ floor: 2, bytes: wrong }), WIRE_VERSION_MAX), { instanceOf: CodecError });
+});

@@ -1,0 +1,3 @@
+import { testBusyKey } from './busy-key.js';
+
+testBusyKey(16, 80);
