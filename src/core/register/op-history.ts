@@ -32,23 +32,51 @@ export interface EncodedHistory {
 const SPARE_ENTRIES = 16;
 
 export class OpHistory implements OutcomeLookup {
+  // The ballot's fields, because following a reference is a cache miss on every write.
+  #time = 0;
+  #node = '';
+  #incarnation = '';
+  #sub = 0;
   #bytes: Uint8Array;
+  #capacity: number;
   #start = 0;
   #end: number;
 
   /** Copies `entries`. */
   constructor(
-    public ballot: Ballot,
+    ballot: Ballot,
     public floor: Micros,
     entries: Uint8Array,
   ) {
     this.#bytes = withSpareEntries(entries);
+    this.#capacity = this.#bytes.length;
     this.#end = entries.length;
+    this.ballot = ballot;
   }
 
   static ofWindow(ballot: Ballot, { window, windowFloor }: State): OpHistory {
     const entries = window.entries().map((entry) => ({ ...entry, counter: window.counterOf(entry) }));
     return new OpHistory(ballot, windowFloor, encodeEntries(entries));
+  }
+
+  get ballot(): Ballot {
+    return { time: this.#time, node: this.#node, incarnation: this.#incarnation, sub: this.#sub };
+  }
+
+  set ballot({ time, node, incarnation, sub }: Ballot) {
+    this.#time = time;
+    this.#node = node;
+    this.#incarnation = incarnation;
+    this.#sub = sub;
+  }
+
+  isAt({ time, node, incarnation, sub }: Ballot): boolean {
+    return this.#sub === sub && this.#time === time && this.#incarnation === incarnation && this.#node === node;
+  }
+
+  /** Whether the next entry needs more memory, or there are more than `entriesMax`. */
+  isFull(entriesMax: number): boolean {
+    return this.#end === this.#capacity || this.#end - this.#start > entriesMax * OUTCOME_BYTES;
   }
 
   /** A view of the entries, which the next change invalidates. */
@@ -57,7 +85,7 @@ export class OpHistory implements OutcomeLookup {
   }
 
   get allocatedBytes(): number {
-    return this.#bytes.length;
+    return this.#capacity;
   }
 
   find(id: OperationId): OutcomeEntry | undefined {
@@ -69,14 +97,15 @@ export class OpHistory implements OutcomeLookup {
   }
 
   add(entry: OutcomeEntry): void {
-    if (this.#end === this.#bytes.length) {
-      const { bytes } = this;
-      [this.#bytes, this.#start, this.#end] = [withSpareEntries(bytes), 0, bytes.length];
-    }
-    const at = this.#offsetAfter(entry.opTime);
-    if (at < this.#end) this.#bytes.copyWithin(at + OUTCOME_BYTES, at, this.#end);
+    const at = this.#insertSlot(entry.opTime);
     writeOutcome(this.#bytes, at, entry);
-    this.#end += OUTCOME_BYTES;
+  }
+
+  addEncoded(entries: Uint8Array): void {
+    for (let from = 0; from < entries.length; from += OUTCOME_BYTES) {
+      const at = this.#insertSlot(readUint64(entries, from));
+      for (let i = 0; i < OUTCOME_BYTES; i += 1) this.#bytes[at + i] = entries[from + i]!;
+    }
   }
 
   /** Evicts the entries that are too old or too many, which raises the floor. */
@@ -87,6 +116,19 @@ export class OpHistory implements OutcomeLookup {
       if (opTime > this.floor && this.#end - this.#start <= entriesMax * OUTCOME_BYTES) break;
       this.floor = Math.max(this.floor, opTime);
     }
+  }
+
+  /** Makes room for an entry of `opTime`, and returns its offset. */
+  #insertSlot(opTime: Micros): number {
+    if (this.#end === this.#capacity) {
+      const { bytes } = this;
+      [this.#bytes, this.#start, this.#end] = [withSpareEntries(bytes), 0, bytes.length];
+      this.#capacity = this.#bytes.length;
+    }
+    const at = this.#offsetAfter(opTime);
+    if (at < this.#end) this.#bytes.copyWithin(at + OUTCOME_BYTES, at, this.#end);
+    this.#end += OUTCOME_BYTES;
+    return at;
   }
 
   /** Returns the offset of the first entry after `time`. */
@@ -116,10 +158,6 @@ export function encodeEntries(entries: readonly OutcomeEntry[]): Uint8Array {
   const sorted = entries.toSorted((a, b) => a.opTime - b.opTime);
   sorted.forEach((entry, index) => writeOutcome(bytes, index * OUTCOME_BYTES, entry));
   return bytes;
-}
-
-export function decodeEntries(bytes: Uint8Array): OutcomeEntry[] {
-  return Array.from({ length: bytes.length / OUTCOME_BYTES }, (_, index) => outcomeAt(bytes, index * OUTCOME_BYTES));
 }
 
 /** Validates entries from another node. */

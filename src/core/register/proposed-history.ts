@@ -48,7 +48,7 @@ export class ProposedHistory {
   get chosen(): OutcomeLookup | undefined {
     const { adopted } = this;
     if (adopted === undefined) return undefined;
-    const isChosen = (): boolean => sameBallot(adopted.ballot, this.#base) || sameBallot(adopted.ballot, this.ballot);
+    const isChosen = (): boolean => adopted.isAt(this.#base) || adopted.isAt(this.ballot);
     return { floor: adopted.floor, find: (id) => (isChosen() ? adopted.find(id) : undefined) };
   }
 }

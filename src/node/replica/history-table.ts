@@ -2,7 +2,7 @@
 import { HISTORY_ENTRIES_MAX, HISTORY_LIFETIME_MS } from '../../core/defaults.js';
 import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { sameBallot, type Ballot, type Micros } from '../../core/register/ballot.js';
-import { decodeEntries, needsHistory, OpHistory, type EncodedHistory } from '../../core/register/op-history.js';
+import { needsHistory, OpHistory, type EncodedHistory } from '../../core/register/op-history.js';
 import type { OutcomeEntry } from '../../core/register/outcome-entry.js';
 import type { AcceptMessage, PrepareMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -29,7 +29,7 @@ export class HistoryTable {
   /** Returns the history of the state that was accepted under `ballot`. */
   at(key: string, ballot: Ballot): OpHistory | undefined {
     const history = this.latest(key);
-    return history !== undefined && sameBallot(history.ballot, ballot) ? history : undefined;
+    return history?.isAt(ballot) === true ? history : undefined;
   }
 
   /** Follows a change that has recorded `entries` in the state of `before`. */
@@ -37,23 +37,28 @@ export class HistoryTable {
     key: string,
     before: ReplicaRecord,
     after: ReplicaRecord,
-    entries: readonly OutcomeEntry[],
+    entries: readonly OutcomeEntry[] | Uint8Array,
     now: Micros,
   ): void {
     if (!needsHistory(after.state!, now) || isReservedKey(key)) return;
-    const history = this.at(key, before.accepted) ?? startHistory(before, after);
+    const newer = this.#newer.get(key);
+    const known = newer ?? this.#older.get(key);
+    const history = known?.isAt(before.accepted) === true ? known : startHistory(before, after);
     if (history === undefined) return;
-    const bytesBefore = this.#newer.get(key) === history ? bytesOf(key, history) : undefined;
+    const bytesBefore = history.allocatedBytes;
     history.ballot = after.accepted;
-    for (const entry of entries) history.add(entry);
-    this.#keep(key, history, now, bytesBefore);
+    if (entries instanceof Uint8Array) history.addEncoded(entries);
+    else for (const entry of entries) history.add(entry);
+    if (history !== newer) return this.#keep(key, history, now);
+    if (history.isFull(this.entriesMax)) history.trim(now, this.entriesMax);
+    this.#count(history.allocatedBytes - bytesBefore, now);
   }
 
   accepted({ key, base, history }: AcceptMessage, before: ReplicaRecord, after: ReplicaRecord, now: Micros): void {
     if (history === undefined) return;
     if (history.floor !== null) this.#keep(key, new OpHistory(after.accepted, history.floor, history.bytes), now);
     else if (base !== undefined && sameBallot(base, before.accepted))
-      this.extend(key, before, after, decodeEntries(history.bytes), now);
+      this.extend(key, before, after, history.bytes, now);
   }
 
   /** Returns the history for a promise, unless the coordinator has it. */
@@ -67,11 +72,14 @@ export class HistoryTable {
     return history && { floor: history.floor, bytes: history.bytes.slice() };
   }
 
-  /** `bytesBefore` is what the history counted for, if it is in the newer generation. */
-  #keep(key: string, history: OpHistory, now: Micros, bytesBefore?: number): void {
+  #keep(key: string, history: OpHistory, now: Micros): void {
     history.trim(now, this.entriesMax);
-    if (bytesBefore === undefined) this.#newer.set(key, history);
-    this.#newerBytes += bytesOf(key, history) - (bytesBefore ?? 0);
+    this.#newer.set(key, history);
+    this.#count(HISTORY_OVERHEAD_BYTES + key.length + history.allocatedBytes, now);
+  }
+
+  #count(addedBytes: number, now: Micros): void {
+    this.#newerBytes += addedBytes;
     if (this.#newerBytes < this.bytesMax / 2 && Math.abs(now - this.#newerSince) < HISTORY_LIFETIME_MS * 1_000) return;
     this.#older = this.#newer;
     this.#newer = new Map();
@@ -83,8 +91,4 @@ export class HistoryTable {
 function startHistory({ accepted, state }: ReplicaRecord, after: ReplicaRecord): OpHistory | undefined {
   if (state === null || state.blind || state.isDamaged) return undefined;
   return after.state!.windowFloor > state.windowFloor ? OpHistory.ofWindow(accepted, state) : undefined;
-}
-
-function bytesOf(key: string, history: OpHistory): number {
-  return HISTORY_OVERHEAD_BYTES + key.length + history.allocatedBytes;
 }

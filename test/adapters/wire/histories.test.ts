@@ -8,6 +8,8 @@ import { State } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
+import { fc } from '../../property-testing.js';
+import { comparable } from './arbitrary-frames.js';
 
 const ballot = { time: 9, node: 'n1', incarnation: '1'.repeat(16), sub: 0 };
 const state = State.absent(5);
@@ -45,6 +47,35 @@ test('prepares, promises and accepts carry a history', (t) => {
   t.deepEqual(received(prepare, WIRE_VERSION_MAX), ballot);
   t.deepEqual(received(promise({ floor: 2, bytes }), WIRE_VERSION_MAX), { floor: 2, bytes });
   for (const floor of [2, null]) t.deepEqual(received(accept({ floor, bytes }), WIRE_VERSION_MAX), { floor, bytes });
+});
+
+test('in a batch, each message keeps its own history, in columns and in the general encoding', (t) => {
+  const common = {
+    key: fc.constantFrom('a', 'b'),
+    ballot: fc.constant(ballot),
+    skewEvidence: fc.constantFrom(undefined, undefined, undefined, { above: ballot, clock: 1 }),
+  };
+  const known = fc.constantFrom(ballot, { ...ballot, node: 'n2', sub: 3 }, NO_BALLOT);
+  const history = fc.record({
+    floor: fc.constantFrom(null, 0, 2),
+    bytes: fc.constantFrom(bytes, bytes.slice(bytes.length / 2), new Uint8Array(0)),
+  });
+  const batches = (kind: string, fields: object) => {
+    const record = { kind: fc.constant(kind), ...common, ...fields };
+    const requiredKeys = Object.keys(record).filter((name) => name !== 'history') as (keyof typeof record)[];
+    const messages = fc.array(fc.record(record, { requiredKeys }), { maxLength: 5 });
+    return messages.map((each) => ({ kind, ...head, messages: each }) as RequestFrame);
+  };
+  const frames = fc.oneof(
+    batches('prepare', { history: known }),
+    batches('accept', { state: fc.constant(state), base: fc.constant(ballot), history }),
+  );
+  fc.assert(
+    fc.property(frames, (frame) => {
+      const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7, WIRE_VERSION_MAX));
+      t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
+    }),
+  );
 });
 
 test('an older node gets no history', (t) => {

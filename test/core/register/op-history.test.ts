@@ -2,7 +2,7 @@ import test from 'ava';
 import { HISTORY_LIFETIME_MS } from '../../../src/core/defaults.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { applyOperations, recordedEntries } from '../../../src/core/register/mutation.js';
-import { areSortedEntries, OpHistory } from '../../../src/core/register/op-history.js';
+import { areSortedEntries, encodeEntries, OpHistory } from '../../../src/core/register/op-history.js';
 import { makeOperation, type Mutation, type Operation } from '../../../src/core/register/operation.js';
 import { OUTCOME_BYTES } from '../../../src/core/register/outcome-entry.js';
 import { State } from '../../../src/core/register/state.js';
@@ -40,7 +40,9 @@ test('a short window with a history gives the same outcomes as a long window', (
       const expected = applyOperations(long, batch, contextOf(round, 100));
       t.deepEqual(actual.outcomes, expected.outcomes, `seed ${seed}`);
       [short, long] = [actual.state, expected.state];
-      for (const entry of recordedEntries(batch, actual.outcomes)) history.add(entry);
+      const entries = recordedEntries(batch, actual.outcomes);
+      if (random.chance(0.5)) history.addEncoded(encodeEntries(entries));
+      else for (const entry of entries) history.add(entry);
       t.true(areSortedEntries(history.bytes));
       if (random.chance(0.2)) history = new OpHistory(NO_BALLOT, history.floor, history.bytes);
     }

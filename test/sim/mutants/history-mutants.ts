@@ -20,8 +20,8 @@ export const HISTORY_MUTANTS: readonly (Mutant & { readonly scenario: string })[
     name: 'the history of another ballot used',
     scenario: 'history in a promise',
     file: 'node/replica/history-table',
-    find: '&& sameBallot(history.ballot, ballot)',
-    by: '',
+    find: 'history?.isAt(ballot) === true ? history : undefined',
+    by: 'history',
   },
   {
     name: 'a history trimmed without raising its floor',
