@@ -1,6 +1,7 @@
 /** Generators for property tests: random replica records, key states and byte corruption. */
 import { BALLOT_TIME_MAX, NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
-import { OpWindow, type WindowEntry } from '../../src/core/register/op-window.js';
+import { OpWindow } from '../../src/core/register/op-window.js';
+import type { WindowEntry } from '../../src/core/register/outcome-entry.js';
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { State } from '../../src/core/register/state.js';
 import type { Version } from '../../src/core/register/version.js';

@@ -11,9 +11,9 @@ import {
   type Operation,
 } from './operation.js';
 import type { OutcomeLookup } from './op-history.js';
-import type { OperationId, OutcomeEntry } from './outcome-entry.js';
+import type { OperationId, OutcomeEntry, WindowEntry } from './outcome-entry.js';
 import { State, type StateFields } from './state.js';
-import { OpWindow, type WindowEntry } from './op-window.js';
+import { OpWindow } from './op-window.js';
 import { sameVersion, versionOf, type Version } from './version.js';
 import { addToStoredValue, isAddition, type CounterFailure, type CounterResult, type Increment } from './counter.js';
 import {

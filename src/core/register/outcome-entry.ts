@@ -7,7 +7,6 @@
  */
 import type { Ballot } from './ballot.js';
 import { COUNTER_FAILURES, type CounterResult } from './counter.js';
-import type { WindowEntry } from './op-window.js';
 import {
   incarnationAt,
   isIncarnationAt,
@@ -20,6 +19,23 @@ import {
   writeUint32,
   writeUint64,
 } from './packed-numbers.js';
+import type { Version } from './version.js';
+
+/** The recorded outcome of an operation, which every retry returns. */
+export interface WindowEntry {
+  readonly opTime: number;
+  readonly opIncarnation: string;
+  /** Hash of the payload: the same operation id with another payload is OP_MISMATCH. */
+  readonly fingerprint: number;
+  /** False if the condition failed. Failures are recorded so that a retry cannot succeed later. */
+  readonly applied: boolean;
+  /** Whether the key had a value before. */
+  readonly existed: boolean;
+  /** True if the outcome depends on a last-writer-wins write, so it cannot be reported as linearizable (rule 12). */
+  readonly afterLww: boolean;
+  /** The version that the operation created or, if its condition failed, the key's version at that time. */
+  readonly version: Version;
+}
 
 export interface OutcomeEntry extends WindowEntry {
   readonly counter: CounterResult | undefined;

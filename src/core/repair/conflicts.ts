@@ -23,7 +23,7 @@
  */
 import { isEarlierBallot, sameBallot, sameProcess, type Ballot, type Micros } from '../register/ballot.js';
 import { CONCURRENT_WITHIN_MS } from '../defaults.js';
-import type { WindowEntry } from '../register/op-window.js';
+import type { WindowEntry } from '../register/outcome-entry.js';
 import type { State } from '../register/state.js';
 import { NO_VERSION, sameVersion } from '../register/version.js';
 

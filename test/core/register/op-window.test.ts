@@ -1,5 +1,6 @@
 import test from 'ava';
-import { OpWindow, type WindowEntry } from '../../../src/core/register/op-window.js';
+import { OpWindow } from '../../../src/core/register/op-window.js';
+import type { WindowEntry } from '../../../src/core/register/outcome-entry.js';
 import { sameVersion } from '../../../src/core/register/version.js';
 import { anyIncarnation, anyVersion } from '../arbitraries.js';
 import { fc } from '../../property-testing.js';

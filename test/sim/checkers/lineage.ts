@@ -8,7 +8,7 @@ import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { compareBallots, isNoBallot, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import type { Conflict } from '../../../src/core/repair/conflict-ledger.js';
 import { CONCURRENT_WITHIN_MS } from '../../../src/core/defaults.js';
-import type { WindowEntry } from '../../../src/core/register/op-window.js';
+import type { WindowEntry } from '../../../src/core/register/outcome-entry.js';
 import type { OwnerWriteMessage } from '../../../src/core/register/owner-path.js';
 import type { AcceptMessage } from '../../../src/core/register/peer-message.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
