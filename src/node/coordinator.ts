@@ -49,14 +49,27 @@ export class Coordinator {
     }
   }
 
-  mutate(pending: PendingRequest<MutateRequest>): void {
+  mutate(admitted: PendingRequest<MutateRequest>): void {
+    const pending = this.#cancelReleasedLock(admitted);
     const { key, replicas, level } = pending;
     const reachable = this.#countReachable(pending);
-    const { mutation } = pending.request.operation;
-    if (mutation.kind === 'release') this.#context.intents.cancelLock(key, mutation.attempt);
     this.#context.intents.resumeIfReleased(key);
     if (this.#context.writePaths.start(pending, this.#policy)) return;
     this.#refuse(pending, Math.max(requiredReplicas(level, replicas.length), majority(replicas.length)), reachable);
+  }
+
+  /** A release ends the wait of its attempt's lock. A lock in the key's queue has yet to begin that wait (rule T7). */
+  #cancelReleasedLock(pending: PendingRequest<MutateRequest>): PendingRequest<MutateRequest> {
+    const { intents, queue } = this.#context;
+    const { key, request } = pending;
+    const { mutation } = request.operation;
+    if (mutation.kind !== 'release') return pending;
+    intents.cancelLock(key, mutation.attempt);
+    if (!queue.isBusy(key)) return pending;
+    return pending.attempt(request, (reply) => {
+      intents.cancelLock(key, mutation.attempt);
+      pending.answer(reply);
+    });
   }
 
   /** Whether a read uses consensus. The cluster's own reads always do, so it never acts on an uncommitted write. */

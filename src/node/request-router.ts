@@ -2,7 +2,7 @@
 import { READ_REPAIR_WAIT_MS } from '../core/defaults.js';
 import { isReservedKey } from '../core/idempotency/idempotency-record.js';
 import * as refusals from '../core/requests/refusals.js';
-import type { GetRequest, MutateRequest } from '../core/requests/request.js';
+import { isTransaction, type GetRequest, type MutateRequest } from '../core/requests/request.js';
 import type { Kv } from '../ports/kv.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import type { MemberLifecycle } from './members/member-lifecycle.js';
@@ -17,6 +17,12 @@ import { WriteRouter } from './writes/write-router.js';
 import { SpaceGate } from './admission/space-gate.js';
 import { TransactionService } from './transaction/transaction-service.js';
 import { isTentative, isTransactional } from '../core/register/operation.js';
+
+/**
+ * How much later a peer may learn of a verdict, and meanwhile forward writes to the previous coordinator. Such a write
+ * is first tried there, so that it does not bounce between two nodes that disagree.
+ */
+const VERDICT_SPREAD_MS = 1_000;
 
 interface RequestRouterDeps {
   readonly context: CoordinatorContext;
@@ -58,13 +64,14 @@ export class RequestRouter {
   }
 
   /** Whether the write should go to its key's new coordinator, instead of competing with it (rule 32e). */
-  hasMoved(pending: PendingRequest<MutateRequest>): boolean {
+  hasMoved(pending: PendingRequest<MutateRequest>, wasDelayed: boolean): boolean {
     const { context, forwardsWrites } = this.deps;
     const { request, replicas, startedMs } = pending;
-    if (!forwardsWrites || !context.links.ranking.hasMovedSince(replicas, startedMs)) return false;
+    const movedAtMs = context.links.ranking.movedAtMs(replicas);
+    if (!forwardsWrites || startedMs >= movedAtMs + (wasDelayed ? VERDICT_SPREAD_MS : 0)) return false;
     // This node's own idempotent writes and decisions are steps of an attempt that runs here.
-    if (request.idempotencyKey !== null || isReservedKey(request.key) || request.operation.form === 'lww') return false;
-    return !this.#isFirstUsableReplica(pending);
+    const isStep = !isTransaction(request) && (request.idempotencyKey !== null || isReservedKey(request.key));
+    return !isStep && request.operation.form !== 'lww' && !this.#isFirstUsableReplica(pending);
   }
 
   handOver(pending: PendingRequest<MutateRequest>): void {

@@ -1,7 +1,6 @@
 /** The one place in which a node decides which replica coordinates a request, and which peers it asks first. */
 import { coordinatorOrder } from '../../core/peers/slow-node.js';
 import type { Ring } from '../../core/placement/ring.js';
-import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
 import type { PeerClocks } from './peer-clocks.js';
 import type { SlowNodeDetector } from './slow-node-detector.js';
@@ -26,8 +25,8 @@ interface Links {
 export class NodeRanking {
   readonly #failedAtMs = new Map<string, number>();
   readonly #lateAtMs = new Map<string, number>();
-  /** The last change of the slow node: the nodes that it set aside or returned, and its cluster and monotonic time. */
-  #change = { nodes: [] as readonly (string | undefined)[], time: 0, atMs: -Infinity };
+  /** The last change of the slow node: the nodes that it set aside or returned, and its monotonic time. */
+  #change = { nodes: [] as readonly (string | undefined)[], atMs: -Infinity };
 
   constructor(
     private readonly links: Links,
@@ -44,22 +43,17 @@ export class NodeRanking {
   }
 
   slowNodeChanged(before: string | undefined): void {
-    const { detector, clocks } = this.links;
-    this.#change = {
-      nodes: [before, detector.slowNode?.node],
-      time: clocks.now(),
-      atMs: this.deps.clock.monotonicMs(),
-    };
+    this.#change = { nodes: [before, this.links.detector.slowNode?.node], atMs: this.deps.clock.monotonicMs() };
   }
 
-  /** Whether these replicas' keys have changed their coordinator since the monotonic time. */
-  hasMovedSince(replicas: readonly string[], sinceMs: number): boolean {
-    return sinceMs < this.#change.atMs && this.#change.nodes.includes(replicas[0]);
+  /** Returns the monotonic time at which these replicas' keys changed their coordinator, if the last verdict moved them. */
+  movedAtMs(replicas: readonly string[]): number {
+    return this.#change.nodes.includes(replicas[0]) ? this.#change.atMs : -Infinity;
   }
 
-  /** Whether work on these replicas that began at `time` was probably coordinated by the node that is now set aside. */
-  beganAtSlowNode(replicas: readonly string[], time: Micros): boolean {
-    return this.isSetAside(replicas[0]) && time < this.#change.time;
+  /** Whether work on these replicas that began at `startedMs` was probably coordinated by the node that is set aside. */
+  beganAtSlowNode(replicas: readonly string[], startedMs: number): boolean {
+    return this.isSetAside(replicas[0]) && startedMs < this.#change.atMs;
   }
 
   /** Returns the replica that coordinates the key's writes while all are reachable. */

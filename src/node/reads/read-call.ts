@@ -239,6 +239,7 @@ export class ReadCall implements ReplySink, TickListener {
     pending.source.onWait?.();
     context.intents.add(key, intent, seenAt, {
       startedMs,
+      positionMs: startedMs,
       deadlineMs,
       isWrite: false,
       resume: () => {

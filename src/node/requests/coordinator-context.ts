@@ -84,7 +84,8 @@ export interface CoordinatorContext {
   };
   /** Forwards a write whose key has got another coordinator meanwhile (rule 32e). */
   handover: {
-    hasMoved(pending: PendingRequest<MutateRequest>): boolean;
+    /** @param wasDelayed - whether the write has waited or been preempted on this node */
+    hasMoved(pending: PendingRequest<MutateRequest>, wasDelayed: boolean): boolean;
     handOver(pending: PendingRequest<MutateRequest>): void;
   };
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
@@ -143,6 +144,8 @@ export interface OutcomeRecording {
 
 export interface IntentWaiter {
   readonly startedMs: number;
+  /** Waiters resume in this order. */
+  readonly positionMs: number;
   readonly deadlineMs: number;
   readonly isWrite: boolean;
   /** Set if the request is a lock. */

@@ -2,6 +2,7 @@
 import { quoteCause } from '../../core/errors.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply, MutateReply, MutateRequest, Reply, ValueReply } from '../../core/requests/request.js';
+import { maxBallot } from '../../core/register/ballot.js';
 import type { TransactionAttempt } from '../../core/register/intent.js';
 import { commitOf, isPaused, withCommit, type CommitEntry, type StampedKey } from '../../core/transaction/slot.js';
 import { isBlocked, isMismatch } from '../../core/transaction/transaction-replies.js';
@@ -110,10 +111,15 @@ export abstract class TransactionCallBase {
     if (refusal !== undefined) return this.fail(refusal);
     this.#loadSlot((view) => {
       if (view.kind === 'error') return this.retry(view);
+      if (this.#seemsCommitted(view)) return this.#replay(view);
       if (!this.#isPaused(view)) return this.#lock(division, view.slot.generation);
       this.#wasDelayed = true;
       this.deps.context.clock.setTimer(PAUSE_POLL_MS, () => this.attempt());
     });
+  }
+
+  protected get hasAttempted(): boolean {
+    return this.#attempts > 0;
   }
 
   protected attemptAfterConflict(): void {
@@ -161,6 +167,31 @@ export abstract class TransactionCallBase {
     else this.deps.slots.local(this.slot, use);
   }
 
+  /**
+   * Whether the local copy of the slot shows this request's commit. A failure is found again, with its details, and
+   * the record of an idempotency key ends a repeat by itself (rule T10).
+   */
+  #seemsCommitted({ window }: SlotView): boolean {
+    const { operation, idempotencyKey } = this.pending.request;
+    return idempotencyKey === null && window?.find(operation.id)?.applied === true;
+  }
+
+  #replay(view: SlotView): void {
+    this.#needsQuorumSlotRead = true;
+    this.deps.slots.replay(view, this.decision(), this.pending.deadlineMs, (reply) => {
+      if (isBlocked(reply)) return this.attempt();
+      if (reply.kind === 'mutated' || isMismatch(reply)) {
+        // The client dates its next writes after this ballot, which must therefore not be older than the locks.
+        const time = view.slot.commits
+          .flatMap(({ writes }) => writes)
+          .reduce((newest, { stamp }) => Math.max(newest, stamp.time), this.deps.context.links.now());
+        return this.onDecided({ ...reply, accepted: maxBallot(reply.accepted, { ...reply.accepted, time }) }, []);
+      }
+      this.mayHaveCommitted ||= !this.isReadOnly;
+      this.retry(reply as ErrorReply);
+    });
+  }
+
   #isPaused({ slot }: SlotView): boolean {
     if (slot.mark === null || this.items.every(({ write }) => write === null)) return false;
     return isPaused(slot, this.deps.context.links.now());
@@ -185,9 +216,13 @@ export abstract class TransactionCallBase {
     // A repeated attempt keeps the age of its transaction (rule T16).
     const { time, incarnation } =
       retries === 0 ? calls.newId('') : context.mint.backdated(pending.request.operation.id.time);
-    const attempt = { time, incarnation, slot, generation };
+    // An attempt of another replica must survive the cancellation of those that the slot's first replica has left.
+    const isStandIn = pending.replicas[0] !== context.self.node;
+    const attempt = { time, incarnation, slot, generation: isStandIn ? generation + 1 : generation };
     const items = division.locked;
-    const roundTripMs = Math.max(farthestMs(context, pending.replicas), Math.floor(slots.writeMs));
+    // A node that has only just begun to coordinate has no recent slot writes.
+    const writeMs = Math.floor(Math.max(slots.writeMs, context.replica.syncMs));
+    const roundTripMs = Math.max(farthestMs(context, pending.replicas), writeMs);
     let locks: LockReplies | undefined;
     let first: Verdict | undefined;
     const proceed = (): void => {
@@ -306,6 +341,7 @@ export abstract class TransactionCallBase {
         this.mayHaveCommitted = true;
         return slots.lookUp(this.slot, decision, deadlineMs, (reply) => this.#onCommitReply(locked, reply));
       }
+      if (this.#seemsCommitted(view)) return this.#giveUp(locked);
       if (view.slot.generation > attempt.generation) return this.#onCancelled(locked);
       if (this.#isPaused(view) || (this.#isLate && !this.mayHaveCommitted)) return this.#giveUp(locked);
       const refusal = slotRefusal(context, this.pending);

@@ -26,6 +26,7 @@ import type { PendingRequest } from '../requests/pending-request.js';
 import { TransactionCallBase, type TransactionDeps } from './attempts.js';
 import type { LockItem } from './lock-round.js';
 import { RefusalCheck } from './refusal-check.js';
+import type { Moves } from './running-commits.js';
 import type { SlotOperation } from './slots.js';
 import { transactionReceipt, readOnlyFinalReceipt, type StepReplies } from './transaction-receipt.js';
 import type { FailedItemState } from './validation.js';
@@ -46,7 +47,13 @@ const NOT_APPLIED: RecordedOutcome = { ...APPLIED, applied: false };
 export class CommitCall extends TransactionCallBase {
   readonly #transaction: Transaction;
 
-  constructor(deps: TransactionDeps, pending: PendingRequest<MutateRequest>, slot: number, transaction: Transaction) {
+  constructor(
+    deps: TransactionDeps,
+    pending: PendingRequest<MutateRequest>,
+    slot: number,
+    transaction: Transaction,
+    private readonly moves?: Moves,
+  ) {
     super(deps, pending, slot, lockItemsOf(pending.request, transaction), transaction.action === 'validate');
     this.#transaction = transaction;
   }
@@ -54,6 +61,11 @@ export class CommitCall extends TransactionCallBase {
   start(): void {
     if (this.#transaction.action === 'resolve') this.#recordFailure(NOT_APPLIED, []);
     else this.attempt();
+  }
+
+  protected override attempt(): void {
+    if (this.moves?.(this.hasAttempted) !== true) super.attempt();
+    else this.fail(refusals.timeout('the commit moved to another coordinator, and did not end'));
   }
 
   protected decision(): SlotOperation {

@@ -1,6 +1,14 @@
-/** Holds the requests that wait for a transaction's lock, in arrival order (docs/protocol.md rules T7 and T16). */
+/** Holds the requests that wait for a transaction's lock, oldest first (docs/protocol.md rules T7 and T16). */
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
-import { isOlderAttempt, sameAttempt, sameIntent, type AttemptId, type Intent } from '../../core/register/intent.js';
+import {
+  INTENT_LIFETIME_MS,
+  isOlderAttempt,
+  sameAttempt,
+  sameIntent,
+  type AttemptId,
+  type Intent,
+  type TransactionAttempt,
+} from '../../core/register/intent.js';
 import { isLockRefused } from '../../core/register/mutation.js';
 import { slotKey } from '../../core/transaction/slot.js';
 import type { RecordStep } from '../replica/record-watcher.js';
@@ -33,7 +41,7 @@ export class IntentWaits implements TickListener {
   add(key: string, intent: Intent, seenAt: Ballot, waiter: IntentWaiter): void {
     const { replica } = this.context();
     const { waiters } = this.#lockedKey(key, intent);
-    waiters.splice(waiters.findLastIndex(({ startedMs }) => startedMs <= waiter.startedMs) + 1, 0, waiter);
+    waiters.splice(waiters.findLastIndex(({ positionMs }) => positionMs <= waiter.positionMs) + 1, 0, waiter);
     // The release may have arrived while the request's round was in flight, or have been part of that round.
     replica.newest(key, (after) => {
       if (compareBallots(after.accepted, seenAt) >= 0) this.changed({ key, after });
@@ -75,9 +83,15 @@ export class IntentWaits implements TickListener {
     if (this.#keys.size === 0) this.context().calls.ends(this);
   }
 
-  #isHeldBySlowNode({ attempt }: Intent): boolean {
+  #isHeldBySlowNode({ attempt, recoverAt }: Intent): boolean {
+    const { clock, links } = this.context();
+    return this.#isOfSlowNode(attempt, clock.monotonicMs() - INTENT_LIFETIME_MS + (recoverAt - links.now()) / 1_000);
+  }
+
+  /** Goes by the time of the lock, because a repeated attempt has the time of its transaction at any coordinator. */
+  #isOfSlowNode({ slot }: TransactionAttempt, lockedMs: number): boolean {
     const { links, ring } = this.context();
-    return links.ranking.beganAtSlowNode(ring.replicasOf(slotKey(attempt.slot)), attempt.time);
+    return links.ranking.beganAtSlowNode(ring.replicasOf(slotKey(slot)), lockedMs);
   }
 
   #lockedKey(key: string, intent: Intent): LockedKey {
@@ -90,16 +104,24 @@ export class IntentWaits implements TickListener {
     return locked;
   }
 
-  /** Resumes the waiters in order. Once one of them has locked the key again, the writes behind it keep waiting. */
+  /**
+   * Resumes the waiters in order. Once one of them has locked the key again, the writes behind it keep waiting. A lock
+   * that a slow node has left gets no turn, because it would only have to be recovered.
+   */
   #resume(key: string, locked: LockedKey, mayBeStale: boolean): void {
     const { replica } = this.context();
     let next: Intent | null = null;
     this.#keys.delete(key);
     for (const waiter of this.#refusedLocksFirst(key, locked.waiters.splice(0))) {
-      if (next !== null && waiter.isWrite) this.#lockedKey(key, next).waiters.push(waiter);
+      if (waiter.lock !== undefined && this.#isOfSlowNode(waiter.lock.attempt, waiter.startedMs)) waiter.timeOut();
+      else if (next !== null && waiter.isWrite) this.#lockedKey(key, next).waiters.push(waiter);
       else {
         waiter.resume(mayBeStale);
-        if (!mayBeStale) next = replica.cachedNewest(key)?.state?.intent ?? null;
+        const intent = mayBeStale ? null : (replica.cachedNewest(key)?.state?.intent ?? null);
+        // A waiter that has moved to another coordinator says nothing about those behind it (rule 32e).
+        const hasLocked =
+          intent !== null && waiter.lock !== undefined && sameAttempt(waiter.lock.attempt, intent.attempt);
+        next = hasLocked || this.#keys.has(key) ? intent : null;
       }
     }
   }

@@ -2,6 +2,7 @@
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { sameProcess, type Ballot } from '../../core/register/ballot.js';
+import type { OpWindow } from '../../core/register/op-window.js';
 import { OUTCOME_LOOKUP, type Expectation, type Mutation } from '../../core/register/operation.js';
 import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/version.js';
 import type { ErrorReply, Reply } from '../../core/requests/request.js';
@@ -21,6 +22,8 @@ export interface SlotView {
   readonly number: number;
   readonly slot: Slot;
   readonly expect: Expectation;
+  /** The recent operations, if this is the local copy. */
+  readonly window?: OpWindow | undefined;
 }
 
 /** The operation under which a write to a slot is deduplicated. */
@@ -77,6 +80,11 @@ export class SlotStore {
     });
   }
 
+  /** Gets the decision's outcome if it has one, and otherwise a conflict, which records nothing. */
+  replay(view: SlotView, decision: SlotOperation, deadlineMs: number, done: Done): void {
+    this.replace({ ...view, expect: versionOf(decision.id, VERSION_INDEX_MAX) }, view.slot, decision, deadlineMs, done);
+  }
+
   /** Records the decision as a failed condition, unless it already has an outcome. */
   fail(number: number, decision: SlotOperation, deadlineMs: number, done: Done): void {
     const neverHolds = versionOf(decision.id, VERSION_INDEX_MAX);
@@ -115,10 +123,11 @@ export class SlotStore {
 
 function viewOf(
   number: number,
-  stored: { readonly value: Uint8Array | null; readonly version: Version } | null,
+  stored: { readonly value: Uint8Array | null; readonly version: Version; readonly window?: OpWindow } | null,
 ): SlotView | ErrorReply {
-  if (stored?.value == null) return { kind: 'slot', number, slot: EMPTY_SLOT, expect: 'absent' };
+  const window = stored?.window;
+  if (stored?.value == null) return { kind: 'slot', number, slot: EMPTY_SLOT, expect: 'absent', window };
   const slot = decodeSlot(stored.value);
   if (slot === undefined) return refusals.unreadable(`transaction slot ${number} is damaged`);
-  return { kind: 'slot', number, slot, expect: stored.version };
+  return { kind: 'slot', number, slot, expect: stored.version, window };
 }

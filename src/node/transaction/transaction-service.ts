@@ -10,6 +10,7 @@ import type { TransactionDeps } from './attempts.js';
 import { CommitCall } from './commit-call.js';
 import { InternalCalls } from './internal-calls.js';
 import { IntentReleaser } from './releases.js';
+import { RunningCommits } from './running-commits.js';
 import { SlotStore } from './slots.js';
 import { SnapshotCall } from './snapshot-call.js';
 
@@ -19,6 +20,7 @@ export class TransactionService implements TransactionDeps {
   readonly releases: IntentReleaser;
   /** Chooses a transaction's slot on behalf of callers that do not know the hash ring. */
   readonly chooseSlot: ChooseSlot;
+  readonly #commits: RunningCommits;
 
   /** @param execute - executes an internal request */
   constructor(
@@ -28,6 +30,7 @@ export class TransactionService implements TransactionDeps {
     this.calls = new InternalCalls(context, execute);
     this.slots = new SlotStore(context, this.calls);
     this.releases = new IntentReleaser(context, this.calls, this.slots);
+    this.#commits = new RunningCommits(context);
     const { self, links, random, ring } = context;
     const choice = new SlotChooser(
       (id) => id === self.node || links.reachable(id),
@@ -38,7 +41,10 @@ export class TransactionService implements TransactionDeps {
 
   /** Coordinates a validated request. This node must be a replica of its slot. */
   run(pending: PendingRequest<MutateRequest>, transaction: Transaction): void {
-    const Call = transaction.action === 'snapshot' ? SnapshotCall : CommitCall;
-    new Call(this, pending, slotNumber(pending.key)!, transaction).start();
+    const slot = slotNumber(pending.key)!;
+    if (transaction.action === 'snapshot') new SnapshotCall(this, pending, slot, transaction).start();
+    // A look-up must not wait for the commit that it would stop.
+    else if (transaction.action === 'resolve') new CommitCall(this, pending, slot, transaction).start();
+    else this.#commits.run(pending, (copy, moves) => new CommitCall(this, copy, slot, transaction, moves).start());
   }
 }

@@ -36,6 +36,7 @@ export class MutationCall implements QueuedCall, TickListener {
   #writes: readonly RoundWrite[];
   /** The running consensus round. Undefined while this call waits behind other operations on the key. */
   #slowPath: SlowPath | undefined;
+  #wasQueued = false;
 
   constructor(context: WriteContext, member: RoundWrite) {
     this.#context = context;
@@ -52,6 +53,7 @@ export class MutationCall implements QueuedCall, TickListener {
   /** Queues this call behind other consensus rounds on the same key. */
   start(): void {
     this.#context.calls.begins(this);
+    this.#wasQueued = this.#context.queue.isBusy(this.#key);
     this.#context.queue.join(this.#key, this);
   }
 
@@ -75,7 +77,8 @@ export class MutationCall implements QueuedCall, TickListener {
       const slow: RoundWrite[] = [];
       let path: ConsensusPath | undefined;
       for (const member of this.#writes) {
-        if (member.pending.isAnswered || this.#tryHandOver(member)) continue;
+        if (member.pending.isAnswered || this.#tryHandOver(member, this.#wasQueued || member.waitUntilMs !== undefined))
+          continue;
         path = writePaths.startQueued(member, isOnlyWriteOfNewKey);
         if (path === 'slow') slow.push(member);
       }
@@ -88,9 +91,9 @@ export class MutationCall implements QueuedCall, TickListener {
     });
   }
 
-  #tryHandOver(member: RoundWrite): boolean {
+  #tryHandOver(member: RoundWrite, wasDelayed: boolean): boolean {
     const { handover } = this.#context;
-    if (!handover.hasMoved(member.pending)) return false;
+    if (!handover.hasMoved(member.pending, wasDelayed)) return false;
     handover.handOver(member.mayHaveApplied ? repeated(member.pending) : member.pending);
     return true;
   }
@@ -98,10 +101,12 @@ export class MutationCall implements QueuedCall, TickListener {
   /** Gives up a preempted round if the key has another coordinator by now (rule 32e). */
   #yieldsRound(proposer: Proposer): boolean {
     const writes = this.#writes;
-    if (!writes.every(({ pending }) => pending.isAnswered || this.#context.handover.hasMoved(pending))) return false;
+    if (!writes.every(({ pending }) => pending.isAnswered || this.#context.handover.hasMoved(pending, true)))
+      return false;
     this.#writes = [];
     for (const [index, write] of writes.entries())
-      if (!write.pending.isAnswered) this.#tryHandOver({ ...write, mayHaveApplied: proposer.mayHaveApplied(index) });
+      if (!write.pending.isAnswered)
+        this.#tryHandOver({ ...write, mayHaveApplied: proposer.mayHaveApplied(index) }, true);
     return true;
   }
 
@@ -172,6 +177,7 @@ export class MutationCall implements QueuedCall, TickListener {
       ...queuePosition(context, pending),
       deadlineMs: waitUntilMs,
       isWrite: true,
+      startedMs: pending.startedMs,
       lock: mutation.kind === 'lock' ? mutation : undefined,
       resume: (mayBeStale) => {
         if (context.ring.isAt(key, pending.replicas))

@@ -14,14 +14,17 @@ type PendingWrite = PendingRequest<MutateRequest>;
 
 export function queuePosition(
   { clock, links }: WriteContext,
-  { request, startedMs }: PendingWrite,
-): Pick<IntentWaiter, 'startedMs' | 'priority'> {
+  { request }: PendingWrite,
+): Pick<IntentWaiter, 'positionMs' | 'priority'> {
   const { mutation } = request.operation;
   // Plain writes go first, because they do not hold the key.
-  if (mutation.kind !== 'lock') return { startedMs: -Infinity };
-  if (mutation.holdMs < PRIORITY_HOLD_MS) return { startedMs };
-  const priority = mutation.attempt;
-  return { startedMs: clock.monotonicMs() - (links.now() - priority.time) / 1_000, priority };
+  if (mutation.kind !== 'lock') return { positionMs: -Infinity };
+  // A repeated attempt has the time of its transaction, which therefore keeps its place.
+  const { attempt, holdMs } = mutation;
+  return {
+    positionMs: clock.monotonicMs() - (links.now() - attempt.time) / 1_000,
+    priority: holdMs < PRIORITY_HOLD_MS ? undefined : attempt,
+  };
 }
 
 /** Returns when the write stops waiting, so that its result still reaches a node that has forwarded it. */

@@ -90,7 +90,7 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
   },
   {
     name: 'a replayed commit that reports its own sums',
-    scenario: 'S19 replay',
+    scenario: 'S19 replay after locks',
     file: 'node/transaction/commit-call',
     find: 'last.replayed &&',
     by: 'false &&',
@@ -106,7 +106,7 @@ export const COMPUTED_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: str
     name: 'a plain write that queues behind waiting locks',
     scenario: 'plain write before a waiting lock',
     file: 'node/writes/waiting-write',
-    find: 'startedMs: -Infinity',
-    by: 'startedMs',
+    find: 'positionMs: -Infinity',
+    by: 'positionMs: clock.monotonicMs()',
   },
 ];

@@ -56,6 +56,20 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     by: 'local(slot,',
   },
   {
+    name: 'a repeated commit answered from the local slot',
+    scenario: 'S3 repeated',
+    file: 'node/transaction/attempts',
+    find: 'if (isBlocked(reply)) return this.attempt();',
+    by: "if (isBlocked(reply)) reply = { ...reply, kind: 'mutated' };",
+  },
+  {
+    name: 'a repeated commit whose look-up records a failure',
+    scenario: 'S3 repeated',
+    file: 'node/transaction/attempts',
+    find: 'slots.replay(view,',
+    by: 'slots.fail(this.slot,',
+  },
+  {
     name: 'a release without recovery after a commit was sent',
     scenario: 'S3 chosen later',
     file: 'node/transaction/attempts',
@@ -176,7 +190,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   },
   {
     name: 'a replayed commit that applies its own locks',
-    scenario: 'S7 replay',
+    scenario: 'S19 replay after locks',
     file: 'node/transaction/attempts',
     find: 'reply.receipt.replayed',
     by: 'false',

@@ -48,6 +48,21 @@ export const COMMIT_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'S3 repeated',
+    title: 'a commit that only its coordinator accepted and that was lost is not reported, and its repeat applies',
+    text: `${BOTH_ZERO}
+      cut accept:n3>n1 accept:n3>n2
+      a: atomic x=1 y=1 within 30ms via n3  => OUTCOME_UNKNOWN (unknown)
+      cut prepare:n3>n1 prepare:n3>n2 prepare:n1>n3 accept:n1>n3
+      k: set-slot generation 1 slot n3 via n1 => ok linearizable # the commit is lost, but still in the copy of n3
+      a again within 5s via n3              => waiting
+      heal
+      run 2s
+      a                                     => ok linearizable
+      t: snapshot x y via n1                => 1 1 linearizable
+    `,
+  },
+  {
     name: 'S3 chosen later',
     title: 'a commit that is chosen after its coordinator gave up applies every write',
     text: `${BOTH_ZERO}
@@ -169,9 +184,12 @@ export const COMMIT_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'S7',
     title: 'a coordinator that gives up does not release the locks of a duplicate',
-    text: `${BOTH_ZERO}
-      cut lock:n3>n2
-      a: atomic x=1 y=1 within 150ms via n3 => waiting
+    text: `
+      nodes 4${BOTH_ZERO}
+      cut n3>n4 n4>n3                       # both coordinate the slot
+      run 3s
+      cut lock:n4>n2
+      a: atomic x=1 y=1 slot n4,n3 within 150ms via n4 => waiting
       hold lock:n3>n2
       a again within 5s via n3              => waiting
       run 60ms

@@ -1,6 +1,6 @@
 /** Scenarios S19 and S23, and others for transactions that increment or keep an expiry (rules T1, T18 and 26c). */
 import type { DirectedScenario } from './directed-scenario.js';
-import { BOTH_ZERO } from './transaction-setups.js';
+import { BOTH_ZERO, BOTH_ZERO_UNFORWARDED } from './transaction-setups.js';
 
 /** y is 0 only while x has a value. n4 replicates neither key, so its reads and locks can be held. */
 const SHOP_CLOSED = `
@@ -56,6 +56,16 @@ export const COMPUTED_WRITE_SCENARIOS: readonly DirectedScenario[] = [
       d again via n1                        => ok quorum replayed
       e: atomic x+2 op-id one via n2        => OP_MISMATCH
       s: snapshot x y via n1                => 7 0 linearizable
+    `,
+  },
+  {
+    name: 'S19 replay after locks',
+    title: 'a coordinator that missed the commit locks the key again, and neither applies nor reports that sum',
+    text: `${BOTH_ZERO_UNFORWARDED}
+      cut accept:n3>n2
+      a: atomic x+5 via n3                  => 5 linearizable
+      a again via n2                        => ok linearizable replayed
+      r: get x via n1                       => 5 linearizable
     `,
   },
   {

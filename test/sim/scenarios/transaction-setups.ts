@@ -1,11 +1,14 @@
 /** The opening lines that transaction scenarios share. */
 
-/** x and y are 0, and each primary owns its key. n3 owns its slot. */
-export const BOTH_ZERO = `
-      forwarding on
+/** x and y are 0, and each primary owns its key. n3 owns its slot. The `via` node coordinates each request. */
+export const BOTH_ZERO_UNFORWARDED = `
       z: put x 0 at ALL via n1              => ok linearizable
       w: put y 0 at ALL via n2              => ok linearizable
       v: atomic via n3                      => ok linearizable`;
+
+/** The same, but replicas forward writes to the primary. */
+export const BOTH_ZERO = `
+      forwarding on${BOTH_ZERO_UNFORWARDED}`;
 
 /** A transaction has set both keys to 1, but the release of x was lost. */
 export const X_UNRELEASED = `${BOTH_ZERO}
