@@ -1,7 +1,7 @@
 /** Locates Java and the Cassandra jars, which Maven downloads on first use. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -14,9 +14,10 @@ export interface Installation {
   readonly lib: string;
 }
 
-const CASSANDRA_VERSION = '5.0.6';
+const CASSANDRA_VERSION = '5.0.9';
 /** Java versions that Cassandra 5 supports. It needs the security manager, which Java 18 and later disable. */
 const SUPPORTED_JAVA_VERSIONS = [11, 17];
+const JVM_FOLDER = '/usr/lib/jvm';
 /** Timeout for one Maven download of Cassandra, which is about 100 jars (66 MB). */
 const FETCH_TIMEOUT_MS = 240_000;
 /** The Maven download is retried because a single jar may time out. Jars that were already fetched stay cached. */
@@ -25,22 +26,28 @@ const FETCH_ATTEMPTS = 3;
 const execFileAsync = promisify(execFile);
 
 /**
- * Finds Java at JAVA_HOME or on the PATH, and downloads the jars into the user's cache directory if necessary. Throws
- * UNAVAILABLE, naming the missing prerequisite.
+ * Finds a supported Java, and downloads the jars into the user's cache directory if necessary. Throws UNAVAILABLE,
+ * naming the missing prerequisite.
  */
 export async function cassandraInstallation(): Promise<Installation> {
   // Each node needs its own loopback address, and other systems provide only 127.0.0.1.
   if (process.platform !== 'linux') throw prerequisiteError('Linux');
-  const home = process.env['JAVA_HOME'] ?? '';
-  const java = home === '' ? 'java' : join(home, 'bin', 'java');
-  const output = await execFileAsync(java, ['-version']).catch(() => ({ stderr: '' }));
-  if (!SUPPORTED_JAVA_VERSIONS.includes(Number(/version "(\d+)/.exec(output.stderr)?.[1]))) {
-    throw prerequisiteError(`Java ${SUPPORTED_JAVA_VERSIONS.join(' or ')} at JAVA_HOME or on the PATH`);
-  }
+  const java = await findJava();
   const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'fulcrum');
   const lib = join(cache, `cassandra-${CASSANDRA_VERSION}`);
   if (!existsSync(lib)) await fetchJars(cache, lib);
   return { java, lib };
+}
+
+/** The default Java is usually too new for Cassandra, so this also tries the others that are installed. */
+async function findJava(): Promise<string> {
+  const javaIn = (home: string): string => (home === '' ? 'java' : join(home, 'bin', 'java'));
+  const installed = (await readdir(JVM_FOLDER).catch(() => [])).map((name) => join(JVM_FOLDER, name));
+  for (const java of [process.env['JAVA_HOME'] ?? '', '', ...installed].map(javaIn)) {
+    const { stderr } = await execFileAsync(java, ['-version']).catch(() => ({ stderr: '' }));
+    if (SUPPORTED_JAVA_VERSIONS.includes(Number(/version "(\d+)/.exec(stderr)?.[1]))) return java;
+  }
+  throw prerequisiteError(`Java ${SUPPORTED_JAVA_VERSIONS.join(' or ')} at JAVA_HOME, on the PATH or in ${JVM_FOLDER}`);
 }
 
 function prerequisiteError(what: string): Error {
