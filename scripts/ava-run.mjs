@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { join } from 'node:path';
 import { root } from './root.mjs';
 
-const cli = join(root, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
+const cli = join(root, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
 /** Runs AVA with its usual output passed through live, and counts its results from that output.
  * @param {string[]} selection file patterns and options for AVA

@@ -9,12 +9,8 @@ const stamp = join(out, '.stamp');
 /** The console page is a separate TypeScript project because it uses browser globals. */
 const projects = ['tsconfig.json', 'src/console/page/tsconfig.json'];
 const compilerStates = ['.tsbuildinfo', '.tsbuildinfo-page'].map((name) => join(out, name));
-const bundled = [
-  join(out, 'src', 'bin', 'quick.cjs'),
-  join(out, 'portable', '.stamp'),
-  join(out, 'src', 'edge', 'redis', 'scripting', 'lua', 'redis_lua.wasm'),
-];
-const bundlers = ['bundle.mjs', 'build-portable.mjs', 'copy-lua.mjs'];
+const bundled = [join(out, 'src', 'bin', 'quick.cjs'), join(out, 'portable', '.stamp')];
+const bundlers = ['bundle.mjs', 'build-portable.mjs'];
 const outputEndings = ['.js', '.js.map', '.d.ts'];
 
 /** Whether a source was added, changed or removed since the last good build, or an output is gone. */

@@ -58,7 +58,7 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
     alias: BUNDLE_ALIASES,
     platform: 'node',
     format: 'cjs',
-    target: 'node20.19',
+    target: 'node26',
     // import() does not work in code restored from V8's code cache, so it is compiled to `require`.
     supported: { 'dynamic-import': false },
     sourcemap: true,

@@ -17,7 +17,7 @@ export const SDK_ENTRIES = { index: 'src/index', resilience: 'src/client/resilie
 export const ALL_ENTRIES = { ...SDK_ENTRIES, cluster: 'cluster/index', chaos: 'chaos/index' };
 
 const dist = join(root, 'dist');
-const TARGET = /** @type {const} */ ({ platform: 'node', target: 'node20.19', logLevel: 'warning' });
+const TARGET = /** @type {const} */ ({ platform: 'node', target: 'node26', logLevel: 'warning' });
 const RELATIVE_IMPORT = /((?:from |import ?\(?)["'])(\.[^"']+)\.m?js(?=["'])/g;
 
 /** Replaces `folder` with the portable build of the compiled entry points, and returns the paths of its inputs.

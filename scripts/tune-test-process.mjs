@@ -6,7 +6,6 @@ import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { delayOptimization } from '../dist/test/sim/cluster/jit-tuning.js';
 
 /** A location in a stack trace. The URL of a batched file has a suffix, and that of a planted bug has a query. */
 const LOCATION = /(file:\/\/[^\s?]+\.js)(?:\.batched\.mjs|\?\S*?)?:(\d+):(\d+)/g;
@@ -15,8 +14,6 @@ const LOCATION = /(file:\/\/[^\s?]+\.js)(?:\.batched\.mjs|\?\S*?)?:(\d+):(\d+)/g
 const sourceMaps = new Map();
 
 loadSourceMapsOnDemand();
-// Most test processes end before optimizing pays off.
-delayOptimization();
 
 /** Replaces the source map support that AVA turns on, which parses the map of every module while loading it. */
 function loadSourceMapsOnDemand() {

@@ -5,7 +5,7 @@ import test from 'ava';
 /** Generates inputs in a new process. An empty seed selects the default. */
 async function inputsWith(seed: string): Promise<string> {
   const module = JSON.stringify(new URL('./property-testing.js', import.meta.url));
-  const program = `import(${module}).then(({ fc }) => console.log(fc.sample(fc.nat(), 20)))`;
+  const program = `import(${module}).then(async ({ fc }) => console.log(await fc.sample(fc.nat(), { numRuns: 20 })))`;
   const env = { ...process.env, FULCRUM_SEED: seed };
   return (await promisify(execFile)(process.execPath, ['-e', program], { env })).stdout;
 }

@@ -1,5 +1,5 @@
 /** fast-check with the seed that all property tests share. Set FULCRUM_SEED to test other inputs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const DEFAULT_SEED = 1;
 

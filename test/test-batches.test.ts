@@ -21,7 +21,7 @@ const { testFiles, compiledPathOf } = (await script('test-suites.mjs')) as TestS
 
 /** Runs AVA and returns the titles of the tests that passed. */
 async function passedTitles(compiled: string[]): Promise<string[]> {
-  const ava = ['node_modules/ava/entrypoints/cli.mjs', '--tap', ...compiled];
+  const ava = ['node_modules/ava/entrypoints/cli.js', '--tap', ...compiled];
   const { stdout } = await promisify(execFile)(process.execPath, ava, { cwd: fileURLToPath(root) });
   return [...stdout.matchAll(/^ok \d+ - (.*)$/gm)].map(([, title]) => title!).sort();
 }

@@ -25,8 +25,7 @@ jobs:
       RELEASE: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     container:
       # .ci/run installs Debian's packages as root. Debian 12 has Java 17 for Cassandra, and its chromium is not a snap.
-      # Node 20 is the oldest supported version, and the release run installs the newer ones.
-      image: node:20-bookworm
+      image: node:26-bookworm
       # --privileged: tests create namespaces, mounts and cgroups, and are skipped without that right.
       # --init: reaps detached nodes, which would otherwise remain as zombies.
       options: --privileged --init

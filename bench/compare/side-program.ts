@@ -26,6 +26,7 @@ function sendToParent(answer: WorkerMessage): void {
 }
 
 async function run(options: SideOptions): Promise<void> {
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- process is an EventEmitter
   const left = once(process, 'disconnect');
   if (options.peer === ETCD_GO) {
     await using etcd = await EtcdGo.start();
@@ -70,6 +71,6 @@ try {
 } catch (error) {
   sendToParent({ failed: error instanceof Error ? error.message : String(error) });
 }
-if (process.connected) process.disconnect();
+if (process.connected) process.disconnect?.();
 // Exit even if the store's client still has requests in flight.
 process.exit();

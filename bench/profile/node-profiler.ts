@@ -1,6 +1,6 @@
 /**
  * Preloaded into node processes with NODE_OPTIONS=--import. The first SIGUSR2 starts profiling; the second stops it and
- * writes PID.cpuprofile. `--cpu-prof` is unsuitable because it includes startup and Node 20 rejects it in NODE_OPTIONS.
+ * writes PID.cpuprofile. `--cpu-prof` is unsuitable because it includes startup.
  */
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -35,7 +35,7 @@ export async function answersCql(
     socket.on('error', () => end(false));
     socket.on('close', () => end(false));
     socket.on('connect', () => socket.write(encodeCqlFrame(OPCODE.startup, STARTUP_BODY)));
-    socket.on('data', (data) => {
+    socket.on('data', (data: Buffer) => {
       received = Buffer.concat([received, data]);
       if (received.length < HEADER_BYTES) return;
       const opcode = received[4];

@@ -178,15 +178,9 @@ export function byKey(operations: readonly Operation[]): Map<string, Operation[]
 
 /** Groups items by `nameOf`, preserving order. Skips items for which it returns undefined. */
 export function groupBy<T, N>(items: readonly T[], nameOf: (item: T) => N | undefined): Map<N, T[]> {
-  const groups = new Map<N, T[]>();
-  for (const item of items) {
-    const name = nameOf(item);
-    if (name === undefined) continue;
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [item]);
-    else group.push(item);
-  }
-  return groups;
+  const groups = Map.groupBy(items, (item) => nameOf(item));
+  groups.delete(undefined);
+  return groups as Map<N, T[]>;
 }
 
 /** Formats an operation, for example `c3 get → "a" (v7)`. */

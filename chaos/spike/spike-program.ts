@@ -10,6 +10,7 @@ const send = (message: SpikeMessage): Promise<unknown> => new Promise((resolve) 
 process.on('disconnect', () => process.exit());
 // The parent may have exited while this program was loading.
 if (!process.connected) process.exit();
+// oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- process is an EventEmitter
 const [{ connection, ...keys }] = (await once(process, 'message')) as [SpikeRequest];
 try {
   const clients = await Promise.all(Array.from({ length: SPIKE_DEFAULTS.clients }, () => connect(connection)));

@@ -9,19 +9,23 @@ const preparation = new URL('../../scripts/prepare.mjs', import.meta.url);
 const EXIT_USAGE = 2;
 const EXIT_FAILED = 3;
 const ECHO_MS = 250;
+const NODE_SUPPORTED = 26;
+/** Older versions lack built-ins that the program uses. */
+const NODE_USABLE = 24;
 
-requireNode(20, 19);
+checkNodeVersion();
 const isQuick = quick.isQuick(process.argv.slice(2));
 if (existsSync(preparation) && !(isQuick && quick.isCurrent())) await prepareCheckout();
 if (process.env.npm_command !== undefined) ignoreSignalEchoes();
 if (isQuick) await quick.run();
 else await import(program.href);
 
-/** @param {number} major @param {number} minor */
-function requireNode(major, minor) {
-  const [ownMajor = 0, ownMinor = 0] = process.versions.node.split('.').map(Number);
-  if (ownMajor > major || (ownMajor === major && ownMinor >= minor)) return;
-  exit(EXIT_USAGE, `Node ${process.versions.node} is too old: Node ${major}.${minor} or newer is needed`);
+function checkNodeVersion() {
+  const { node } = process.versions;
+  const major = Number.parseInt(node);
+  if (major < NODE_USABLE) exit(EXIT_USAGE, `Node ${node} is too old: Node ${NODE_SUPPORTED} or newer is needed`);
+  if (major < NODE_SUPPORTED)
+    process.stderr.write(`fulcrum: warning: Node ${node} is not supported. Use Node ${NODE_SUPPORTED} or newer.\n`);
 }
 
 async function prepareCheckout() {

@@ -22,10 +22,14 @@ export async function runProgram(commands: readonly CommandEntry[], argv: readon
   process.stdout.on('error', (error: NodeJS.ErrnoException) =>
     process.exit(error.code === 'EPIPE' ? EXIT.done : EXIT.failed),
   );
-  const program = createProgram(commands).hook('preSubcommand', (_, command) => loadCommand(command, commands));
+  const program = createProgram(commands);
   const [name = '--help', ...rest] = argv;
+  const args = [ALIASES.get(name) ?? name, ...rest];
+  const command = program.commands.find((one) => one.name() === args[name === '--' ? 1 : 0]);
+  // A preSubcommand hook would be too late: Commander has set the defaults of the `--no-` options by then.
+  if (command !== undefined) await loadCommand(command, commands);
   try {
-    await program.parseAsync([ALIASES.get(name) ?? name, ...rest], { from: 'user' });
+    await program.parseAsync(args, { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     // Commander also throws after printing --help or --version.

@@ -68,8 +68,7 @@ export class Shutdown {
 
   async #finishRequests(timeoutMs: number): Promise<void> {
     const { admission, context } = this;
-    let expire!: (isLate: true) => void;
-    const late = new Promise<true>((resolve) => (expire = resolve));
+    const { promise: late, resolve: expire } = Promise.withResolvers<true>();
     const timer = context.clock.setTimer(timeoutMs, () => expire(true));
     // A reply can start an internal request, so check again after each wait.
     while (admission.requests > 0) if ((await Promise.race([admission.nextIdle(), late])) === true) break;

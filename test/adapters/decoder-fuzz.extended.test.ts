@@ -74,7 +74,7 @@ function mutations(samples: Target['samples']): fc.Arbitrary<Buffer> {
 }
 
 for (const [name, { samples, accepts, refusal }] of Object.entries(TARGETS)) {
-  test(`mutated ${name} are decoded or refused with a short message`, (t) => {
+  test(`mutated ${name} are decoded or refused with a short message`, async (t) => {
     const outcomes = new Set<boolean>();
     const property = fc.property(mutations(samples), (input) => {
       try {
@@ -84,7 +84,7 @@ for (const [name, { samples, accepts, refusal }] of Object.entries(TARGETS)) {
         outcomes.add(false);
       }
     });
-    fc.assert(property, { numRuns: 5_000 });
+    await fc.assert(property, { numRuns: 5_000 });
     t.is(outcomes.size, 2, 'some inputs are accepted and some are refused');
   });
 }

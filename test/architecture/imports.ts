@@ -46,7 +46,7 @@ function importsIn(path: string, text: string): Import[] {
     else if (isRelativeUrl(node)) add(node.arguments?.[0], 'process');
     ts.forEachChild(node, visit);
   };
-  visit(ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true));
+  visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true));
   return found;
 }
 

@@ -8,7 +8,7 @@ function exportsOf(path: string, text: string): string[] {
     ts.canHaveModifiers(node) &&
     ts.getModifiers(node)?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword) === true;
   return ts
-    .createSourceFile(path, text, ts.ScriptTarget.ES2023)
+    .createSourceFile(path, text, ts.ScriptTarget.Latest)
     .statements.filter(isExported)
     .flatMap((statement) => {
       const declared = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [statement];

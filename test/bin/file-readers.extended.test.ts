@@ -60,7 +60,7 @@ for (const [name, clean, read, parse] of READERS) {
       t.deepEqual(await read(await fileWith(t, content)), parse(clean));
   });
 
-  test(`a damaged ${name} is either read or refused as INVALID_ARGUMENT`, (t) => {
+  test(`a damaged ${name} is either read or refused as INVALID_ARGUMENT`, async (t) => {
     const holds = fc.property(edits, (changes) => {
       const text = changes.reduce((before: string, [place, removed, added]) => {
         const at = place % (before.length + 1);
@@ -73,28 +73,28 @@ for (const [name, clean, read, parse] of READERS) {
         return error instanceof FulcrumError && error.code === 'INVALID_ARGUMENT';
       }
     });
-    t.notThrows(() => fc.assert(holds, RUNS));
+    await t.notThrowsAsync(fc.assert(holds, RUNS));
   });
 }
 
-test('the JSON reader agrees with JSON.parse', (t) => {
+test('the JSON reader agrees with JSON.parse', async (t) => {
   const holds = fc.property(fc.jsonValue({ maxDepth: 6, stringUnit: 'binary' }), fc.nat(4), (value, indent) => {
     const text = JSON.stringify(value, null, indent);
     t.deepEqual(readJson(text).value, JSON.parse(text));
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-test('a history survives writing and reading, whatever its strings contain', (t) => {
+test('a history survives writing and reading, whatever its strings contain', async (t) => {
   const text = fc.array(piece, { size: 'medium' }).map((pieces) => pieces.join(''));
   const event = fc.record({ key: text, value: text, time: fc.nat() }).map((fields) => ({ ...EVENT, ...fields }));
   const holds = fc.property(fc.array(event, { maxLength: 3 }), (events) => {
     t.deepEqual(parseHistory(serializeHistory(events)), events);
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
-test('spacing, comments and line ends do not change a scenario', (t) => {
+test('spacing, comments and line ends do not change a scenario', async (t) => {
   const step = fc.tuple(fc.nat(60), fc.constantFrom(...ACTION_USAGES.map((usage) => usage.replace(/[[\]]/g, ''))));
   const space = fc.constantFrom(' ', '\t', '   ', '\u00a0');
   const end = fc.constantFrom('\n', '\r\n', '\r', ' # why\r\n', ' \n');
@@ -109,7 +109,7 @@ test('spacing, comments and line ends do not change a scenario', (t) => {
     t.is(scenario.steps.length, steps.length);
     t.deepEqual(scenario, parseScenario('s', lines.join('\n')));
   });
-  fc.assert(holds, RUNS);
+  await fc.assert(holds, RUNS);
 });
 
 test('scenarios and cluster files beyond their limits are refused', async (t) => {

@@ -21,10 +21,10 @@ function throughJson(value: unknown): unknown {
   return fromJson(JSON.parse(JSON.stringify(toJson(value))) as Json);
 }
 
-test('any JSON value round-trips, including one that looks like a tagged value', (t) => {
+test('any JSON value round-trips, including one that looks like a tagged value', async (t) => {
   const marked = fc.constantFrom('$bytes', '$date', '$map', '$object', '$undefined');
   const value = fc.oneof(fc.jsonValue(), fc.dictionary(marked, fc.jsonValue(), { maxKeys: 1 }));
-  fc.assert(fc.property(value, (json) => t.deepEqual(throughJson(json), json)));
+  await fc.assert(fc.property(value, (json) => t.deepEqual(throughJson(json), json)));
 });
 
 test('types that JSON cannot represent round-trip as tagged values', (t) => {
@@ -76,7 +76,7 @@ test('a key and value survive formatting as an NDJSON line and parsing', (t) => 
   t.deepEqual(parseLine(line), pair);
 });
 
-test('long integers become bigints, overflows are rejected, and every exported number is accepted', (t) => {
+test('long integers become bigints, overflows are rejected, and every exported number is accepted', async (t) => {
   const imported = (text: string): unknown => parseLine(`{"key":"k","value":${text}}`).value;
   t.deepEqual(imported('[12345678901234567890,{"a":-9007199254740993}]'), [
     12345678901234567890n,
@@ -89,7 +89,7 @@ test('long integers become bigints, overflows are rejected, and every exported n
     t.deepEqual(imported(text), JSON.parse(text));
   }
   const number = fc.oneof(fc.double(), fc.bigInt({ min: -(2n ** 80n), max: 2n ** 80n }).map(Number));
-  fc.assert(
+  await fc.assert(
     fc.property(number, (value) => t.is(parseLine(formatLine({ key: 'k', value })).value, value)),
     { numRuns: 1_000 },
   );

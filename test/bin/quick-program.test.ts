@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,6 +37,21 @@ test('put, get, del and scan run from their own bundle without rebuilding the ch
     t.deepEqual(await fulcrum(root, command, 'k'), [`quick ${command} k`]);
   t.deepEqual(await fulcrum(root, 'status'), ['prepared', 'whole status']);
   t.deepEqual(await fulcrum(root, 'get', '--help'), ['prepared', 'whole get --help']);
+});
+
+test('an unsupported Node version gets a warning, and one that cannot run the program is refused', async (t) => {
+  const launcher = join(await checkout(t), 'src/bin/fulcrum.mjs');
+  const runOn = (version: string) => {
+    const preload = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '${version}' })`;
+    return spawnSync(process.execPath, ['--import', preload, launcher, 'get', 'k'], { encoding: 'utf8' });
+  };
+  for (const version of ['26.1.0', '100.0.0'])
+    t.like(runOn(version), { status: 0, stdout: 'quick get k\n', stderr: '' });
+  const [warned, refused] = [runOn('24.12.0'), runOn('22.20.0')];
+  t.like(warned, { status: 0, stdout: 'quick get k\n' });
+  t.regex(warned.stderr, /warning: Node 24\.12\.0 is not supported/);
+  t.like(refused, { status: 2, stdout: '' });
+  t.regex(refused.stderr, /Node 22\.20\.0 is too old/);
 });
 
 test('the checkout is rebuilt if a source of the quick bundle is changed or deleted', async (t) => {

@@ -125,6 +125,7 @@ test('a console that closes without undoing its tour emits a warning', async (t)
   await take(CUT_UNDER_PA);
   const heal = cluster.heal.bind(cluster);
   cluster.heal = () => Promise.reject(new Error('no proxies'));
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- process is an EventEmitter
   const warned = once(process, 'warning');
   await console.close();
   t.like((await warned)[0], { code: 'FULCRUM_TOUR_NOT_UNDONE', detail: 'Error: no proxies' });

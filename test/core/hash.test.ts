@@ -37,16 +37,16 @@ for (const [input, seed, expected] of vectors) {
   });
 }
 
-test('a string hashes like its UTF-16 bytes', (t) => {
-  fc.assert(
+test('a string hashes like its UTF-16 bytes', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.nat(), (text, seed) => {
       t.is(hashText(text, seed), hashBytes(Buffer.from(text, 'utf16le'), seed));
     }),
   );
 });
 
-test('long input at any offset hashes like the string with the same bytes', (t) => {
-  fc.assert(
+test('long input at any offset hashes like the string with the same bytes', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', minLength: 256 }), fc.nat(7), fc.nat(), (text, offset, seed) => {
       const bytes = Buffer.concat([Buffer.alloc(offset), Buffer.from(text, 'utf16le')]).subarray(offset);
       t.is(hashBytes(bytes, seed), hashText(text, seed));
@@ -54,8 +54,8 @@ test('long input at any offset hashes like the string with the same bytes', (t) 
   );
 });
 
-test('one pass with two seeds gives the hashes of two passes', (t) => {
-  fc.assert(
+test('one pass with two seeds gives the hashes of two passes', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.integer(), fc.integer(), (text, first, second) => {
       const hashes = Int32Array.of(first, second);
       hashTextTwice(text, hashes);

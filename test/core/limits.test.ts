@@ -51,8 +51,8 @@ test('the 1 MiB limit on strings excludes the encoding header', (t) => {
   t.regex(problemOf('x'.repeat(1_048_577)) ?? '', /1048577/);
 });
 
-test('utf8Length agrees with a UTF-8 encoder', (t) => {
-  fc.assert(
+test('utf8Length agrees with a UTF-8 encoder', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       t.is(utf8Length(text), Buffer.byteLength(text));
     }),

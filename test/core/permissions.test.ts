@@ -31,8 +31,8 @@ test('a permission covers the keys with its prefix, and admin implies read and w
   t.false(hasPermission(ada, 'admin', ''));
 });
 
-test('a scan returns exactly the readable keys, in order, for any permissions and range', (t) => {
-  fc.assert(
+test('a scan returns exactly the readable keys, in order, for any permissions and range', async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(prefix, { maxLength: 4 }),
       fc.array(prefix, { maxLength: 2 }),

@@ -39,9 +39,9 @@ function expected(facts: ReceiptFacts): object {
   };
 }
 
-test('the receipt cache returns fields that match its inputs, whatever it already holds', (t) => {
+test('the receipt cache returns fields that match its inputs, whatever it already holds', async (t) => {
   const shapes = new ReceiptShapeCache('PA/EC', 'n1');
-  fc.assert(
+  await fc.assert(
     fc.property(anyFacts, (facts) => {
       t.deepEqual({ ...shapes.of(replicas, facts) }, expected(facts));
     }),
@@ -49,9 +49,9 @@ test('the receipt cache returns fields that match its inputs, whatever it alread
   );
 });
 
-test('inputs that differ in one field never share a receipt cache entry', (t) => {
+test('inputs that differ in one field never share a receipt cache entry', async (t) => {
   const shapes = new ReceiptShapeCache('PA/EC', 'n1');
-  fc.assert(
+  await fc.assert(
     fc.property(anyFacts, anyFacts, (facts, other) => {
       for (const field of Object.keys(facts) as (keyof ReceiptFacts)[]) {
         const changed = { ...facts, [field]: other[field] };
@@ -63,9 +63,9 @@ test('inputs that differ in one field never share a receipt cache entry', (t) =>
   );
 });
 
-test('equal inputs share one frozen receipt cache entry', (t) => {
+test('equal inputs share one frozen receipt cache entry', async (t) => {
   const shapes = new ReceiptShapeCache('PC/EC', 'n2');
-  fc.assert(
+  await fc.assert(
     fc.property(anyFacts, (facts) => {
       t.is(shapes.of(replicas, facts), shapes.of(replicas, { ...facts }));
       t.true(Object.isFrozen(shapes.of(replicas, facts)));

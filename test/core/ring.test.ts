@@ -37,8 +37,8 @@ test('after an accepted data loss, the quorum is the old majority or, if fewer r
   }
 });
 
-test('the order in which nodes are listed does not matter', (t) => {
-  fc.assert(
+test('the order in which nodes are listed does not matter', async (t) => {
+  await fc.assert(
     fc.property(fc.shuffledSubarray(names(5), { minLength: 5 }), fc.string({ minLength: 1 }), (nodes, key) => {
       const [a, b] = [new Ring({ nodes, replicas: 3 }), new Ring({ nodes: names(5), replicas: 3 })];
       t.deepEqual(a.replicasOf(key), b.replicasOf(key));

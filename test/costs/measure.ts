@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import { AntiEntropy } from '../../src/node/repair/anti-entropy.js';
-import { delayOptimization } from '../sim/cluster/jit-tuning.js';
 import { CountedCluster } from './counted-cluster.js';
 import { ROUND_TRIP_MS } from './counted-network.js';
 import { countLevelCalls } from './counted-storage.js';
@@ -18,7 +17,6 @@ const SETUP_CALLERS = 64;
 
 /** Calls must not overlap, because LevelDB's calls are counted for the whole process. */
 export async function measure(workload: Workload): Promise<Counts> {
-  delayOptimization();
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-costs-'));
   const [loop, counts] = [new EventLoop(), countsOf(() => 0)];
   const stopCounting = countLevelCalls(counts);

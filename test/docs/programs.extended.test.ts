@@ -10,7 +10,7 @@ import { CHECKOUT, codeBlocks, shellCommands } from './code-blocks.js';
 import { isProgram, projectOf, syntaxErrors, typeErrors, type Program, type Project } from './programs.js';
 
 const TIMEOUT_MS = 240_000;
-const AVA = join(CHECKOUT, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
+const AVA = join(CHECKOUT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
 interface ExitResult {
   readonly code: number | null;
@@ -68,7 +68,7 @@ test.after.always(async () => {
   for (const step of undo.reverse()) await step();
 });
 
-test('every code sample compiles under strict settings and uses only Node 20 syntax', async (t) => {
+test('every code sample compiles under strict settings and uses only Node 26 syntax', async (t) => {
   t.true(project.programs.length > 5);
   t.deepEqual(await typeErrors(project), []);
   t.deepEqual(syntaxErrors(project), []);
@@ -97,9 +97,10 @@ test.serial('the documented commands that read and write keys succeed', async (t
 });
 
 test('syntax and type errors in a sample are reported with their page and line', async (t) => {
-  const text = "import { connect } from 'fulcrum-kv';\nawait using db = await connect();\nawait db.put(1, 2);\n";
+  const text =
+    "import { connect } from 'fulcrum-kv';\n@connect class Decorated {}\nawait (await connect()).put(1, 2);\n";
   const wrong = await projectOf([{ location: 'page.md:7', language: 'ts', text }]);
   t.teardown(() => wrong.remove());
   t.regex(syntaxErrors(wrong).join(), /^page\.md:7 \+ 2: /);
-  t.regex((await typeErrors(wrong)).join(), /^page\.md:7 \+ 3: .*'number' is not assignable/);
+  t.regex((await typeErrors(wrong)).join('\n'), /^page\.md:7 \+ 3: .*'number' is not assignable/m);
 });

@@ -7,12 +7,12 @@ import { parse, type Position } from 'acorn';
 import { transformSync } from 'esbuild';
 import { CHECKOUT, type CodeBlock } from './code-blocks.js';
 
-/** The syntax of the oldest supported Node release. Node 20.19 has no `using`. */
-const SYNTAX = { ecmaVersion: 2023, sourceType: 'module' } as const;
+/** The syntax of the oldest supported Node release. */
+const SYNTAX = { ecmaVersion: 2026, sourceType: 'module' } as const;
 
 const STRICT = {
-  target: 'ES2023',
-  lib: ['ES2023'],
+  target: 'ES2025',
+  lib: ['ES2025', 'ESNext.Disposable'],
   module: 'NodeNext',
   types: ['node'],
   strict: true,

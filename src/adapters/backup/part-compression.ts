@@ -13,7 +13,7 @@ const COMPRESSED_SHARE_MAX = 0.8;
 const CHUNK_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Gzips a part file. The output is deterministic, so a later backup can reuse an unchanged file. */
-export async function compress(bytes: Uint8Array): Promise<Uint8Array> {
+export async function compress(bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
   return gzipAtLevel((await isCompressible(bytes)) ? constants.Z_BEST_SPEED : constants.Z_NO_COMPRESSION, bytes);
 }
 
@@ -34,7 +34,7 @@ async function isCompressible(bytes: Uint8Array): Promise<boolean> {
   return (await gzipAtLevel(constants.Z_BEST_SPEED, sample)).length <= sample.length * COMPRESSED_SHARE_MAX;
 }
 
-function gzipAtLevel(level: number, bytes: Uint8Array): Promise<Uint8Array> {
+function gzipAtLevel(level: number, bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
   return promisify(gzip)(bytes, { level, chunkSize: chunkSizeFor(bytes.length) });
 }
 

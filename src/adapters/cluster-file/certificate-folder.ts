@@ -177,7 +177,7 @@ export class CertificateFolder {
   async #readKeyOf(name: string, cert: X509Certificate): Promise<string> {
     const key = await this.#read(name, 'key', createPrivateKey);
     if (!cert.checkPrivateKey(key)) throw new Error(`${this.#filePath(name, 'key')} is not the key of ${name}.pem`);
-    return key.export({ type: 'pkcs1', format: 'pem' }).toString();
+    return key.export({ type: 'pkcs1', format: 'pem' });
   }
 
   async #read<T>(name: string, extension: Extension, parse: (text: string) => T): Promise<T> {

@@ -1,6 +1,6 @@
 /**
- * Looks for a marker in V8's asynchronous stack trace. AsyncLocalStorage would also follow work that nobody awaits, but
- * on Node 20 a single use slows down every promise of the process, even after `disable()`.
+ * Looks for a marker in V8's asynchronous stack trace. AsyncLocalStorage would also follow work that the task starts but
+ * does not await.
  */
 import type { CallStacks } from '../../ports/call-stacks.js';
 

@@ -86,7 +86,7 @@ export function renewCertificate(authority: Certificate, cert: string, days: num
 
 function newUnsignedCertificate(name: string, key: KeyObject, days: number): forge.pki.Certificate {
   const certificate = forge.pki.createCertificate();
-  certificate.publicKey = forge.pki.publicKeyFromPem(key.export({ type: 'spki', format: 'pem' }).toString());
+  certificate.publicKey = forge.pki.publicKeyFromPem(key.export({ type: 'spki', format: 'pem' }));
   certificate.setSubject(asCertificateFields([{ name: COMMON_NAME, value: name, valueTagClass: UTF8 }]));
   setValidityPeriod(certificate, days);
   return certificate;
@@ -157,5 +157,5 @@ function signCertificate(certificate: forge.pki.Certificate, key: string): strin
 
 export async function newPrivateKey(): Promise<string> {
   const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: RSA_BITS });
-  return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
+  return privateKey.export({ type: 'pkcs1', format: 'pem' });
 }

@@ -221,7 +221,7 @@ function viewInThisRealm(view: ArrayBufferView): ArrayBufferView {
 }
 
 function isError(value: object): value is Error {
-  return value instanceof Error || types.isNativeError(value) || tagOf(value) === 'DOMException';
+  return value instanceof Error || Error.isError(value) || tagOf(value) === 'DOMException';
 }
 
 function isBuiltIn(value: object): boolean {

@@ -72,8 +72,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const crashed = (error: unknown): void => crash(log, 'The node crashed', error);
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
   let exitCode: number = NODE_EXIT.stopped;
-  let leave = (_reason: string): void => undefined;
-  const removed = new Promise<string>((resolve) => (leave = resolve));
+  const { promise: removed, resolve: leave } = Promise.withResolvers<string>();
   const secondCluster = new SecondClusterGuard(folder, log);
   const assemble = (knownDamage?: DamagedStore): NodeAssembly =>
     new NodeAssembly({

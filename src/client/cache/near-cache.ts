@@ -364,8 +364,7 @@ export class NearCache {
     // A commit is acknowledged before its keys are released. Until then, a read at ONE would cache the old value.
     const mayBeLocked = level === 'ONE' && known === undefined && this.#recentlyCommittedKeys.has(key, sentMs);
     const asked = mayBeLocked ? POST_COMMIT_READ_OPTIONS : { level, knownVersion: known?.version };
-    let settle!: { readonly resolve: (fetched: FetchResult) => void; readonly reject: (error: Error) => void };
-    const answer = new Promise<FetchResult>((resolve, reject) => (settle = { resolve, reject }));
+    const { promise: answer, resolve, reject } = Promise.withResolvers<FetchResult>();
     const flight: PendingRead = { level, sentMs, answer, deadlineMs, latestDeadlineMs: deadlineMs, isOutdated: false };
     this.#pendingReads.set(key, (this.#pendingReads.get(key) ?? new Set()).add(flight));
     // Register the read before sending it, because `dispatch.get` can reject synchronously.
@@ -375,11 +374,11 @@ export class NearCache {
         this.#finishRead(key, flight);
         const fetched = toFetchResult(result, reply as ValueReply, known, sentMs);
         if (!flight.isOutdated && !this.#pendingWrites.has(key)) this.#values.renew(key, fetched.value);
-        settle.resolve(fetched);
+        resolve(fetched);
       },
       reject: (error) => {
         this.#finishRead(key, flight);
-        settle.reject(error);
+        reject(error);
       },
     });
     return flight;

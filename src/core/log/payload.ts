@@ -99,6 +99,6 @@ export class PayloadReader {
   }
 
   text(): string {
-    return UTF8.decode(this.blob());
+    return UTF8.decode(this.blob()!);
   }
 }

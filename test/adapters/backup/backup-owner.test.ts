@@ -22,9 +22,9 @@ function restored(backup: Manifest, cluster: string, sources: readonly Manifest[
   return { cluster, identity: decodeIdentity(decodeRecord(record).state!.value!), sources: [...sources, backup] };
 }
 
-test('after any foundings and restores, a cluster may replace only its own backups and their sources', (t) => {
+test('after any foundings and restores, a cluster may replace only its own backups and their sources', async (t) => {
   const step = fc.record({ name: fc.constantFrom('shop', 'shop-2'), from: fc.option(fc.nat(), { freq: 3 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), (steps) => {
       const made: { readonly owner: Cluster; readonly backup: Manifest }[] = [];
       for (const { name, from } of steps) {

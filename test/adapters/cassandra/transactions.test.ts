@@ -11,7 +11,7 @@ test('Cassandra refuses transactions and their steps without running a statement
   const servers = new FakeCassandra();
   const { keyspace } = new Caller(servers);
   servers.fault = (statement) => t.fail(JSON.stringify(statement));
-  for (const request of fc.sample(transactionRequests, { seed: 1, numRuns: 40 })) {
+  for (const request of await fc.sample(transactionRequests, { seed: 1, numRuns: 40 })) {
     const reply = await keyspace.answer({ ...request, key: 'k' });
     t.regex(reply.kind === 'error' ? reply.error.message : reply.kind, REFUSAL);
   }

@@ -2,13 +2,10 @@
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import test from 'ava';
 import { measureSpace } from '../../../src/adapters/disk/file-system-space.js';
 
-const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
 const real = await fs.statfs(tmpdir());
-const realSpace = await measureSpace(tmpdir());
 
 function report(fields: { readonly bsize: number; readonly frsize?: number }): void {
   const { type, blocks, bavail } = real;
@@ -16,17 +13,12 @@ function report(fields: { readonly bsize: number; readonly frsize?: number }): v
   syncBuiltinESMExports();
 }
 
-test.serial('blocks are counted in frsize if Node.js reports it', async (t) => {
+test.serial('blocks are counted in frsize', async (t) => {
   report({ bsize: 2 ** 20, frsize: 512 });
   t.deepEqual(await measureSpace(tmpdir()), { freeBytes: real.bavail * 512, capacityBytes: real.blocks * 512 });
 });
 
-onLinux('without frsize, the block size comes from df', async (t) => {
-  report({ bsize: 2 ** 24 });
-  t.is((await measureSpace(`${tmpdir()}/.`)).capacityBytes, realSpace.capacityBytes);
-});
-
-test.serial('if df fails too, bsize is used', async (t) => {
+test.serial('without frsize, bsize is used', async (t) => {
   report({ bsize: 2 ** 17 });
-  t.is((await measureSpace(join(tmpdir(), 'fulcrum-no-such-folder'))).capacityBytes, real.blocks * 2 ** 17);
+  t.is((await measureSpace(tmpdir())).capacityBytes, real.blocks * 2 ** 17);
 });

@@ -5,8 +5,8 @@ import { ballotAt, plain, promiseOnly, recordOf, stateOf } from '../../conforman
 import { mutationOf, mutations, records } from '../arbitrary-records.js';
 import { fc } from '../../property-testing.js';
 
-test('a record is decoded as it was encoded', (t) => {
-  fc.assert(
+test('a record is decoded as it was encoded', async (t) => {
+  await fc.assert(
     fc.property(records, (record) => {
       const bytes = encodeRecord(record);
       t.deepEqual(plain(decodeRecord(bytes)), plain(record));
@@ -15,8 +15,8 @@ test('a record is decoded as it was encoded', (t) => {
   );
 });
 
-test('random corruption of a record is detected', (t) => {
-  fc.assert(
+test('random corruption of a record is detected', async (t) => {
+  await fc.assert(
     fc.property(records, mutations, (record, mutation) => {
       const damaged = mutationOf(encodeRecord(record), mutation);
       t.throws(() => decodeRecord(damaged), { instanceOf: CodecError });

@@ -15,8 +15,8 @@ const texts = fc
   .tuple(fc.constantFrom('k', ' ', '%', 'ä', '文', '😀', '\ud800'), fc.nat(5_000))
   .map(([character, count]) => character.repeat(count));
 
-test('no error makes a status large, or costs it its code and operation ID', (t) => {
-  fc.assert(
+test('no error makes a status large, or costs it its code and operation ID', async (t) => {
+  await fc.assert(
     fc.property(texts, texts, fc.array(texts), (message, key, missing) => {
       const status = statusOf({ kind: 'error', error: { ...FAILED, message, key, missing } }, 'id');
       t.true(bytesOf(status) <= BYTES_MAX);

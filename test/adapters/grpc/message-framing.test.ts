@@ -4,10 +4,10 @@ import { MessageReader, withGrpcHeader, writeMessage } from '../../../src/adapte
 import { NodeClock } from '../../../src/adapters/system/node-clock.js';
 import { fc } from '../../property-testing.js';
 
-test('messages are reassembled however their bytes are split', (t) => {
+test('messages are reassembled however their bytes are split', async (t) => {
   const messagesOf = fc.array(fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)));
   const sizesOf = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(messagesOf, sizesOf, (messages, sizes) => {
       const received: Buffer[] = [];
       const reader = new MessageReader(40, { received: (message) => received.push(message) });

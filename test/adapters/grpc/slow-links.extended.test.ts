@@ -1,6 +1,11 @@
 /** Tests that moving bytes count as progress, through a proxy that limits the rate in both directions. */
 import { once } from 'node:events';
-import { connect as connectHttp2, createServer as createHttp2Server, type Http2Session } from 'node:http2';
+import {
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type Http2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { AdminConnection } from '../../../src/adapters/grpc/admin/admin-connection.js';
@@ -49,7 +54,7 @@ async function slowProxy(t: ExecutionContext, target: string): Promise<{ address
 
 /** Starts a server whose reply to any call takes five seconds through its proxy. */
 async function slowDownload(t: ExecutionContext) {
-  const server = createHttp2Server().on('stream', (stream) => {
+  const server = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => undefined).resume();
     stream.respond({}, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 }));

@@ -52,7 +52,7 @@ const PREPARES: RequestFrame = {
 };
 const ACCEPTS = accepts(acceptOf('a'), acceptOf('b', { base: BALLOT }));
 
-test('requests are decoded as they were encoded for wire version 10', (t) => {
+test('requests are decoded as they were encoded for wire version 10', async (t) => {
   const examples = [
     PREPARES,
     ACCEPTS,
@@ -60,7 +60,7 @@ test('requests are decoded as they were encoded for wire version 10', (t) => {
     accepts(acceptOf('a'), acceptOf('b', { skewEvidence: { above: BALLOT, clock: 1 } })),
     accepts(...['a', 'b', 'c'].map((key, i) => acceptOf(key, { state: stateOf(new Uint8Array(200_000).fill(i + 1)) }))),
   ].map((frame): [RequestFrame] => [frame]);
-  fc.assert(
+  await fc.assert(
     fc.property(requestFrames, (frame) => {
       const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7, 10));
       t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
@@ -69,7 +69,7 @@ test('requests are decoded as they were encoded for wire version 10', (t) => {
   );
 });
 
-test('replies are decoded as they were encoded for wire version 10, also promises that differ in one field', (t) => {
+test('replies are decoded as they were encoded for wire version 10, also promises that differ in one field', async (t) => {
   const differences = [
     {},
     { maxOpTime: 1 },
@@ -78,7 +78,7 @@ test('replies are decoded as they were encoded for wire version 10, also promise
     { accepted: BALLOT, state: stateOf(new Uint8Array(1)) },
   ];
   const examples = differences.map((other): [ReplyFrame] => [promises(PROMISE, PROMISE, { ...PROMISE, ...other })]);
-  fc.assert(
+  await fc.assert(
     fc.property(replyFrames, (frame) => {
       const decoded = decodeLinkReply(encodeReplyFrame(frame, 7, 10));
       t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));

@@ -42,16 +42,16 @@ function getOf(key: string): PipeRequest {
   return { id: 1, request: { kind: 'get', key, level: null, allowStale: false, timeoutMs: 1_000 } };
 }
 
-test('requests of clients are decoded as they were encoded', (t) => {
-  fc.assert(
+test('requests of clients are decoded as they were encoded', async (t) => {
+  await fc.assert(
     fc.property(requestBatches, (requests) => {
       same(t, decodeClientFrame(encodeRequests(requests)), { kind: 'requests', requests });
     }),
   );
 });
 
-test('replies to clients are decoded as they were encoded', (t) => {
-  fc.assert(
+test('replies to clients are decoded as they were encoded', async (t) => {
+  await fc.assert(
     fc.property(replyBatches, (replies) => {
       same(t, decodeNodeFrame(encodeReplies(replies, 17)), { kind: 'replies', clock: 17, replies });
     }),
@@ -65,8 +65,8 @@ test("the answer to a ping carries the node's time, unless an older node only ec
   t.deepEqual(decodeNodeFrame(encodeEchoReply([{ ...PING, id: 0 }], () => clock)), { kind: 'echo', ids: [0] });
 });
 
-test('echo (health probe) frames round-trip in both directions', (t) => {
-  fc.assert(
+test('echo (health probe) frames round-trip in both directions', async (t) => {
+  await fc.assert(
     fc.property(echoBatches, (echoes) => {
       const frame = encodeEcho(echoes);
       same(t, decodeClientFrame(frame), { kind: 'echo', echoes });
@@ -75,16 +75,16 @@ test('echo (health probe) frames round-trip in both directions', (t) => {
   );
 });
 
-test('requests between nodes are decoded as they were encoded', (t) => {
-  fc.assert(
+test('requests between nodes are decoded as they were encoded', async (t) => {
+  await fc.assert(
     fc.property(requestFrames, (frame) => {
       same(t, decodeLinkRequest(encodeRequestFrame(frame, 7)), { kind: 'positioned', position: 7, frame });
     }),
   );
 });
 
-test('answers between nodes are decoded as they were encoded', (t) => {
-  fc.assert(
+test('answers between nodes are decoded as they were encoded', async (t) => {
+  await fc.assert(
     fc.property(replyFrames, (frame) => {
       same(t, decodeLinkReply(encodeReplyFrame(frame, 7)), { kind: 'positioned', position: 7, frame });
     }),

@@ -49,7 +49,7 @@ test('prepares, promises and accepts carry a history', (t) => {
   for (const floor of [2, null]) t.deepEqual(received(accept({ floor, bytes }), WIRE_VERSION_MAX), { floor, bytes });
 });
 
-test('in a batch, each message keeps its own history, in columns and in the general encoding', (t) => {
+test('in a batch, each message keeps its own history, in columns and in the general encoding', async (t) => {
   const common = {
     key: fc.constantFrom('a', 'b'),
     ballot: fc.constant(ballot),
@@ -70,7 +70,7 @@ test('in a batch, each message keeps its own history, in columns and in the gene
     batches('prepare', { history: known }),
     batches('accept', { state: fc.constant(state), base: fc.constant(ballot), history }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(frames, (frame) => {
       const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7, WIRE_VERSION_MAX));
       t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));

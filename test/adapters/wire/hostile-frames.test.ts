@@ -103,7 +103,7 @@ for (const [name, decode, frame] of SAMPLES) {
   });
 }
 
-test('damaged frames of every kind are decoded or refused, by every decoder', (t) => {
+test('damaged frames of every kind are decoded or refused, by every decoder', async (t) => {
   const frames = fc.oneof(
     requestBatches.map(encodeRequests),
     replyBatches.map((batch) => encodeReplies(batch, 1)),
@@ -111,7 +111,7 @@ test('damaged frames of every kind are decoded or refused, by every decoder', (t
     replyFrames.map((frame) => encodeReplyFrame(frame, 7)),
     requestFrames.map((frame) => encodeRequestFrame(frame, 7, 10)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(frames, fc.array(mutations, { minLength: 1, maxLength: 4 }), (frame, damage) => {
       const payload = damage.reduce<Uint8Array>(
         (bytes, one) => (bytes.length > 0 ? mutationOf(bytes, one) : bytes),
@@ -124,8 +124,8 @@ test('damaged frames of every kind are decoded or refused, by every decoder', (t
   t.pass();
 });
 
-test('random bytes cause no error other than a CodecError', (t) => {
-  fc.assert(
+test('random bytes cause no error other than a CodecError', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const decode of DECODERS) {
         refusalBy(t, decode, Buffer.from(bytes));

@@ -6,8 +6,8 @@ import { stateOf, windowOf } from '../../conformance/records.js';
 import { mutationOf, mutations, states } from '../arbitrary-records.js';
 import { fc } from '../../property-testing.js';
 
-test("a key's state round-trips through the codec", (t) => {
-  fc.assert(
+test("a key's state round-trips through the codec", async (t) => {
+  await fc.assert(
     fc.property(states, (state) => {
       const decoded = decodeState(encodeState(state));
       t.true(sameState(decoded, state));
@@ -16,12 +16,12 @@ test("a key's state round-trips through the codec", (t) => {
   );
 });
 
-test("encoding a key's state does not change its value or its list of recent operations", (t) => {
+test("encoding a key's state does not change its value or its list of recent operations", async (t) => {
   const about = (state: State): unknown => {
     const { value, window, hasValue, valueLength } = state;
     return { value: value && Buffer.from(value), window: window.entries(), hasValue, valueLength };
   };
-  fc.assert(
+  await fc.assert(
     fc.property(states, (state) => {
       const copy = new State(state);
       const before = about(copy);
@@ -33,8 +33,8 @@ test("encoding a key's state does not change its value or its list of recent ope
   );
 });
 
-test('equal states encode to identical bytes', (t) => {
-  fc.assert(
+test('equal states encode to identical bytes', async (t) => {
+  await fc.assert(
     fc.property(states, (state) => {
       const copy = new State(state);
       t.deepEqual(encodeState(copy), encodeState(state));
@@ -82,8 +82,8 @@ test('an encoded state truncated at any byte is rejected', (t) => {
   t.throws(() => decodeState(Buffer.concat([bytes, Buffer.alloc(1)])), { instanceOf: CodecError });
 });
 
-test('corrupted bytes are rejected or decode to a state with valid times', (t) => {
-  fc.assert(
+test('corrupted bytes are rejected or decode to a state with valid times', async (t) => {
+  await fc.assert(
     fc.property(states, mutations, (state, mutation) => {
       const bytes = mutationOf(encodeState(state), mutation);
       try {
@@ -98,8 +98,8 @@ test('corrupted bytes are rejected or decode to a state with valid times', (t) =
   );
 });
 
-test('decoding random bytes either throws or returns a valid state', (t) => {
-  fc.assert(
+test('decoding random bytes either throws or returns a valid state', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const framed = Uint8Array.from([1, ...bytes]);
       try {

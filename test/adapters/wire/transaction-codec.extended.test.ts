@@ -40,8 +40,8 @@ function unlessRefused<T>(decode: () => T): T | undefined {
   }
 }
 
-test('transactions and their steps round-trip in a frame with other requests', (t) => {
-  fc.assert(
+test('transactions and their steps round-trip in a frame with other requests', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(transactionRequests, requests), { minLength: 1 }), (list) => {
       const batch = list.map((request, id) => ({ id, request }));
       t.deepEqual(
@@ -93,8 +93,8 @@ test('sums and failed items round-trip beside the results of plain increments', 
   t.is(hex(frameOf({ ...failed, failedItem: 2 })), hex(frameOf({ ...failed, counter: 2 })), 'as in wire version 12');
 });
 
-test('a damaged transaction, lock or release is refused, unless it is the exact encoding of another', (t) => {
-  fc.assert(
+test('a damaged transaction, lock or release is refused, unless it is the exact encoding of another', async (t) => {
+  await fc.assert(
     fc.property(transactionals, mutations, (original, damage) => {
       const bytes = mutationOf(encodeTransactionMutation(original), damage);
       const decoded = unlessRefused(() => decodeTransactionMutation(bytes, original.expect));
@@ -105,8 +105,8 @@ test('a damaged transaction, lock or release is refused, unless it is the exact 
   );
 });
 
-test('a slot round-trips, and a damaged one is refused unless it is the exact encoding of another', (t) => {
-  fc.assert(
+test('a slot round-trips, and a damaged one is refused unless it is the exact encoding of another', async (t) => {
+  await fc.assert(
     fc.property(slots, mutations, (slot, damage) => {
       t.deepEqual(comparable(decodeSlot(encodeSlot(slot))!), comparable(slot));
       const bytes = mutationOf(encodeSlot(slot), damage);
@@ -118,8 +118,8 @@ test('a slot round-trips, and a damaged one is refused unless it is the exact en
   );
 });
 
-test('a state keeps its intent on the wire and on disk', (t) => {
-  fc.assert(
+test('a state keeps its intent on the wire and on disk', async (t) => {
+  await fc.assert(
     fc.property(lockedStates, ballots, (state, accepted) => {
       const original = new State(state);
       const stored = encodeRecord({ promised: accepted, accepted, state, maxOpTime: 1 });
@@ -131,8 +131,8 @@ test('a state keeps its intent on the wire and on disk', (t) => {
   );
 });
 
-test('a damaged state with an intent is refused, or decodes to a state that round-trips', (t) => {
-  fc.assert(
+test('a damaged state with an intent is refused, or decodes to a state that round-trips', async (t) => {
+  await fc.assert(
     fc.property(lockedStates, mutations, (state, damage) => {
       const decoded = unlessRefused(() => decodeState(mutationOf(encodeState(state), damage)));
       if (decoded !== undefined) t.true(sameState(decodeState(encodeState(new State(decoded))), decoded));

@@ -97,7 +97,7 @@ function recipes(depth: number): fc.Arbitrary<Recipe> {
 }
 
 for (const [title, make] of Object.entries(MAKERS)) {
-  test(`generated values of ${title} round-trip, also through JSON, and release 0.1.0 reads them`, (t) => {
+  test(`generated values of ${title} round-trip, also through JSON, and release 0.1.0 reads them`, async (t) => {
     const property = fc.property(recipes(3), (recipe) => {
       const { bytes, encoding } = codec.encode([recipe(make, true)]);
       const read = codec.decode(bytes, encoding);
@@ -108,7 +108,7 @@ for (const [title, make] of Object.entries(MAKERS)) {
       deepStrictEqual(roundTrip(fromJson(parseJson(JSON.stringify(toJson(read))))), read);
       deepStrictEqual(released.unpack(bytes), [recipe(local, false)]);
     });
-    t.notThrows(() => fc.assert(property, RUNS));
+    await t.notThrowsAsync(fc.assert(property, RUNS));
   });
 }
 

@@ -22,7 +22,7 @@ function* split(start: string, padding: string, rest: string, bytes: number): Ge
 
 test('exported records read back the same as NDJSON and as a JSON array, wherever chunks end', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(key, value), { minLength: 1 }), size, async (pairs, bytes) => {
+    fc.property(fc.array(fc.tuple(key, value), { minLength: 1 }), size, async (pairs, bytes) => {
       const lines = pairs.map(([key, value]) => formatLine({ key, value }));
       t.deepEqual((await read(split('', ' ', lines.join(''), bytes))).pairs, pairs);
       t.deepEqual((await read(split('[', ' ', `${lines.join(',')}]`, bytes))).pairs, pairs);
@@ -34,7 +34,7 @@ test('exported records read back the same as NDJSON and as a JSON array, whereve
 test('CSV cells read back the same with any delimiter, wherever chunks end', async (t) => {
   const rows = fc.array(fc.tuple(key, text), { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(rows, fc.constantFrom(',', ';', '\t', '|'), size, async (pairs, delimiter, bytes) => {
+    fc.property(rows, fc.constantFrom(',', ';', '\t', '|'), size, async (pairs, delimiter, bytes) => {
       const lines = pairs.map((cells) => cells.map((cell) => `"${cell.replaceAll('"', '""')}"`).join(delimiter));
       const chunks = split(`key${delimiter}value\n`, `${' '.repeat(600)}\n`, lines.join('\r\n'), bytes);
       t.deepEqual((await read(chunks)).pairs, pairs);
@@ -47,7 +47,7 @@ test('a damaged JSON array is imported only if it is still JSON, and no damage c
   const array = '[{"key":"a","value":["\\"",1]},{"key":"b","value":{"c":null}}]';
   const samples = [array, 'key,value\na,"1"\nb,2\n', '{"header":{"raft_term":1},"kvs":[{"key":"YQ=="}]}'];
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...samples), fc.nat(60), fc.nat(2), text, async (sample, at, cut, added) => {
+    fc.property(fc.constantFrom(...samples), fc.nat(60), fc.nat(2), text, async (sample, at, cut, added) => {
       const damaged = sample.slice(0, at + 2) + added + sample.slice(at + 2 + cut);
       const outcome = await read(damaged).catch((error: unknown) => error);
       if (outcome instanceof Error) t.true(outcome instanceof FulcrumError, damaged);
@@ -57,8 +57,8 @@ test('a damaged JSON array is imported only if it is still JSON, and no damage c
   );
 });
 
-test('brackets inside strings do not count as nesting', (t) => {
-  fc.assert(
+test('brackets inside strings do not count as nesting', async (t) => {
+  await fc.assert(
     fc.property(fc.array(text), (texts) => {
       const json = [...texts, '['.repeat(2_000)];
       t.deepEqual(parseJson(JSON.stringify(json)), json);
@@ -67,8 +67,8 @@ test('brackets inside strings do not count as nesting', (t) => {
   );
 });
 
-test('$date accepts every exported date, and no ambiguous one', (t) => {
-  fc.assert(
+test('$date accepts every exported date, and no ambiguous one', async (t) => {
+  await fc.assert(
     fc.property(fc.date({ noInvalidDate: true }), (date) => t.deepEqual(fromJson({ $date: date.toISOString() }), date)),
     RUNS,
   );
@@ -79,8 +79,8 @@ test('$date accepts every exported date, and no ambiguous one', (t) => {
   t.throws(() => fromJson({ $date: '2024-03-04T10:00:00' }), { message: /time zone/ });
 });
 
-test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', (t) => {
-  fc.assert(
+test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1e8, max: 4e9 }), (seconds) => {
       const date = new Date(seconds * 1_000);
       for (const $date of [date.toUTCString(), date.toString(), date.toISOString().replace('T', ' ')])
@@ -119,7 +119,7 @@ test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', (t
 
 test('a map and a wrapped array read like JSON.parse, wherever chunks end', async (t) => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.dictionary(key, fc.oneof(text, fc.array(fc.dictionary(key, fc.integer()))), { minKeys: 1 }),
       key,
       size,
@@ -144,7 +144,7 @@ test('a map and a wrapped array read like JSON.parse, wherever chunks end', asyn
 test('TSV without quoting is never misread without a warning, and always read with --quoting none', async (t) => {
   const cell = fc.string({ unit: fc.constantFrom('"', 'a', ' '), maxLength: 4 }).filter((each) => !each.includes('""'));
   await fc.assert(
-    fc.asyncProperty(fc.array(cell, { minLength: 1 }), async (cells) => {
+    fc.property(fc.array(cell, { minLength: 1 }), async (cells) => {
       const pairs = cells.map((each, at) => [`k${at}`, each]);
       const tsv = `key\tvalue\n${pairs.map((pair) => pair.join('\t')).join('\n')}`;
       t.deepEqual((await read(tsv, { quoting: 'none' })).pairs, pairs);

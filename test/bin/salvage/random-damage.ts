@@ -41,7 +41,7 @@ export async function checkRandomDamage(t: ExecutionContext, nodes: readonly str
   const perNode = fc.array(damage, { minLength: 1, maxLength: 4 });
   let [returned, runs] = [0, 0];
   await fc.assert(
-    fc.asyncProperty(fc.tuple(...nodes.map(() => perNode)), async (damages) => {
+    fc.property(fc.tuple(...nodes.map(() => perNode)), async (damages) => {
       for (const [index, folder] of folders.entries()) {
         rmSync(folder, { recursive: true, force: true });
         cpSync(join(root, 'intact'), folder, { recursive: true });

@@ -22,9 +22,9 @@ test("only the command's own colour codes take effect", (t) => {
   t.is(printable(styled('\u001b[31mx', 31, 39)), '\u001b[31m\\u001b[31mx\u001b[39m');
 });
 
-test('printed JSON and quoted keys parse to the original text', (t) => {
+test('printed JSON and quoted keys parse to the original text', async (t) => {
   const texts = fc.string({ unit: fc.constantFrom(...CONTROLS, '\n', '\t', '\\', '"', 'u', '😀') });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       t.deepEqual(JSON.parse(printable(JSON.stringify({ [text]: text }, null, 2))), { [text]: text });
       const shown = displayKey(text);

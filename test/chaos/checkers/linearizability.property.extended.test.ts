@@ -38,8 +38,8 @@ function loadFrom(
   };
 }
 
-test('the linearizability checker accepts every generated history of an atomic register', (t) => {
-  fc.assert(
+test('the linearizability checker accepts every generated history of an atomic register', async (t) => {
+  await fc.assert(
     fc.property(seeds, (seed) => {
       const load = loadFrom(new Seeded(seed), { clients: 8, operations: 80, keys: 2 });
       return checkLinearizability(pairOperations(atomicHistory(load))).verdict === 'valid';
@@ -49,9 +49,9 @@ test('the linearizability checker accepts every generated history of an atomic r
   t.pass();
 });
 
-test('the checker agrees with brute force on small correct and corrupted histories', (t) => {
+test('the checker agrees with brute force on small correct and corrupted histories', async (t) => {
   const seen = { valid: 0, invalid: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(seeds, (seed) => {
       const random = new Seeded(seed);
       const load = loadFrom(random, { clients: 4, operations: 8, keys: 1 });
@@ -83,9 +83,9 @@ const plants: readonly (readonly [
   ['swapped order', plantSwappedOrder, []],
 ];
 for (const [what, plant, known] of plants) {
-  test(`the checker detects one ${what} injected into a correct history`, (t) => {
+  test(`the checker detects one ${what} injected into a correct history`, async (t) => {
     let planted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const random = new Seeded(seed);
         const load: Load = {

@@ -77,7 +77,7 @@ function isOrdered(history: readonly HistoryEvent[]): boolean {
   return check(history).verdicts.every(({ checker, verdict }) => !checker.endsWith('izability') || verdict === 'valid');
 }
 
-test('one more operation with an unknown outcome makes a history valid only if the exhaustive search agrees', (t) => {
+test('one more operation with an unknown outcome makes a history valid only if the exhaustive search agrees', async (t) => {
   const seen = new Set<string>();
   const property = fc.property(seeds, (seed) => {
     const random = new Seeded(seed);
@@ -96,12 +96,12 @@ test('one more operation with an unknown outcome makes a history valid only if t
       if (isWrong) throw new Error(`should be ${expected}:\n${listing(extended)}`);
     }
   });
-  fc.assert(property, { numRuns: 150, includeErrorInReport: true });
+  await fc.assert(property, { numRuns: 150 });
   const verdicts = Object.keys(EXTRAS).flatMap((name) => [`${name}: invalid`, `${name}: valid`]);
   t.deepEqual([...seen].sort(), verdicts.sort(), 'each kind of operation must explain some histories, but not all');
 });
 
-test('both searches agree with the exhaustive search on increments, with and without versions', (t) => {
+test('both searches agree with the exhaustive search on increments, with and without versions', async (t) => {
   const seen = { valid: 0, invalid: 0 };
   const property = fc.property(seeds, fc.boolean(), (seed, versioned) => {
     const history = smallHistory(new Seeded(seed), versioned);
@@ -114,7 +114,7 @@ test('both searches agree with the exhaustive search on increments, with and wit
     if (variants.some((one) => isOrdered(one) !== (expected === 'valid')))
       throw new Error(`should be ${expected}:\n${listing(history)}`);
   });
-  fc.assert(property, { numRuns: 400, includeErrorInReport: true });
+  await fc.assert(property, { numRuns: 400 });
   t.log(seen);
   t.true(seen.valid > 40 && seen.invalid > 40);
 });

@@ -14,7 +14,7 @@ const valueOf = (bytes: number): CachedValue => ({
   expiresAtMs: undefined,
 });
 
-test('the cache counts entries and bytes correctly and never exceeds its limits', (t) => {
+test('the cache counts entries and bytes correctly and never exceeds its limits', async (t) => {
   const step = fc.record({
     key: fc.integer({ min: 0, max: 40 }).map((n) => `key-${n}`),
     bytes: fc.integer({ min: 0, max: 3_000 }),
@@ -24,7 +24,7 @@ test('the cache counts entries and bytes correctly and never exceeds its limits'
     maxEntries: fc.integer({ min: 2, max: 20 }),
     maxBytes: fc.integer({ min: 1_024, max: 20_000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(bounds, fc.array(step, { maxLength: 200 }), ({ maxEntries, maxBytes }, steps) => {
       const values = new CachedValues({ maxEntries, maxBytes });
       const model = new Map<string, CachedValue>();

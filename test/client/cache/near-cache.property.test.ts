@@ -64,7 +64,7 @@ async function carriedOut(plan: readonly Step[]): Promise<{ writes: Done[]; read
 
 test('a cached read never returns a value that the same client had already overwritten', async (t) => {
   await fc.assert(
-    fc.asyncProperty(steps, async (plan) => {
+    fc.property(steps, async (plan) => {
       const { writes, reads } = await carriedOut(plan);
       for (const read of reads) {
         const found = writes.find(({ value }) => value === read.value);

@@ -141,7 +141,7 @@ for (const [name, batch] of Object.entries(BATCHES)) {
 test('a batch of any size finishes if every pause of the cluster is shorter than the timeout', async (t) => {
   const sizes = fc.integer({ min: 1, max: 1_500 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       batches,
       sizes,
       speeds,
@@ -196,7 +196,7 @@ test('a batch of any size finishes if every pause of the cluster is shorter than
 
 test('a batch ends one timeout after the cluster stops, and its unsent entries fail definitely', async (t) => {
   await fc.assert(
-    fc.asyncProperty(batches, speeds, fc.nat({ max: 7_000 }), async (name, perSecond, atMs) => {
+    fc.property(batches, speeds, fc.nat({ max: 7_000 }), async (name, perSecond, atMs) => {
       const here = await serving({ perSecond, pauses: [{ atMs, forMs: Infinity }] });
       const { entries, endedMs } = await outcomeOf(here, BATCHES[name](here.client, keysUpTo(3_500)));
       const waitedMs = endedMs - here.last.answerMs;
@@ -214,7 +214,7 @@ test('a batch ends one timeout after the cluster stops, and its unsent entries f
 test('a timeoutMs of the call or the client covers the whole batch', async (t) => {
   const timeouts = fc.constantFrom(300, 2_000, TOTAL_TIMEOUT_MS);
   await fc.assert(
-    fc.asyncProperty(batches, speeds, timeouts, fc.boolean(), async (name, perSecond, timeoutMs, isOnClient) => {
+    fc.property(batches, speeds, timeouts, fc.boolean(), async (name, perSecond, timeoutMs, isOnClient) => {
       const here = await serving({ perSecond }, isOnClient ? { timeoutMs } : {});
       const keys = keysUpTo(perSecond * 6);
       const { errors, tookMs } = await outcomeOf(
@@ -230,20 +230,15 @@ test('a timeoutMs of the call or the client covers the whole batch', async (t) =
 
 test('keys that are never answered fail alone, and cost about one timeout per 256', async (t) => {
   await fc.assert(
-    fc.asyncProperty(
-      batches,
-      fc.constantFrom(2, 3, 4, 50),
-      fc.constantFrom(400, 50_000),
-      async (name, every, perSecond) => {
-        const isBad = (index: number): boolean => index % every === 1;
-        const here = await serving({ perSecond, replyFor: (index) => (isBad(index) ? null : undefined) });
-        const { entries, tookMs } = await outcomeOf(here, BATCHES[name](here.client, keysUpTo(1_800)));
-        const starved = entries.filter(({ ok }, index) => !ok && !isBad(index));
-        if (starved.length > 0) throw new Error(`${starved.length} good keys failed: ${starved[0]!.error!.message}`);
-        const allowedMs = (1_800 / perSecond) * 1_000 + (1_800 / every / 256 + 2) * TOTAL_TIMEOUT_MS;
-        if (tookMs > allowedMs) throw new Error(`took ${tookMs} ms`);
-      },
-    ),
+    fc.property(batches, fc.constantFrom(2, 3, 4, 50), fc.constantFrom(400, 50_000), async (name, every, perSecond) => {
+      const isBad = (index: number): boolean => index % every === 1;
+      const here = await serving({ perSecond, replyFor: (index) => (isBad(index) ? null : undefined) });
+      const { entries, tookMs } = await outcomeOf(here, BATCHES[name](here.client, keysUpTo(1_800)));
+      const starved = entries.filter(({ ok }, index) => !ok && !isBad(index));
+      if (starved.length > 0) throw new Error(`${starved.length} good keys failed: ${starved[0]!.error!.message}`);
+      const allowedMs = (1_800 / perSecond) * 1_000 + (1_800 / every / 256 + 2) * TOTAL_TIMEOUT_MS;
+      if (tookMs > allowedMs) throw new Error(`took ${tookMs} ms`);
+    }),
     RUNS,
   );
   t.pass();

@@ -4,8 +4,8 @@ import { fc } from '../../property-testing.js';
 
 const anything = fc.anything({ withDate: true, withMap: true, withSet: true, withBigInt: true, maxDepth: 3 });
 
-test('isSameValue is true for a value and its copy', (t) => {
-  fc.assert(fc.property(anything, (value) => isSameValue(value, structuredClone(value))));
+test('isSameValue is true for a value and its copy', async (t) => {
+  await fc.assert(fc.property(anything, (value) => isSameValue(value, structuredClone(value))));
   t.pass();
 });
 

@@ -39,8 +39,8 @@ test('entries() is sorted by ID, and clear() removes all entries', (t) => {
 /** The lifetimes of sequential IDs, which are therefore deleted in arbitrary order. */
 const lives = fc.array(fc.nat({ max: 2_000 }), { minLength: 1, maxLength: 3_000 });
 
-test('IdTable behaves like a Map, including with long-lived entries', (t) => {
-  fc.assert(
+test('IdTable behaves like a Map, including with long-lived entries', async (t) => {
+  await fc.assert(
     fc.property(lives, (livesOf) => {
       const table = new IdTable<number>();
       const map = new Map<number, number>();

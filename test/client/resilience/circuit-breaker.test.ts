@@ -238,8 +238,8 @@ const anyStep: fc.Arbitrary<Step | 'acquire'> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ passMs: fc.constantFrom(0, 1, 400, 999, 1_000, 2_000, 5_000, 10_000) }) },
 );
 
-test('for any sequence of events, probes stay within their limit and no call is refused needlessly', (t) => {
-  fc.assert(
+test('for any sequence of events, probes stay within their limit and no call is refused needlessly', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 120 }), (steps) => {
       const { breaker } = watched({ callsMin: 3 });
       let nowMs = 0;
@@ -268,8 +268,8 @@ test('for any sequence of events, probes stay within their limit and no call is 
 
 const anyReport = fc.record({ failed: fc.boolean(), passMs: fc.constantFrom(0, 0, 10, 700, 1_000, 2_500, 9_000) });
 
-test('the circuit breaker opens exactly when a failure brings the recent failure rate to the threshold', (t) => {
-  fc.assert(
+test('the circuit breaker opens exactly when a failure brings the recent failure rate to the threshold', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyReport, { minLength: 1, maxLength: 80 }), (reports) => {
       const { breaker } = watched({ callsMin: 5 });
       const calls: { slice: number; failed: boolean }[] = [];

@@ -18,7 +18,7 @@ test('an empty digest has no quantiles', (t) => {
   t.is(new LatencyDigest().quantile(0.5, 0), undefined);
 });
 
-test('quantiles are at most a sixteenth above the exact ones and never below', (t) => {
+test('quantiles are at most a sixteenth above the exact ones and never below', async (t) => {
   const anyLatency = fc.oneof(
     fc.double({ min: 0, max: 0.05, noNaN: true }),
     fc.double({ min: 0, max: 20, noNaN: true }),
@@ -26,7 +26,7 @@ test('quantiles are at most a sixteenth above the exact ones and never below', (
     fc.nat(26).map((power) => 2 ** power / 1_000),
   );
   const anyQuantile = fc.oneof(fc.constantFrom(0, 0.5, 0.99, 1), fc.double({ min: 0, max: 1, noNaN: true }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyLatency, { minLength: 1, maxLength: 200 }), anyQuantile, (latencies, q) => {
       const truth = exact(latencies, q);
       const told = digestOf(latencies).quantile(q, 0)!;
@@ -50,12 +50,12 @@ test('latency samples expire one time slice at a time', (t) => {
   }
 });
 
-test('the latency digest reflects exactly the unexpired samples, whatever the intervals between them', (t) => {
+test('the latency digest reflects exactly the unexpired samples, whatever the intervals between them', async (t) => {
   const anyRecord = fc.record({
     latencyMs: fc.nat(1_000),
     passMs: fc.constantFrom(0, 0, 1, 999, 1_000, 3_500, 20_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyRecord, { minLength: 1, maxLength: 60 }), (records) => {
       const digest = new LatencyDigest({ windowMs: 6_000, slices: 6 });
       const all: { slice: number; latencyMs: number }[] = [];

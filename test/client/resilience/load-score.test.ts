@@ -75,9 +75,9 @@ test('ending a request that was not started throws', (t) => {
   t.throws(() => heard(1, 0).answered(1, 0), { message: /none is in flight/ });
 });
 
-test('the latency estimate stays between the lowest and highest recorded latency', (t) => {
+test('the latency estimate stays between the lowest and highest recorded latency', async (t) => {
   const anyAnswer = fc.record({ latencyMs: fc.integer({ min: 1, max: 1_000 }), passMs: fc.nat(20_000) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyAnswer, { minLength: 1, maxLength: 50 }), (answers) => {
       const load = new LoadScore();
       let nowMs = 0;

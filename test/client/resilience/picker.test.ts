@@ -32,9 +32,9 @@ test('pickers return undefined for no candidates, and the only candidate if ther
   }
 });
 
-test('PowerOfTwo never picks the busiest candidate', (t) => {
+test('PowerOfTwo never picks the busiest candidate', async (t) => {
   const draw = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 9 }), fc.nat(8), draw, draw, (count, at, first, second) => {
       const candidates = fixed(...Array.from({ length: count }, (_, index) => (index === at % count ? 2 : 1)));
       const draws = [first, second];

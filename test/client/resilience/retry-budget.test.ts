@@ -82,8 +82,8 @@ const anyStep = fc.oneof(
   fc.record({ kind: fc.constantFrom('success', 'ended') }),
 );
 
-test('the budget never overspends its tokens or exceeds its concurrency limit', (t) => {
-  fc.assert(
+test('the budget never overspends its tokens or exceeds its concurrency limit', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 200 }), (steps) => {
       const budget = new RetryBudget({ tokens: 60 });
       let spent = 0;

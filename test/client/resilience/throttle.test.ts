@@ -240,7 +240,7 @@ const anyAsk = fc.record({
 
 test('every request is either refused or served in order, on time and within the rate', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(anyAsk, { minLength: 1, maxLength: 25 }), async (asks) => {
+    fc.property(fc.array(anyAsk, { minLength: 1, maxLength: 25 }), async (asks) => {
       const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 5 });
       const askedAtMs: number[] = [];
       let nowMs = 0;

@@ -9,7 +9,7 @@ async function* plain<T>(pages: AsyncIterable<readonly T[]>): AsyncGenerator<T, 
 test('flattened pages behave like a plain generator, also with overlapping calls, early ends and failures', async (t) => {
   const pageLists = fc.array(fc.option(fc.array(fc.nat(), { maxLength: 4 })), { maxLength: 4 });
   const scripts = fc.array(fc.tuple(fc.nat(12), fc.boolean()), { minLength: 8 });
-  const property = fc.asyncProperty(pageLists, scripts, async (pages, script) => {
+  const property = fc.property(pageLists, scripts, async (pages, script) => {
     const run = async (flatten: typeof plain): Promise<unknown> => {
       let pagesRead = 0;
       async function* source(): AsyncGenerator<number[]> {

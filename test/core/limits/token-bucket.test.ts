@@ -103,8 +103,8 @@ const anyAsk = fc.record({
   passMs: fc.oneof(fc.constantFrom(-5_000, -1, 0, 0, 0.001, 1), fc.double({ min: 0, max: 50, noNaN: true })),
 });
 
-test('no interval is granted more than burst + rate × duration', (t) => {
-  fc.assert(
+test('no interval is granted more than burst + rate × duration', async (t) => {
+  await fc.assert(
     fc.property(anyOptions, fc.array(anyAsk, { maxLength: 60 }), (options, asks) => {
       const bucket = new TokenBucket(options);
       const taken: { latestMs: number; cost: number }[] = [];
@@ -129,8 +129,8 @@ test('no interval is granted more than burst + rate × duration', (t) => {
   );
 });
 
-test('a retry succeeds after retryAfterMs and not much earlier', (t) => {
-  fc.assert(
+test('a retry succeeds after retryAfterMs and not much earlier', async (t) => {
+  await fc.assert(
     fc.property(anyOptions, fc.double({ min: 0.01, max: 1, noNaN: true }), fc.nat(1e9), (options, share, nowMs) => {
       const bucket = emptied(options, nowMs);
       const cost = share * bucket.burst;

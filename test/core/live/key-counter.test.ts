@@ -5,9 +5,9 @@ import { fc } from '../../property-testing.js';
 
 const KEYS = [USERS_KEY, 'a', 'b', 'c', 'd'];
 
-test('the count equals the application keys with a value, however writes interleave with the scan', (t) => {
+test('the count equals the application keys with a value, however writes interleave with the scan', async (t) => {
   const writes = fc.array(fc.tuple(fc.constantFrom(...KEYS), fc.boolean()), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(KEYS), fc.array(writes, { minLength: KEYS.length + 1 }), (stored, batches) => {
       const counter = new KeyCounter();
       const present = new Set(stored);

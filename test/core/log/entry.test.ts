@@ -61,9 +61,9 @@ test('a log that ends before its checkpoint is refused', (t) => {
   t.throws(() => contiguousEntriesAfter(read(entryOf(4, 'four')), 5), { message: /ends before its entry 5/ });
 });
 
-test("garbage and another WAL's entries are ignored", (t) => {
+test("garbage and another WAL's entries are ignored", async (t) => {
   const other = entryOf(9, 'other', 'ffeeddccbbaa9988');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (noise) => {
       const segment = Buffer.concat([entryOf(1, 'mine'), noise, other, entryOf(2, 'mine too')]);
       t.deepEqual(said(read(segment)), ['mine', 'mine too']);

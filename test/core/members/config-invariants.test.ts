@@ -101,7 +101,7 @@ const anyTransition = fc.oneof(
   ),
 );
 
-test('no sequence of membership changes violates an invariant', (t) => {
+test('no sequence of membership changes violates an invariant', async (t) => {
   const holds = fc.property(
     fc.boolean(),
     fc.array(anyTransition, { size: 'medium', maxLength: 25 }),
@@ -116,5 +116,5 @@ test('no sequence of membership changes violates an invariant', (t) => {
       }
     },
   );
-  t.notThrows(() => fc.assert(holds, { numRuns: 30 }));
+  await t.notThrowsAsync(fc.assert(holds, { numRuns: 30 }));
 });

@@ -21,10 +21,10 @@ function rounds(): (round: Round, count?: number) => string | undefined {
   };
 }
 
-test('nodes whose delays stay within a factor of three of each other are never suspected', (t) => {
+test('nodes whose delays stay within a factor of three of each other are never suspected', async (t) => {
   const factor = fc.double({ min: 1, max: 3, noNaN: true });
   const round = fc.tuple(fc.integer({ min: 0, max: 5_000 }), factor, factor, factor);
-  t.notThrows(() =>
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(fc.array(round, { maxLength: 60 }), (all) => {
         const judge = rounds();

@@ -52,8 +52,8 @@ test('a silence right after the link came up is suspected within a second too', 
   t.is(peer.verdict(1_000), 'suspected');
 });
 
-test('for any heartbeat history, a one-second silence is suspected and a short one is not', (t) => {
-  fc.assert(
+test('for any heartbeat history, a one-second silence is suspected and a short one is not', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 499 }), { maxLength: 60 }), (intervals) => {
       const peer = up(0);
       let now = 0;

@@ -28,8 +28,8 @@ test('the suspicion level (phi) never falls while a peer stays silent', (t) => {
   t.true(phi(1e9, 100, 50) > 8);
 });
 
-test('mean and deviation cover only the most recent intervals', (t) => {
-  fc.assert(
+test('mean and deviation cover only the most recent intervals', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 2_000 }), { minLength: 1, maxLength: 40 }), (intervals) => {
       const arrivals = new ArrivalTimes(8);
       for (const interval of intervals) arrivals.add(interval);

@@ -36,8 +36,8 @@ test('ballots are ordered by time, then node id, then process id, then counter',
       t.is(Math.sign(compareBallots(a, b)), Math.sign(i - j), `${formatBallot(a)} beside ${formatBallot(b)}`);
 });
 
-test('the order of ballots is total: antisymmetric, transitive, equal only to itself', (t) => {
-  fc.assert(
+test('the order of ballots is total: antisymmetric, transitive, equal only to itself', async (t) => {
+  await fc.assert(
     fc.property(crowdedBallot, crowdedBallot, crowdedBallot, (a, b, c) => {
       t.is(Math.sign(compareBallots(a, b)), -Math.sign(compareBallots(b, a)) + 0);
       if (compareBallots(a, b) <= 0 && compareBallots(b, c) <= 0) t.true(compareBallots(a, c) <= 0);
@@ -48,8 +48,8 @@ test('the order of ballots is total: antisymmetric, transitive, equal only to it
   );
 });
 
-test('nothing lies between a ballot and its successor', (t) => {
-  fc.assert(
+test('nothing lies between a ballot and its successor', async (t) => {
+  await fc.assert(
     fc.property(crowdedBallot, crowdedBallot, (a, b) => {
       const next = successor(a);
       t.true(compareBallots(a, next) < 0);
@@ -58,8 +58,8 @@ test('nothing lies between a ballot and its successor', (t) => {
   );
 });
 
-test('maxBallot returns the higher of its arguments', (t) => {
-  fc.assert(
+test('maxBallot returns the higher of its arguments', async (t) => {
+  await fc.assert(
     fc.property(crowdedBallot, crowdedBallot, (a, b) => {
       const larger = maxBallot(a, b);
       t.true(larger === a || larger === b);
@@ -68,14 +68,14 @@ test('maxBallot returns the higher of its arguments', (t) => {
   );
 });
 
-test('NO_BALLOT is below every valid ballot', (t) => {
-  fc.assert(fc.property(anyBallot, (ballot) => compareBallots(NO_BALLOT, ballot) < 0 && !isNoBallot(ballot)));
+test('NO_BALLOT is below every valid ballot', async (t) => {
+  await fc.assert(fc.property(anyBallot, (ballot) => compareBallots(NO_BALLOT, ballot) < 0 && !isNoBallot(ballot)));
   t.true(isNoBallot(NO_BALLOT));
   t.is(formatBallot(NO_BALLOT), 'none');
 });
 
-test('every ballot within the limits is well formed', (t) => {
-  fc.assert(fc.property(anyBallot, isWellFormedBallot));
+test('every ballot within the limits is well formed', async (t) => {
+  await fc.assert(fc.property(anyBallot, isWellFormedBallot));
   t.true(
     isWellFormedBallot({ ...base, time: BALLOT_TIME_MAX, sub: BALLOT_SUB_MAX, node: 'x'.repeat(NODE_NAME_LENGTH_MAX) }),
   );

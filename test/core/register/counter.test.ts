@@ -11,8 +11,8 @@ const codec = new MsgpackValueCodec();
 const integers = fc.oneof(fc.integer({ min: -300, max: 300 }), fc.integer(), fc.maxSafeInteger());
 const ballot = { time: 1_000, node: 'n1', incarnation: '0123456789abcdef', sub: 0 };
 
-test('an increment keeps the type of the value, as the SDK decodes it', (t) => {
-  for (const [start, by] of fc.sample(fc.tuple(integers, integers), { numRuns: 500 })) {
+test('an increment keeps the type of the value, as the SDK decodes it', async (t) => {
+  for (const [start, by] of await fc.sample(fc.tuple(integers, integers), { numRuns: 500 })) {
     for (const convert of [Number, BigInt, String, (integer: number): Buffer => Buffer.from(String(integer))]) {
       const { bytes: value, encoding } = codec.encode(convert(start));
       const result = addToStoredValue({ value, encoding }, makeIncrement(by));
@@ -23,10 +23,10 @@ test('an increment keeps the type of the value, as the SDK decodes it', (t) => {
   }
 });
 
-test('a retried increment returns the first result or is too old, whatever the window has evicted', (t) => {
+test('a retried increment returns the first result or is too old, whatever the window has evicted', async (t) => {
   const context = { ballot, owner: null, now: 1_000, windowSize: 4, lifetime: 1_000 };
   const steps = fc.uniqueArray(fc.tuple(fc.integer({ min: 1, max: 99 }), integers), { selector: ([time]) => time });
-  for (const sample of fc.sample(steps, { numRuns: 200 })) {
+  for (const sample of await fc.sample(steps, { numRuns: 200 })) {
     const operations = sample.map(([time, by]) =>
       makeOperation({ ...ballot, time }, 'consensus', makeIncrement(by, { min: -(2 ** 50) })),
     );

@@ -93,8 +93,8 @@ function mintAll(calls: readonly Call[]): { call: Call; ballot: Ballot }[] {
   });
 }
 
-test('no ballot is generated twice for a key, under any clock behaviour', (t) => {
-  fc.assert(
+test('no ballot is generated twice for a key, under any clock behaviour', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyCall, { maxLength: 60 }), (calls) => {
       const minted = mintAll(calls);
       for (const [i, a] of minted.entries())
@@ -104,17 +104,17 @@ test('no ballot is generated twice for a key, under any clock behaviour', (t) =>
   );
 });
 
-test('a ballot always exceeds the requested minimum', (t) => {
-  fc.assert(
+test('a ballot always exceeds the requested minimum', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyCall, { maxLength: 40 }), (calls) => {
       for (const { call, ballot } of mintAll(calls)) t.true(ballot.time > call.above && ballot.time >= call.physical);
     }),
   );
 });
 
-test('without a requested minimum, a ballot stays within the skew bound', (t) => {
+test('without a requested minimum, a ballot stays within the skew bound', async (t) => {
   const unforced = anyCall.map((call) => ({ ...call, above: 0 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(unforced, { maxLength: 60 }), (calls) => {
       for (const { call, ballot } of mintAll(calls)) t.true(ballot.time <= call.physical + BOUND);
     }),

@@ -88,10 +88,10 @@ test('replies from non-replicas and replies after completion are ignored', (t) =
   t.is(write.onReply('b', answers.accepted), undefined);
 });
 
-test('an LWW write ends as soon as its level is met or becomes unreachable', (t) => {
+test('an LWW write ends as soon as its level is met or becomes unreachable', async (t) => {
   const names = Object.keys(answers) as Answer[];
   const anyGiven = fc.array(fc.constantFrom(...names), { minLength: 3, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyGiven, fc.integer({ min: 1, max: 3 }), (given, required) => {
       const { said } = steps(required, given);
       const good = given.map((answer) => answer === 'accepted' || answer === 'superseded');

@@ -230,9 +230,9 @@ const anyOperation: fc.Arbitrary<Operation> = fc
     value === null ? deleteOperation(time, { expect }) : putOperation(time, value, { expect }),
   );
 
-test('applying the same operations again to the result changes nothing', (t) => {
+test('applying the same operations again to the result changes nothing', async (t) => {
   const batch = fc.array(anyOperation, { maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(batch, batch, fc.integer({ min: 1, max: 8 }), (earlier, operations, windowSize) => {
       const base = apply(State.absent(3), earlier, { windowSize, ballot: ballotAt(NOW - 1) }).state;
       const once = apply(base, operations, { windowSize });
@@ -242,8 +242,8 @@ test('applying the same operations again to the result changes nothing', (t) => 
   );
 });
 
-test('a retried operation returns its original outcome, version and "existed" flag', (t) => {
-  fc.assert(
+test('a retried operation returns its original outcome, version and "existed" flag', async (t) => {
+  await fc.assert(
     fc.property(fc.uniqueArray(anyOperation, { maxLength: 8, selector: ({ id }) => id.time }), (operations) => {
       const once = apply(State.absent(0), operations, { windowSize: 8 });
       const twice = apply(once.state, operations, { windowSize: 8, ballot: ballotAt(NOW + 1) });

@@ -41,9 +41,9 @@ function modelAppend(kept: readonly WindowEntry[], entry: WindowEntry, limit: nu
   return { kept: [...left, entry], forgotten: Math.max(0, ...gone.map(({ opTime }) => opTime)) };
 }
 
-test('appending to a deduplication window matches a simple list model', (t) => {
+test('appending to a deduplication window matches a simple list model', async (t) => {
   const steps = fc.array(fc.record({ entry: few, expired: fc.integer({ min: -5, max: 20 }) }), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 6 }), (appended, limit) => {
       let window = OpWindow.EMPTY;
       let kept: readonly WindowEntry[] = [];
@@ -61,8 +61,8 @@ test('appending to a deduplication window matches a simple list model', (t) => {
   );
 });
 
-test('a deduplication lookup matches on both timestamp and process id', (t) => {
-  fc.assert(
+test('a deduplication lookup matches on both timestamp and process id', async (t) => {
+  await fc.assert(
     fc.property(fc.array(few, { maxLength: 12 }), few, (entries, stranger) => {
       let window = OpWindow.EMPTY;
       for (const entry of entries) ({ window } = window.append(entry, 100, 0));
@@ -79,8 +79,8 @@ test('a deduplication lookup matches on both timestamp and process id', (t) => {
   );
 });
 
-test('appending to a deduplication window reports an upper bound on the evicted timestamps', (t) => {
-  fc.assert(
+test('appending to a deduplication window reports an upper bound on the evicted timestamps', async (t) => {
+  await fc.assert(
     fc.property(fc.array(few, { minLength: 1, maxLength: 30 }), fc.integer({ min: 1, max: 5 }), (entries, limit) => {
       let window = OpWindow.EMPTY;
       let floor = 0;
@@ -94,8 +94,8 @@ test('appending to a deduplication window reports an upper bound on the evicted 
   );
 });
 
-test('appending to a deduplication window does not modify the original', (t) => {
-  fc.assert(
+test('appending to a deduplication window does not modify the original', async (t) => {
+  await fc.assert(
     fc.property(few, few, (first, second) => {
       const { window } = OpWindow.EMPTY.append(first, 1, 0);
       window.append(second, 1, 0);
@@ -105,9 +105,9 @@ test('appending to a deduplication window does not modify the original', (t) => 
   );
 });
 
-test('a deduplication window round-trips with times and versions of any size', (t) => {
+test('a deduplication window round-trips with times and versions of any size', async (t) => {
   const large = anyEntry(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(large, { maxLength: 8 }), (entries) => {
       let window = OpWindow.EMPTY;
       for (const entry of entries) ({ window } = window.append(entry, 100, 0));
@@ -119,8 +119,8 @@ test('a deduplication window round-trips with times and versions of any size', (
   );
 });
 
-test('decoding a deduplication window rejects truncated bytes and out-of-range indexes', (t) => {
-  const { bytes } = OpWindow.EMPTY.append(fc.sample(few, 1)[0]!, 1, 0).window;
+test('decoding a deduplication window rejects truncated bytes and out-of-range indexes', async (t) => {
+  const { bytes } = OpWindow.EMPTY.append((await fc.sample(few, { numRuns: 1 }))[0]!, 1, 0).window;
   t.is(OpWindow.fromBytes(bytes.subarray(1)), undefined);
   t.is(OpWindow.fromBytes(bytes.subarray(0, -1)), undefined);
   t.is(OpWindow.fromBytes(new Uint8Array(1)), undefined);
@@ -128,10 +128,10 @@ test('decoding a deduplication window rejects truncated bytes and out-of-range i
   t.is(OpWindow.fromBytes(new Uint8Array(0))?.size, 0);
 });
 
-test('any bytes that validate as a deduplication window can be read and appended to', (t) => {
+test('any bytes that validate as a deduplication window can be read and appended to', async (t) => {
   const windows = fc.array(few, { minLength: 1, maxLength: 5 }).map(windowOf);
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(windows, damage, few, (window, damages, entry) => {
       const bytes = window.bytes.slice();
       for (const [at, byte] of damages) bytes[at % bytes.length] = byte;
@@ -147,8 +147,8 @@ test('any bytes that validate as a deduplication window can be read and appended
   );
 });
 
-test('a deduplication window contains exactly the versions of its entries', (t) => {
-  fc.assert(
+test('a deduplication window contains exactly the versions of its entries', async (t) => {
+  await fc.assert(
     fc.property(fc.array(few, { maxLength: 8 }), anyVersion, (entries, stranger) => {
       const window = windowOf(entries);
       for (const { version } of entries) t.true(window.names(version));

@@ -73,8 +73,8 @@ const operations = fc.record({
   what: fc.constantFrom('put', 'short-lived', 'create', 'delete'),
 });
 
-test('applying the operation and accepting the full state produce the same record', (t) => {
-  fc.assert(
+test('applying the operation and accepting the full state produce the same record', async (t) => {
+  await fc.assert(
     fc.property(fc.array(operations, { maxLength: 20 }), (steps) => {
       let [owner, peer, sent]: ReplicaRecord[] = [HELD, HELD, HELD] as const;
       for (const [index, { time, now, what }] of steps.entries()) {

@@ -161,10 +161,10 @@ function expectedStep(own: number, answers: readonly (number | null)[], required
   return times.length >= required ? 'repair' : undefined;
 }
 
-test('the first round of a read matches the reference model', (t) => {
+test('the first round of a read matches the reference model', async (t) => {
   const anyTime = fc.constantFrom(0, 10, 20, 30);
   const anyAnswers = fc.array(fc.option(anyTime), { minLength: 4, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyTime, anyAnswers, fc.constantFrom(3, 5), (own, answers, required) => {
       const read = begin({ size: 5, required, own });
       const seen: (number | null)[] = [];
@@ -184,9 +184,9 @@ test('the first round of a read matches the reference model', (t) => {
   );
 });
 
-test('read repair returns only a state that a majority accepted', (t) => {
+test('read repair returns only a state that a majority accepted', async (t) => {
   const anyReply = fc.constantFrom('accepted', 'later', 'refused', 'gone');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(replicas.slice(0, 5)), fc.array(anyReply, { minLength: 5 }), (order, kinds) => {
       const read = repairing({ size: 5, required: 3 });
       let accepts = 0;

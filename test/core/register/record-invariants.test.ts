@@ -63,7 +63,7 @@ const anyRecord = fc
   .record({ promised: ballotOrNone, accepted: ballotOrNone, state: anyState, maxOpTime: fc.nat(4) })
   .map((one): ReplicaRecord => ({ ...one, state: one.accepted === NO_BALLOT ? null : one.state }));
 
-test('no stored record and no message makes a protocol rule violate an invariant', (t) => {
+test('no stored record and no message makes a protocol rule violate an invariant', async (t) => {
   const holds = fc.property(anyRecord, anyRecord, ballotOrNone, anyState, (before, sent, floor, state) => {
     const context = { now: 1, clockBound: 1, floor };
     const ownerContext = { now: 1, windowSize: 4, lifetime: 10 };
@@ -78,5 +78,5 @@ test('no stored record and no message makes a protocol rule violate an invariant
     const purged = floorAfterPurge(before, before.accepted, 10);
     if (purged !== undefined) check('purge', emptyRecord(maxBallot(floor, purged)), maxBallot(floor, purged));
   });
-  t.notThrows(() => fc.assert(holds, { numRuns: 5_000 }));
+  await t.notThrowsAsync(fc.assert(holds, { numRuns: 5_000 }));
 });

@@ -184,8 +184,8 @@ function perform(record: ReplicaRecord, { kind, ballot, opTime, now }: Sent): Re
   return result.kind === 'changed' ? result.record : record;
 }
 
-test('promised, accepted and maxOpTime never fall, and promised is never below accepted', (t) => {
-  fc.assert(
+test('promised, accepted and maxOpTime never fall, and promised is never below accepted', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anySent, { maxLength: 40 }), (messages) => {
       let record = emptyRecord(NO_BALLOT);
       for (const message of messages) {
@@ -200,8 +200,8 @@ test('promised, accepted and maxOpTime never fall, and promised is never below a
   );
 });
 
-test('after a promise, no ballot below it is ever accepted', (t) => {
-  fc.assert(
+test('after a promise, no ballot below it is ever accepted', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anySent, { maxLength: 40 }), (messages) => {
       let record = emptyRecord(NO_BALLOT);
       let promise = NO_BALLOT;

@@ -3,16 +3,16 @@ import { formatVersion, NO_VERSION, parseVersion, sameVersion, versionOf } from 
 import { anyBallot, anyVersion } from '../arbitraries.js';
 import { fc } from '../../property-testing.js';
 
-test('a version round-trips through its string form', (t) => {
-  fc.assert(
+test('a version round-trips through its string form', async (t) => {
+  await fc.assert(
     fc.property(anyVersion, (version) => {
       t.deepEqual(parseVersion(formatVersion(version)), version);
     }),
   );
 });
 
-test('versions are equal only if their strings are equal', (t) => {
-  fc.assert(
+test('versions are equal only if their strings are equal', async (t) => {
+  await fc.assert(
     fc.property(anyVersion, anyVersion, (a, b) => {
       t.is(sameVersion(a, b), formatVersion(a) === formatVersion(b));
       t.true(sameVersion(a, { ...a }));
@@ -26,8 +26,8 @@ test('every field affects version equality', (t) => {
     t.false(sameVersion(version, { ...version, ...other }), JSON.stringify(other));
 });
 
-test('operations of one batch get different versions of one ballot', (t) => {
-  fc.assert(
+test('operations of one batch get different versions of one ballot', async (t) => {
+  await fc.assert(
     fc.property(anyBallot, (ballot) => {
       const [first, second] = [versionOf(ballot, 0), versionOf(ballot, 1)];
       t.false(sameVersion(first, second));
@@ -71,12 +71,12 @@ for (const [index, text] of hostile.entries()) {
   });
 }
 
-test('any string that parses as a version is in canonical form', (t) => {
+test('any string that parses as a version is in canonical form', async (t) => {
   const piece = fc.string({ unit: fc.constantFrom(...Array.from('019afz.-AZ ')), maxLength: 12 });
   const near = fc
     .tuple(piece, piece, piece, fc.constantFrom('0123456789abcdef', '', 'f'))
     .map((parts) => parts.join('.'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(near, fc.string(), anyVersion.map(formatVersion)), (text) => {
       const version = parseVersion(text);
       if (version !== undefined) t.is(formatVersion(version), text);

@@ -167,9 +167,9 @@ function judgementsOf(steps: readonly ModelStep[], windowSize: number): Judgemen
   return model.judgements();
 }
 
-test('conflict detection misses no lost acknowledged write in random schedules', (t) => {
+test('conflict detection misses no lost acknowledged write in random schedules', async (t) => {
   let judged = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 30 }), fc.integer({ min: 1, max: 4 }), (steps, windowSize) => {
       const judgements = judgementsOf(steps, windowSize);
       judged += judgements.length;

@@ -32,8 +32,8 @@ function bookOf(...hints: readonly Hint[]): HintIndex {
 
 const keysOf = (hints: readonly Hint[]): string[] => hints.map(({ key }) => key);
 
-test('only the hint with the highest ballot is kept per key, in any arrival order', (t) => {
-  fc.assert(
+test('only the hint with the highest ballot is kept per key, in any arrival order', async (t) => {
+  await fc.assert(
     fc.property(fc.array(crowdedBallot, { minLength: 1, maxLength: 12 }), (ballots) => {
       const book = new HintIndex();
       let highest = NO_BALLOT;
@@ -97,8 +97,8 @@ test('a hint that was replaced while it was sent stays until the newer one is de
   t.true(book.ended(TARGET, 'a', ballotAt(2), 'delivered'));
 });
 
-test('hint delivery keeps to its byte rate for any hint sizes', (t) => {
-  fc.assert(
+test('hint delivery keeps to its byte rate for any hint sizes', async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 0, max: 2 * HINT_BYTES_PER_SECOND }), { minLength: 50, maxLength: 50 }),
       (sizes) => {

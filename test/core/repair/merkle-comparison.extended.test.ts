@@ -125,10 +125,10 @@ test('one differing key in a million is found by exchanging 65 digests and one l
   t.true(keysListed < 50 && bytes < 2_048, `${keysListed} keys, ${bytes} bytes`);
 });
 
-test('random differences between random replicas are found exactly', (t) => {
+test('random differences between random replicas are found exactly', async (t) => {
   const anySide = fc.dictionary(fc.constantFrom(...Array.from('abcdefghijkl')), fc.integer({ min: 1, max: 4 }));
   const anyOptions = fc.record({ nodesPerAsk: fc.integer({ min: 1, max: 5 }), leavesPerList: fc.integer({ min: 1, max: 3 }), leavesPerListMax: fc.integer({ min: 1, max: 9 }), keysPerList: fc.integer({ min: 1, max: 9 }) }); // oxfmt-ignore
-  fc.assert(
+  await fc.assert(
     fc.property(anySide, anySide, anyOptions, (mine, other, options) => {
       const [ours, theirs] = [new Side('n1'), new Side('n2')];
       for (const [key, time] of Object.entries(mine)) ours.write(key, ballotAt(time));

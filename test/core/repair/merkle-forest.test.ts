@@ -26,8 +26,8 @@ const anyStep = fc.oneof(
   { weight: 1, arbitrary: fc.constant('scan' as const) },
 );
 
-test('a startup scan with concurrent writes adds every key once, with its newest ballot', (t) => {
-  fc.assert(
+test('a startup scan with concurrent writes adds every key once, with its newest ballot', async (t) => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.constantFrom(...KEYS), crowdedBallot), fc.array(anyStep), (stored, steps) => {
       const records = new Map<string, Ballot>(Object.entries(stored));
       const forest = new MerkleForest('n1');

@@ -25,8 +25,8 @@ const anyChange = fc.tuple(
   fc.oneof({ weight: 4, arbitrary: crowdedBallot }, { weight: 1, arbitrary: fc.constant(NO_BALLOT) }),
 );
 
-test('an incrementally updated tree equals one built from the final keys', (t) => {
-  fc.assert(
+test('an incrementally updated tree equals one built from the final keys', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyChange, { maxLength: 40 }), (changes) => {
       const tree = new MerkleTree();
       const records = new Map<string, Ballot>();

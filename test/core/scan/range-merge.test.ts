@@ -25,10 +25,10 @@ const replica = fc.record({
   examined: fc.integer({ min: 1, max: 2 * KEYS.length }),
 });
 
-test('merged listings match a key-by-key model', (t) => {
+test('merged listings match a key-by-key model', async (t) => {
   const levels = fc.constantFrom('ONE' as const, 'QUORUM' as const, 'ALL' as const);
   const replicas = fc.array(replica, { minLength: 1, maxLength: NODES.length });
-  fc.assert(
+  await fc.assert(
     fc.property(replicas, levels, fc.boolean(), (drawn, level, reverse) => {
       const order = reverse ? [...KEYS].reverse() : KEYS;
       const listings = drawn.map(({ records, examined }, index) => ({

@@ -15,8 +15,8 @@ function sealed(encoded: Uint8Array): Uint8Array {
   return Uint8Array.from([...encoded, ...new Uint8Array(MAC_BYTES).fill(7)]);
 }
 
-test('a cursor round-trips', (t) => {
-  fc.assert(
+test('a cursor round-trips', async (t) => {
+  await fc.assert(
     fc.property(cursors, (cursor) => {
       const opened = splitCursorMac(sealed(encodeCursor(cursor)));
       if (typeof opened === 'string') throw new Error(opened);

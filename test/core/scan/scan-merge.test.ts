@@ -141,9 +141,9 @@ const anyRange = fc.oneof(
 );
 const anyLimits = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 5 });
 
-test('a scan finds every undeleted key once and in order, despite writes and a node failure', (t) => {
-  t.notThrows(() => {
-    fc.assert(
+test('a scan finds every undeleted key once and in order, despite writes and a node failure', async (t) => {
+  await t.notThrowsAsync(async () => {
+    await fc.assert(
       fc.property(steps, anyRange, anyLimits, fc.constantFrom(undefined, ...NODES), (plan, range, limits, lost) => {
         const { found, replicas } = walk(plan, range, limits, lost);
         for (let i = 1; i < found.length; i += 1) {

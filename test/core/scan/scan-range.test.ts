@@ -18,16 +18,16 @@ const texts = fc
   .filter((text) => text.isWellFormed());
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-test('keys are compared in UTF-8 byte order', (t) => {
-  fc.assert(
+test('keys are compared in UTF-8 byte order', async (t) => {
+  await fc.assert(
     fc.property(texts, texts, (a, b) => Math.sign(compareKeys(a, b)) === inBytes(a, b)),
     { numRuns: 5_000 },
   );
   t.true(compareKeys('\uffff', '\u{10000}') < 0, 'UTF-16 order is the reverse');
 });
 
-test('endOfPrefix is the tightest upper bound of the keys with that prefix', (t) => {
-  fc.assert(
+test('endOfPrefix is the tightest upper bound of the keys with that prefix', async (t) => {
+  await fc.assert(
     fc.property(texts, texts, (prefix, key) => {
       const range = { from: prefix, to: endOfPrefix(prefix), reverse: false };
       return isInRange(key, range) === key.startsWith(prefix) && isInRange(prefix + key, range);
@@ -40,8 +40,8 @@ test('endOfPrefix is the tightest upper bound of the keys with that prefix', (t)
   t.is(endOfPrefix(''), '');
 });
 
-test('keyAfter returns the immediate successor', (t) => {
-  t.notThrows(() =>
+test('keyAfter returns the immediate successor', async (t) => {
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(texts, texts, (key, other) => {
         const after = keyAfter(key);
@@ -51,8 +51,8 @@ test('keyAfter returns the immediate successor', (t) => {
   );
 });
 
-test('restAfter keeps exactly the following keys, in both directions', (t) => {
-  t.notThrows(() =>
+test('restAfter keeps exactly the following keys, in both directions', async (t) => {
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(texts, texts, fc.boolean(), (through, key, reverse) => {
         const follows = reverse ? inBytes(key, through) < 0 : inBytes(key, through) > 0;
@@ -64,8 +64,8 @@ test('restAfter keeps exactly the following keys, in both directions', (t) => {
   );
 });
 
-test('intersecting two ranges keeps the keys in both', (t) => {
-  fc.assert(
+test('intersecting two ranges keeps the keys in both', async (t) => {
+  await fc.assert(
     fc.property(texts, texts, texts, texts, texts, (from, to, otherFrom, otherTo, key) => {
       const one = { from, to, reverse: true };
       const other = { from: otherFrom, to: otherTo, reverse: false };

@@ -74,11 +74,11 @@ test('if the session saw no version, only ballots are compared', (t) => {
   t.true(satisfiesSession({ ...old, accepted: ballotAt(30) }, { accepted: ballotAt(20), version: NO_VERSION }));
 });
 
-test('session reads never return to an earlier version', (t) => {
+test('session reads never return to an earlier version', async (t) => {
   // Writes reach random replicas, and any state that a replica holds may be recommitted under a higher ballot.
   const step = fc.record({ kind: fc.constantFrom('lww', 'consensus', 'identity'), at: fc.nat(2), from: fc.nat(2) });
   const plan = fc.array(fc.tuple(step, fc.nat(2)), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(plan, (steps) => {
       const replicas: (Held | undefined)[] = [undefined, undefined, undefined];
       const left: string[] = [];

@@ -23,8 +23,8 @@ const tokens = fc
   .array(fc.tuple(fc.string({ minLength: 1, maxLength: 20 }).map(hashOfKey), seenStates), { maxLength: 30 })
   .map((entries) => new Map(entries));
 
-test('a session token round-trips', (t) => {
-  fc.assert(
+test('a session token round-trips', async (t) => {
+  await fc.assert(
     fc.property(tokens, (held) => {
       t.deepEqual(decodeSeenStates(encodeSeenStates(held)), held);
     }),
@@ -43,8 +43,8 @@ test('a token that is truncated or has trailing bytes is rejected', (t) => {
   t.is(decodeSeenStates(Uint8Array.from([...encoded, 0])), undefined);
 });
 
-test('decoding arbitrary bytes never throws', (t) => {
-  fc.assert(
+test('decoding arbitrary bytes never throws', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const held = decodeSeenStates(bytes);
       return held === undefined || held instanceof Map;

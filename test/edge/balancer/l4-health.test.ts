@@ -27,8 +27,8 @@ test('one success marks a node up and resets its failure count', (t) => {
   t.deepEqual(after(ok, failed, failed, ok), { kind: 'up', failures: 0 });
 });
 
-test('a node is up if and only if its last passed health check was followed by no refused connection and at most one failed check', (t) => {
-  fc.assert(
+test('a node is up if and only if its last passed health check was followed by no refused connection and at most one failed check', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(ok, failed, refused)), (findings) => {
       const kinds = findings.map(({ kind }) => kind[0]).join('');
       const sinceLastOk = /o(f?)$|^$/.exec(kinds);

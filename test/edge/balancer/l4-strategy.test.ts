@@ -24,7 +24,7 @@ const candidates = fc
 const draws = fc.record({
   lastIndex: fc.integer({ min: -1, max: 20 }),
   source: fc.string(),
-  random: fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true })),
+  random: fc.iterator(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), { minLength: Infinity }),
 });
 const drawOf = ({
   lastIndex,
@@ -41,15 +41,15 @@ const drawOf = ({
 });
 
 for (const strategy of L4_STRATEGIES) {
-  test(`${strategy} picks a candidate, or returns undefined if there are none`, (t) => {
+  test(`${strategy} picks a candidate, or returns undefined if there are none`, async (t) => {
     t.is(pickNode(strategy, [], draw()), undefined);
-    fc.assert(fc.property(candidates, draws, (all, one) => all.includes(pickNode(strategy, all, drawOf(one))!)));
+    await fc.assert(fc.property(candidates, draws, (all, one) => all.includes(pickNode(strategy, all, drawOf(one))!)));
     t.pass();
   });
 }
 
-test('least-connections always picks a node with the fewest connections', (t) => {
-  fc.assert(
+test('least-connections always picks a node with the fewest connections', async (t) => {
+  await fc.assert(
     fc.property(candidates, draws, (all, one) => {
       const picked = pickNode('least-connections', all, drawOf(one))!;
       return all.every(({ connections }) => picked.connections <= connections);
@@ -58,8 +58,8 @@ test('least-connections always picks a node with the fewest connections', (t) =>
   t.pass();
 });
 
-test('power-of-two never picks the single busiest node', (t) => {
-  fc.assert(
+test('power-of-two never picks the single busiest node', async (t) => {
+  await fc.assert(
     fc.property(candidates, draws, (all, one) => {
       const max = Math.max(...all.map(({ connections }) => connections));
       const holders = all.filter(({ connections }) => connections === max);
@@ -77,8 +77,8 @@ test('power-of-two can pick any node', (t) => {
 });
 
 for (const strategy of ['least-connections', 'round-robin'] as const) {
-  test(`${strategy} distributes connections evenly over equal nodes`, (t) => {
-    fc.assert(
+  test(`${strategy} distributes connections evenly over equal nodes`, async (t) => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 1, max: 5 }), (count, rounds) => {
         const given = new Array<number>(count).fill(0);
         let lastIndex = -1;
@@ -101,8 +101,8 @@ test('round-robin skips nodes that are down', (t) => {
   t.is(pickNode('round-robin', all, draw({ lastIndex: 2 }))!.index, 0);
 });
 
-test('source-hash keeps each client on one node, and removing a node moves only the clients of that node', (t) => {
-  fc.assert(
+test('source-hash keeps each client on one node, and removing a node moves only the clients of that node', async (t) => {
+  await fc.assert(
     fc.property(candidates, fc.string(), fc.nat(), draws, (all, source, out, other) => {
       const pick = (from: readonly L4Candidate[]): L4Candidate | undefined =>
         pickNode('source-hash', from, { ...drawOf(other), source });

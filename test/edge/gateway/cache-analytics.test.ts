@@ -78,13 +78,13 @@ test('hot keys and prefixes are ranked by reads and include hit counts', (t) => 
   );
 });
 
-test('the hot-key tracker finds the frequent keys with limited memory, and its counts stay within their error bounds', (t) => {
+test('the hot-key tracker finds the frequent keys with limited memory, and its counts stay within their error bounds', async (t) => {
   const capacity = 8;
   const streams = fc.array(
     fc.nat({ max: 30 }).map((n) => `k${Math.floor(n * Math.sqrt(n))}`),
     { maxLength: 400 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(streams, (names) => {
       const hot = new HotKeys(capacity);
       const exact = new Map<string, number>();

@@ -18,8 +18,8 @@ function readAll(reader: CommandReader): string[][] {
 const word = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
 const commandLists = fc.array(fc.array(word, { minLength: 1, maxLength: 6 }), { maxLength: 12 });
 
-test('binary commands parse identically however the input is split into chunks', (t) => {
-  fc.assert(
+test('binary commands parse identically however the input is split into chunks', async (t) => {
+  await fc.assert(
     fc.property(commandLists, fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 }), (commands, sizes) => {
       const bytes = Buffer.concat(commands.map(encoded));
       const reader = new CommandReader(LIMITS);

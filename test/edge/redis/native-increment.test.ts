@@ -63,7 +63,7 @@ test('replies, stored type and expiry are the same with and without conflicts', 
     return { replies, stored, expiresAtMs };
   };
   await fc.assert(
-    fc.asyncProperty(values, fc.array(commands, { minLength: 1, maxLength: 5 }), async (value, lines) => {
+    fc.property(values, fc.array(commands, { minLength: 1, maxLength: 5 }), async (value, lines) => {
       // The first command runs alone and the others as one batch. Each of the two meets a conflict.
       contend(contended.store, 2, value === undefined ? undefined : expiry);
       t.deepEqual(await run(contended, value, lines), await run(plain, value, lines), lines.join('; '));

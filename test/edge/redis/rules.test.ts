@@ -13,13 +13,13 @@ import { replyAt } from './raw-redis.js';
 
 const keyOf = (bytes: string | Uint8Array): string => keyFromArgument(CommandArgs.of([bytes]), 0);
 
-test('binary keys map to distinct, valid Fulcrum keys and round-trip', (t) => {
+test('binary keys map to distinct, valid Fulcrum keys and round-trip', async (t) => {
   const bytes = fc.oneof(
     fc.uint8Array({ minLength: 1, maxLength: 50 }),
     fc.string({ unit: 'grapheme', minLength: 1 }).map((text) => Buffer.from(text)),
     fc.uint8Array({ maxLength: 9 }).map((rest) => Buffer.concat([Buffer.from(BYTES_PREFIX), rest])),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       const [keyA, keyB] = [keyOf(a), keyOf(b)];
       const isBack = Buffer.compare(bytesOfKey(keyA), a) === 0;
@@ -53,10 +53,10 @@ test('glob patterns follow Redis semantics', (t) => {
   for (const [pattern, text, isMatch] of cases) t.is(matchesGlob(pattern, text), isMatch, `${pattern} and ${text}`);
 });
 
-test('globs agree with equivalent regular expressions and with their literal prefix', (t) => {
+test('globs agree with equivalent regular expressions and with their literal prefix', async (t) => {
   const letters = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 12 });
   const patterns = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '*', '?'), maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(patterns, letters, (pattern, text) => {
       const same = new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`).test(text);
       const isMatch = matchesGlob(pattern, text);

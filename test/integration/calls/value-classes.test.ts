@@ -92,7 +92,7 @@ test('each supported type keeps its class at any depth, on every read path', asy
   });
   const nesting = fc.array(fc.constantFrom(...Object.keys(CONTAINERS)), { maxLength: 6 });
   let count = 0;
-  const property = fc.asyncProperty(nesting, fc.nat(100), async (containers, byte) => {
+  const property = fc.property(nesting, fc.nat(100), async (containers, byte) => {
     const value = containers.reduce<unknown>((item, name) => CONTAINERS[name]!(item), leaves(byte));
     for (const [path, read] of Object.entries(await readBack(db, `${(count += 1)}/`, value)))
       assertSame(read, value, path);

@@ -43,7 +43,7 @@ test.serial('a backup waits for a paused one, and runs once that is killed or ha
   const folder = await workFolder(t);
   await client.put('first', 1);
   t.is((await start(t, folder, ['saved']).finished).code, 0);
-  const flags = fc.sample(fc.subarray(['--no-atomic']), 4);
+  const flags = await fc.sample(fc.subarray(['--no-atomic']), { numRuns: 4 });
   for (const [round, signal] of (['SIGKILL', undefined] as const).entries()) {
     const before = await keysIn(t, folder);
     const slow = start(t, folder, ['saved', ...flags[2 * round]!], PAUSE_WHEN_COPYING);

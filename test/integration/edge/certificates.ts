@@ -67,7 +67,7 @@ export class Authority {
 
 async function newKeys(): Promise<Keys> {
   const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: RSA_BITS });
-  const pem = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
+  const pem = privateKey.export({ type: 'pkcs1', format: 'pem' });
   const key = forge.pki.privateKeyFromPem(pem);
   return { pem, private: key, public: forge.pki.setRsaPublicKey(key.n, key.e) };
 }

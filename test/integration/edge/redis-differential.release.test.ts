@@ -55,7 +55,7 @@ async function repliesTo(redis: RawRedis, step: readonly Words[]): Promise<Decod
 /** Pipelines `batch` steps at a time, because round trips cost more than the commands. */
 async function compare(t: ExecutionContext, fulcrum: RawRedis, count: number, batch: number): Promise<void> {
   const real = await startRealRedis(t);
-  const steps = fc.sample(fc.noBias(randomSteps(Date.now())), { numRuns: count });
+  const steps = await fc.sample(fc.noBias(randomSteps(Date.now())), { numRuns: count });
   for (let first = 0; first < count; first += batch) {
     const some = steps.slice(first, first + batch);
     const ask = (redis: RawRedis) => Promise.all(some.map((step) => repliesTo(redis, step)));

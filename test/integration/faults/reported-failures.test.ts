@@ -34,6 +34,7 @@ test('an invalid replacement certificate causes a warning, and the previous one 
   const { cert } = tls;
   await writeFile(join(folder, 'cert'), 'truncated');
   await utimes(join(folder, 'cert'), 1, 1);
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- process is an EventEmitter
   const warned = once(process, 'warning');
   tls.refresh!();
   t.like((await warned)[0], { code: 'FULCRUM_TLS_RELOAD' });

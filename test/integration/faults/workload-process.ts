@@ -37,6 +37,7 @@ async function wrongKeys(store: Store, keys: readonly string[]): Promise<string[
 // Loading the checksum's library opens files, which would take the errors that are meant for the WAL.
 crc32c(new Uint8Array());
 
+// oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- process is an EventEmitter
 const messages = on(process, 'message');
 
 async function exchange(message: string | WorkloadOutcome): Promise<string> {

@@ -78,7 +78,8 @@ test('a client certificate cannot open a peer link', async (t) => {
   const { ca, cert, key } = authority.issue('client');
   const shown = credentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert));
   for (const { id, address } of cluster.nodes) {
-    const raw = new RawClient(address, shown);
+    // grpc-js sends the host as the TLS server name, and Node refuses an IP address there.
+    const raw = new RawClient(address.replace('127.0.0.1', 'localhost'), shown);
     t.teardown(() => raw.close());
     const { code, details } = await attack(raw, forgery(cluster, id));
     t.is(code, status.PERMISSION_DENIED);

@@ -77,7 +77,7 @@ function isWithin(letIn: readonly number[], { ratePerSecond, burst }: Required<O
   );
 }
 
-test('no client exceeds its rate limit and the client table stays bounded, for any number of clients', (t) => {
+test('no client exceeds its rate limit and the client table stays bounded, for any number of clients', async (t) => {
   let remembered = 0;
   let forgotten = 0;
   const property = fc.property(limits, asked, (limit, asks) => {
@@ -95,7 +95,7 @@ test('no client exceeds its rate limit and the client table stays bounded, for a
     if (letIn.size > 4) forgotten += 1;
     return [...letIn.values()].every((times) => isWithin(times, limit as Required<ClientLimit>));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   t.is(remembered, 4);
   t.true(forgotten > 10, 'more clients were admitted than the table holds');
 });

@@ -86,7 +86,7 @@ test('the space freed when a record grows is reused by the next record', (t) => 
   t.is(growing.bytes, grown.bytes);
 });
 
-test('lookups return the latest record, and only durable records are evicted', (t) => {
+test('lookups return the latest record, and only durable records are evicted', async (t) => {
   const key = fc.oneof(fc.nat(40).map(String), fc.string({ unit: 'grapheme', minLength: 1, maxLength: 6 }));
   const does = fc.constantFrom('set', 'set', 'set', 'delete', 'sync');
   const step = fc.record({ key, bytes: fc.oneof(fc.nat(300), fc.nat(4_000)), does });
@@ -110,5 +110,5 @@ test('lookups return the latest record, and only durable records are evicted', (
     }
     assert.deepEqual([...table.keys()].sort(), [...newest.keys()].filter((name) => table.get(name)).sort());
   });
-  t.notThrows(() => fc.assert(holds, { numRuns: 200 }));
+  await t.notThrowsAsync(fc.assert(holds, { numRuns: 200 }));
 });

@@ -22,7 +22,7 @@ const steps = fc.oneof(
   fc.record({ kind: fc.constant('ask'), range: ranges, limit: limits }),
 );
 
-test('cached keys always equal the keys that have a state, despite writes during a fill and evictions', (t) => {
+test('cached keys always equal the keys that have a state, despite writes during a fill and evictions', async (t) => {
   let hits = 0;
   const property = fc.property(fc.array(steps, { minLength: 40, maxLength: 120 }), fc.boolean(), (script, isSmall) => {
     const cache = new KeyOrderCache(isSmall ? 500 : Infinity);
@@ -51,7 +51,7 @@ test('cached keys always equal the keys that have a state, despite writes during
       }
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   t.true(hits > 1_000, `only ${hits} look-ups were answered`);
 });
 

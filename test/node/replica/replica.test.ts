@@ -243,7 +243,7 @@ test('a disk read failure is fatal and produces no reply', (t) => {
   t.is(bench.fatal.length, 1);
 });
 
-test('applying batched writes in place produces the same records as the pure protocol function', (t) => {
+test('applying batched writes in place produces the same records as the pure protocol function', async (t) => {
   const context = { now: 100, windowSize: 4, lifetime: 1_000 };
   const write = fc.record({
     value: fc.option(fc.string({ maxLength: 40 })),
@@ -264,7 +264,7 @@ test('applying batched writes in place produces the same records as the pure pro
     const made = bench.store.writes.at(-1)!.frames![0]!.changes.map(({ record }) => record!);
     assert.deepEqual(made.map(encodeRecord), expected.slice(1).map(encodeRecord));
   });
-  t.notThrows(() => fc.assert(holds));
+  await t.notThrowsAsync(fc.assert(holds));
 });
 
 test('a cached read is unaffected by later writes and decodes recent operation IDs only if needed', (t) => {

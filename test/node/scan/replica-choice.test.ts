@@ -13,14 +13,14 @@ for (const [size, replicas] of [
   [6, 3],
   [5, 5],
 ] as const) {
-  test(`the peers chosen for a scan cover every replica set, and none is redundant (${size} nodes, ${replicas} replicas)`, (t) => {
+  test(`the peers chosen for a scan cover every replica set, and none is redundant (${size} nodes, ${replicas} replicas)`, async (t) => {
     const nodes = NODES.slice(0, size);
     const ring = new Ring({ nodes, replicas });
     const chooser = new ReplicaChooser(ring);
     const levels = fc.constantFrom('ONE' as const, 'QUORUM' as const, 'ALL' as const);
     const count = (replicas: readonly string[], among: readonly string[]): number =>
       replicas.filter((node) => among.includes(node)).length;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(nodes, { minLength: 1 }), levels, fc.boolean(), (usable, level, asksAll) => {
         const covers = (among: readonly string[]): boolean =>
           ring.userReplicaSets.every((replicaIds) => count(replicaIds, among) >= requiredReplicas(level, replicas));

@@ -131,9 +131,9 @@ class Walk {
     frame.kind === 'heartbeat' || (from !== this.#cut && to !== this.#cut);
 }
 
-test('a scan returns each continuously present key exactly once, even if replicas miss deletes', (t) => {
+test('a scan returns each continuously present key exactly once, even if replicas miss deletes', async (t) => {
   let kept = 0;
-  t.notThrows(() =>
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(steps, fc.constantFrom(undefined, ...NODES), (plan, silent) => {
         const walk = new Walk(silent);
@@ -150,7 +150,7 @@ test('a scan returns each continuously present key exactly once, even if replica
           if (!walk.found.includes(one)) throw new Error(`${one} is missing`);
         }
       }),
-      { numRuns: RUNS, includeErrorInReport: true },
+      { numRuns: RUNS },
     ),
   );
   t.true(kept > RUNS, 'keys were there throughout');

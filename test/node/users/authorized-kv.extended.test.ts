@@ -31,7 +31,7 @@ const mutated = fc
     return frame;
   });
 
-test('no valid or mutated frame gives a user access to keys outside its permissions', (t) => {
+test('no valid or mutated frame gives a user access to keys outside its permissions', async (t) => {
   t.timeout(300_000);
   const inner = new FakeKv();
   const users = createRegistry({ known: known(ADA) });
@@ -43,7 +43,7 @@ test('no valid or mutated frame gives a user access to keys outside its permissi
     asked += 1;
     if (reply.kind === 'error') t.true(reply.error.definite);
   };
-  const frames = fc.sample(mutated, { numRuns: FRAMES / 100 });
+  const frames = await fc.sample(mutated, { numRuns: FRAMES / 100 });
   for (let i = 0; i < FRAMES; i += 1) {
     const frame = Buffer.from(frames[i % frames.length]!);
     if (i >= frames.length) frame[(i * 7919) % frame.length] = i % 256;
@@ -68,8 +68,8 @@ const question = fc.record({
   key: fc.string({ unit: fc.constantFrom('a', 'b', '/'), minLength: 1, maxLength: 4 }),
 });
 
-test('a cached permission check does not authorize other keys, actions or users', (t) => {
-  fc.assert(
+test('a cached permission check does not authorize other keys, actions or users', async (t) => {
+  await fc.assert(
     fc.property(fc.tuple(grants, grants), fc.array(question, { maxLength: 30 }), (users, questions) => {
       const inner = new FakeKv();
       const error = { code: 'PERMISSION_DENIED', message: '', definite: true, retryable: false } as const;
@@ -94,8 +94,8 @@ test('a cached permission check does not authorize other keys, actions or users'
 const bound = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '/'), maxLength: 2 });
 const range = fc.record({ from: bound, to: bound, reverse: fc.boolean() });
 
-test('a listing reads the first readable part of its range, also if the user may read every key', (t) => {
-  fc.assert(
+test('a listing reads the first readable part of its range, also if the user may read every key', async (t) => {
+  await fc.assert(
     fc.property(grants, range, (given, asked) => {
       const inner = new FakeKv();
       const request = { kind: 'list', ...asked, limit: 10, timeoutMs: 1 } as Request;

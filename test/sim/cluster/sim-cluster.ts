@@ -4,7 +4,6 @@ import type { Membership } from '../../../src/core/placement/ring.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import type { Observer } from '../checkers/observer.js';
 import type { Plan } from '../plan/plan.js';
-import { delayOptimization } from './jit-tuning.js';
 import { MicroStepScheduler } from './micro-step-scheduler.js';
 import { Prng } from '../plan/prng.js';
 import type { Scheduler } from './scheduler.js';
@@ -47,7 +46,6 @@ export class SimCluster {
   readonly #first: Layout;
 
   constructor(plan: Plan, observer: Observer) {
-    delayOptimization();
     const { seed, zoning } = plan;
     this.zones = zoning?.zones;
     const scheduler =

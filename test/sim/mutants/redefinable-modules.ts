@@ -2,14 +2,11 @@
  * A module loader hook (`node:module`) that lets a test replace a top-level function or class in src/. Imports are live
  * bindings, so every importer sees the replacement, and all other code stays loaded and compiled.
  */
+import type { LoadHookSync } from 'node:module';
 
 export interface RedefinableModule {
   /** Evaluates `source` in the module's scope, binds it to `name`, and returns a function that undoes that. */
   $redefine(name: string, source: string): () => void;
-}
-
-interface Loaded {
-  readonly source?: string | Uint8Array;
 }
 
 const SOURCES = new URL('../../../src/', import.meta.url).href;
@@ -22,12 +19,9 @@ export function $redefine($name, $source) {
   return () => eval($name + ' = $original');
 }`;
 
-export async function load<Context>(
-  url: string,
-  context: Context,
-  next: (url: string, context: Context) => Promise<Loaded>,
-): Promise<Loaded> {
-  const loaded = await next(url, context);
+export const load: LoadHookSync = (url, context, next) => {
+  const loaded = next(url, context);
   if (!url.startsWith(SOURCES) || loaded.source === undefined) return loaded;
-  return { ...loaded, source: Buffer.from(loaded.source).toString('utf8') + REDEFINE };
-}
+  const { source } = loaded;
+  return { ...loaded, source: (typeof source === 'string' ? source : new TextDecoder().decode(source)) + REDEFINE };
+};

@@ -1,11 +1,11 @@
 /** Plants one bug in the loaded code and runs the simulation against it. */
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import type * as Catch from './detect-mutant.js';
 import { withoutAssertions, type Mutant } from './mutant.js';
-import type { RedefinableModule } from './redefinable-modules.js';
+import { load, type RedefinableModule } from './redefinable-modules.js';
 import { redefinitionsOf } from './redefinitions.js';
 
-register('./redefinable-modules.js', import.meta.url);
+registerHooks({ load });
 // A static import would load the sources before the hook is registered.
 const { look } = await import('./detect-mutant.js');
 

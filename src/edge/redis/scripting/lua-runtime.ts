@@ -1,6 +1,6 @@
 /** Runs scripts in Lua 5.1, compiled to WebAssembly. A script sees only its own key, and its writes stay in memory. */
 import { randomInt } from 'node:crypto';
-import type * as Lua from 'lua-redis-wasm';
+import * as Lua from 'lua-redis-wasm';
 import { messageOf } from '../../../core/errors.js';
 import type { Protocol } from '../resp/reply.js';
 import { installDriver } from './lua-driver.js';
@@ -9,8 +9,6 @@ import { luaValueOf, plainReplyOf, raisedError } from './lua-replies.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
 import { ScriptKeyState, type EditLookup } from './script-key.js';
 
-/** scripts/copy-lua.mjs copies the runtime here, so that it is not a dependency of the package. */
-const RUNTIME = new URL('lua/index.node.mjs', import.meta.url);
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
 /** The runtime's instruction budget cannot be turned off. The time limit applies long before this one. */
 const INSTRUCTIONS_MAX = 2_000_000_000;
@@ -26,9 +24,8 @@ const REDIS_PROPERTIES: Lua.RedisProps = {
 
 /** Loads the runtime and returns a function that runs one script. Every script starts from the same Lua state. */
 export async function loadLua(editOf: EditLookup): Promise<(job: ScriptJob) => ScriptOutcome> {
-  const { load } = (await import(RUNTIME.href)) as typeof Lua;
   const limits = { maxFuel: INSTRUCTIONS_MAX, maxReplyBytes: REPLY_BYTES_MAX };
-  const module = await load({ profile: 'redis-7.2', limits, redisProps: REDIS_PROPERTIES });
+  const module = await Lua.load({ profile: 'redis-7.2', limits, redisProps: REDIS_PROPERTIES });
   let key: ScriptKeyState;
   const call = (words: Buffer[]): Lua.ReplyValue => luaValueOf(key.call(words));
   const engine = module.create({ redisCall: call, redisPcall: call, log: () => undefined });
