@@ -1,4 +1,5 @@
 /** Closed-loop load generator: keeps a fixed number of operations in flight. */
+import { isError } from '../../src/core/errors.js';
 import { Histogram } from './histogram.js';
 
 /** The operation that the load generator repeats. */
@@ -103,7 +104,7 @@ class Caller {
 
 /** Returns the code of any client library's error, or its message if it has no code. */
 export function codeOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   return 'code' in error && typeof error.code === 'string' ? error.code : error.message;
 }
 

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readText } from '../../src/adapters/disk/text-files.js';
-import { invalidArgument } from '../../src/core/errors.js';
+import { invalidArgument, messageOf } from '../../src/core/errors.js';
 import { parseScenario } from './parse.js';
 import type { Scenario } from './scenario.js';
 
@@ -38,7 +38,7 @@ async function readScenario(path: string): Promise<Required<Scenario>> {
   try {
     text = await readText(path);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw invalidArgument(`The scenario cannot be read: ${reason}`, cause);
   }
   return parseScenario(basename(path, SCENARIO_EXTENSION), text, path);

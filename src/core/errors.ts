@@ -219,11 +219,17 @@ export class FulcrumError extends Error implements ErrorDetails {
   }
 }
 
+/**
+ * Neither check is enough alone. Under Jest, Node's own errors come from another realm with a different Error class,
+ * and some libraries only inherit from `Error.prototype`.
+ */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Error.isError(value);
+}
+
 /** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
-  // `instanceof` is not enough: under Jest, Node's own errors come from another realm with a different Error class.
-  const isError = error instanceof Error || Object.prototype.toString.call(error) === '[object Error]';
-  return isError ? (error as Error).message : String(error);
+  return isError(error) ? error.message : String(error);
 }
 
 /** Strips the final period so that a message can be embedded in another. */

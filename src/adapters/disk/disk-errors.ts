@@ -4,6 +4,7 @@
  */
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isError } from '../../core/errors.js';
 
 /**
  * - `io`: the device failed. In a read, that may be a bad sector or, on btrfs and ZFS, a wrong checksum.
@@ -148,6 +149,6 @@ export function innermostMessage(error: unknown): string {
 
 export function causeChain(error: unknown): NodeJS.ErrnoException[] {
   const errors: Error[] = [];
-  for (let one = error; one instanceof Error && errors.length < 8; one = one.cause) errors.push(one);
+  for (let one = error; isError(one) && errors.length < 8; one = one.cause) errors.push(one);
   return errors;
 }

@@ -11,6 +11,7 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2';
 import { status } from '@grpc/grpc-js';
+import { isError } from '../../core/errors.js';
 import { sharedLookup } from '../system/host-lookup.js';
 import { setRealImmediate, setRealTimer } from '../system/real-timers.js';
 import type { Timer } from '../../ports/clock.js';
@@ -184,9 +185,7 @@ class GrpcClientStream {
         if (end?.code === status.OK && stream.readableLength > 0) stream.once('end', () => this.#end(end));
         else if (end !== undefined) this.#end(end);
       });
-    stream.on('error', ({ message, cause }: Error) =>
-      this.#end(lost(cause instanceof Error ? cause.message : message)),
-    );
+    stream.on('error', ({ message, cause }: Error) => this.#end(lost(isError(cause) ? cause.message : message)));
     stream.on('close', () => this.#end(lost('the other side closed it')));
   }
 

@@ -1,5 +1,5 @@
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
-import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
+import { FulcrumError, isError, messageOf, type ErrorCode } from '../../core/errors.js';
 
 /** A node startup error, with the exit code that the process should return. */
 export class StartFailure extends FulcrumError {
@@ -51,7 +51,7 @@ export async function wrapListenErrors<T>(server: string, address: string, work:
 }
 
 function isAddressInUse(error: unknown): boolean {
-  for (let one = error; one instanceof Error; one = one.cause) {
+  for (let one = error; isError(one); one = one.cause) {
     if ((one as NodeJS.ErrnoException).code === 'EADDRINUSE' || one.message.includes('EADDRINUSE')) return true;
   }
   return false;

@@ -23,7 +23,7 @@ import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, buildWrite, type WriteConditions, type Write } from './writes.js';
 import type { Warn } from '../../core/options/warnings.js';
-import type { FulcrumError } from '../../core/errors.js';
+import { messageOf, type FulcrumError } from '../../core/errors.js';
 import type { Transaction } from '../../core/register/transaction.js';
 
 /** Extra read parameters that only sessions and updates set. */
@@ -232,7 +232,7 @@ export class Dispatch {
     try {
       encoded = this.codec.encode(value);
     } catch (cause) {
-      refuse(`this value cannot be stored: ${cause instanceof Error ? cause.message : String(cause)}`, cause);
+      refuse(`this value cannot be stored: ${messageOf(cause)}`, cause);
     }
     const problem = valueProblem(encoded.bytes, encoded.encoding);
     if (problem !== undefined) refuse(problem);

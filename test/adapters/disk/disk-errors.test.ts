@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import test from 'ava';
 import {
   errnoOf,
@@ -112,4 +113,9 @@ test('a real error is classified, and a message names the errno that libuv does 
 test('a file system without locks is not taken for a running node', (t) => {
   t.regex(openFailure('f', levelError('No locks available', 'LEVEL_LOCKED')).message, /opened: .*No locks available/);
   t.regex(openFailure('f', levelError('Permission denied', 'LEVEL_LOCKED')).message, /in use by another process/);
+});
+
+test('an error of another realm is classified, as Node’s own errors are under Jest', (t) => {
+  const cause: unknown = runInNewContext(`Object.assign(new Error('no such file'), { code: 'ENOENT' })`);
+  for (const error of [cause, new Error('failed', { cause })]) t.true(isDiskError(error, 'missing'));
 });

@@ -1,5 +1,6 @@
 /** A connection for calls with one request. It dials on demand, and lets the process exit while it is idle. */
 import { status } from '@grpc/grpc-js';
+import { isError } from '../../../core/errors.js';
 import { PIPE_LOST_AFTER_MS } from '../../../core/defaults.js';
 import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
 import type { Timer } from '../../../ports/clock.js';
@@ -68,7 +69,7 @@ export class AdminConnection {
           if (!isAnswered) stream.cancel();
           this.#release(session, isAnswered);
           if (isAnswered && why.code === status.OK) resolve();
-          else reject(why instanceof Error ? why : new Error(String(why)));
+          else reject(isError(why) ? why : new Error(String(why)));
         },
       };
       const stream = session.open(path, WIRE_VERSION_MAX, {
