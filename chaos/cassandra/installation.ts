@@ -44,10 +44,14 @@ async function findJava(): Promise<string> {
   const javaIn = (home: string): string => (home === '' ? 'java' : join(home, 'bin', 'java'));
   const installed = (await readdir(JVM_FOLDER).catch(() => [])).map((name) => join(JVM_FOLDER, name));
   for (const java of [process.env['JAVA_HOME'] ?? '', '', ...installed].map(javaIn)) {
-    const { stderr } = await execFileAsync(java, ['-version']).catch(() => ({ stderr: '' }));
-    if (SUPPORTED_JAVA_VERSIONS.includes(Number(/version "(\d+)/.exec(stderr)?.[1]))) return java;
+    if (SUPPORTED_JAVA_VERSIONS.includes(await majorVersionOf(java).catch(() => NaN))) return java;
   }
   throw prerequisiteError(`Java ${SUPPORTED_JAVA_VERSIONS.join(' or ')} at JAVA_HOME, on the PATH or in ${JVM_FOLDER}`);
+}
+
+async function majorVersionOf(java: string): Promise<number> {
+  const { stderr } = await execFileAsync(java, ['-version']);
+  return Number(/version "(\d+)/.exec(stderr)?.[1]);
 }
 
 function prerequisiteError(what: string): Error {
