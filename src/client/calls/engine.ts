@@ -111,9 +111,9 @@ export class Engine implements AttemptListener, AdmissionHandler {
     this.#hedging = new Hedging(options.hedge);
     this.#frameBatcher = new FrameBatcher(options.lingerMs, deps.clock);
     const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#frameBatcher };
-    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#clusterClock, (slow) =>
-      this.#hedgeAll(slow.attempts),
-    );
+    this.nodes = new NodePool(options, { ...deps, ...shared }, this.#clusterClock, (slow) => {
+      if (options.hedge.reads || options.hedge.writes) this.#hedgeAll(slow.attempts);
+    });
   }
 
   /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */

@@ -64,6 +64,17 @@ test('a waiting write goes to the next replica even if that one has a queue', as
   await settled(here, write);
 });
 
+test('a client without hedging leaves its waiting calls at the slow node, and sends new ones elsewhere', async (t) => {
+  const here = await connected({ hedge: false });
+  answersAfter(here, { n1: 450, n2: 0, n3: 0 });
+  const write = here.client.put(KEY, 1);
+  await here.clock.pass(200);
+  report(here, 'n1', 'n2', 'n3');
+  await settled(here, write);
+  t.deepEqual(askedOf(here), { n1: 1 });
+  t.is(await coordinator(here), 'n2');
+});
+
 test('a write is not copied in the second half of its timeout', async (t) => {
   const here = await connected();
   answersAfter(here, { n1: 450, n2: 0, n3: 0 });
