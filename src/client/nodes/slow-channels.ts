@@ -32,8 +32,8 @@ export class SlowChannels {
   #beats = 0;
   readonly #distances = new LinkDistances();
   readonly #outlier = new DelayOutlier();
-  /** The nodes that have answered a ping since the last heartbeat. */
-  readonly #measured = new Set<string>();
+  /** When each node last answered a ping, and after how many heartbeats. */
+  readonly #measured = new Map<string, { readonly atMs: number; readonly beats: number }>();
   #slowLink: string | undefined;
   #beatAtMs = Infinity;
 
@@ -41,7 +41,7 @@ export class SlowChannels {
 
   measured(node: string, roundTripMs: number): void {
     this.#distances.add(node, roundTripMs);
-    this.#measured.add(node);
+    this.#measured.set(node, { atMs: this.deps.clock.monotonicMs(), beats: this.#beats });
   }
 
   /** Judges the links. Pauses are for the nodes to judge, so a link counts with the lower of its last two round trips. */
@@ -57,12 +57,14 @@ export class SlowChannels {
       const distanceMs = this.#distances.explainedMs(name, ring().zones, zone);
       const delayMs = Math.max(0, Math.min(...roundTripsMs) - distanceMs);
       latestMs.push(roundTripsMs.at(-1)! - distanceMs);
-      delays.set(name, { longestMs: this.#measured.has(name) ? delayMs : undefined, silentMs: 0, excusedMs: 0 });
+      // A delay counts for as long as it took, because the next ping's answer cannot arrive sooner.
+      const { atMs, beats } = this.#measured.get(name)!;
+      const isCurrent = beats === this.#beats || nowMs - atMs < delayMs;
+      delays.set(name, { longestMs: isCurrent ? delayMs : undefined, silentMs: 0, excusedMs: 0 });
     }
     const [highestMs, secondMs] = latestMs.sort((a, b) => b - a);
     this.#beats += 1;
     this.measuresLinks = this.#beats % BEATS_PER_PING === 0 || highestMs! > LATE_MARGIN_MS + LATE_FACTOR * secondMs!;
-    this.#measured.clear();
     this.#beatAtMs = nowMs;
     this.#slowLink = this.#outlier.judge(delays, nowMs);
     this.update();

@@ -14,6 +14,7 @@ import {
   type Connected,
 } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
+import { fc } from '../../property-testing.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
@@ -132,4 +133,31 @@ test('a busy client pings each node once a second, and four times while one link
   t.is(await pingsOfN3In4s(0), 4);
   t.true((await pingsOfN3In4s(100)) >= 12);
   t.is(await coordinator(here), 'n2');
+});
+
+test('a slow link is avoided after two round trips and until it recovers, however long they take', async (t) => {
+  await fc.assert(
+    fc.property(fc.integer({ min: 50, max: 2_500 }), async (delayMs) => {
+      const fixture = createFixture();
+      for (const node of ['n1', 'n2', 'n3']) fixture.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
+      const here = { ...fixture, client: await settled(fixture, opening(fixture)) };
+      const { cluster, clock } = here;
+      answersAfter(here, { n1: 0, n2: 0, n3: 0 });
+      let n1DelayMs = 0;
+      cluster.onPing = ({ address, events }) => {
+        clock.setTimer(cluster.nodeAt(address) === 'n1' ? n1DelayMs : 0, () => events.echoed([], undefined, 0));
+      };
+      await clock.pass(2_000);
+      n1DelayMs = delayMs;
+      await clock.pass(2 * delayMs + 2_000);
+      for (let count = 0; count < 60; count += 1) {
+        t.is(await coordinator(here), 'n2', `${delayMs} ms`);
+        await clock.pass(100);
+      }
+      n1DelayMs = 0;
+      await clock.pass(15_000);
+      t.is(await coordinator(here), 'n1', `${delayMs} ms`);
+    }),
+    { numRuns: 20 },
+  );
 });
