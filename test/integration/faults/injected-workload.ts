@@ -16,7 +16,10 @@ interface InjectedRun extends WorkloadOutcome {
   readonly injected: readonly string[];
 }
 
-/** Returns a function that runs the workload once. `when` counts each thread's calls, in the syntax of strace. */
+/**
+ * Returns a function that runs the workload once. `when` counts each thread's calls, in the syntax of strace. If `files`
+ * are given, only calls on those paths in the node's folder count.
+ */
 export async function workloadRunner(t: ExecutionContext) {
   const root = mkdtempSync(join(tmpdir(), 'fulcrum-injected-'));
   const [folder, trace] = [join(root, 'n1'), join(root, 'trace')];
@@ -35,10 +38,16 @@ export async function workloadRunner(t: ExecutionContext) {
   };
   const ask = (message: string): Promise<unknown> => (child.send(message), reply());
   await reply();
-  return async (call: string, error: string, when: string | number): Promise<InjectedRun> => {
+  return async (
+    call: string,
+    error: string,
+    when: string | number,
+    files: readonly string[] = [],
+  ): Promise<InjectedRun> => {
     rmSync(folder, { recursive: true, force: true });
     await ask(folder);
     const options = ['-e', `trace=${call}`, '-e', `inject=${call}:error=${error}:when=${when}`];
+    options.push(...files.flatMap((file) => ['-P', join(folder, file)]));
     const strace = spawn('strace', ['-o', trace, '-fyZ', '-p', String(child.pid), ...options], { stdio: 'pipe' });
     const closed = once(strace, 'close');
     await new Promise((resolve, reject) => {

@@ -15,7 +15,15 @@ traced('the store recovers from EMFILE in any call that opens a file', async (t)
     t.like(outcome, { fatal: undefined, wrong: { length: 0 } }, outcome.injected.join('\n'));
     injected.push(...outcome.injected);
   }
-  for (const file of [/log\/\d+\.log/, /store\/\d+\.log/, /\.ldb/, /\.val/]) t.regex(injected.join('\n'), file);
+  for (const file of [/store\/\d+\.log/, /\.ldb/, /\.val/]) t.regex(injected.join('\n'), file);
+});
+
+// The main thread's calls come in a different order in each run, so counting them can miss this one.
+traced('the store recovers from EMFILE when it adds a segment to the write-ahead log', async (t) => {
+  const run = await workloadRunner(t);
+  const outcome = await run('openat', 'EMFILE', 1, ['log/001.log', 'log/002.log', 'log/003.log']);
+  t.regex(outcome.injected.join('\n'), /log\/\d+\.log/);
+  t.like(outcome, { fatal: undefined, wrong: { length: 0 } });
 });
 
 traced('the store recovers from a second EMFILE while it reopens', async (t) => {
