@@ -96,9 +96,8 @@ export class Coordinator {
     const { replicas, level, request } = pending;
     const shortfall = { level, required, received, missing: replicasInMask(replicas, pending.unreachable) };
     const noMajority = received < majority(replicas.length);
-    const isDecided = request.kind === 'mutate' && request.operation.form === 'consensus';
     pending.answer(
-      noMajority ? refusals.noMajority(this.#policy, isDecided, shortfall) : refusals.unavailable(shortfall),
+      noMajority ? refusals.noMajority(this.#policy, request, shortfall) : refusals.unavailable(shortfall),
     );
   }
 

@@ -2,10 +2,12 @@
 import type { Ballot, Micros } from '../register/ballot.js';
 import { CLOCK_BOUND_MS, OVERLOAD_RETRY_AFTER_MS } from '../defaults.js';
 import { definiteError, explain, quoteCause, type ErrorCode, type ErrorDetails, type Explanation } from '../errors.js';
-import type { Level } from '../level.js';
+import { isReservedKey } from '../idempotency/idempotency-record.js';
+import { majority, type Level } from '../level.js';
+import { servesWithoutMajority, type Policy } from '../policy.js';
 import type { Skew } from '../register/seen-ballots.js';
 import type { ReceiptShape } from '../receipt.js';
-import type { ErrorReply, Reply } from './request.js';
+import type { ErrorReply, MutateRequest, Reply, Request } from './request.js';
 import type { Version } from '../register/version.js';
 import type { CounterFailure } from '../register/counter.js';
 
@@ -43,17 +45,24 @@ function formatNodeNames(missing: readonly string[]): string {
   return missing.length === 0 ? 'unknown' : missing.join(', ');
 }
 
-export function unavailable(shortfall: ReplicaShortfall): ErrorReply {
+/**
+ * Builds the error for too few reachable replicas. It offers a lower level only if that would succeed, and never
+ * `allowStale`, which most calls and interfaces do not have.
+ * @param subject - what needs the replicas
+ */
+export function unavailable(shortfall: ReplicaShortfall, subject: string = shortfall.level): ErrorReply {
   const { level, required, received, missing } = shortfall;
-  return retryableReply(
-    'UNAVAILABLE',
-    explain(
-      `${level} needs ${required} home replicas of this key and ${received} can be reached; missing: ${formatNodeNames(missing)}`,
-      NOTHING_DONE,
-      'Retry when they are back, or ask for a lower level',
-    ),
-    shortfallDetails(shortfall),
-  );
+  const lowerLevel = level === 'ALL' && received < required && received > missing.length ? ', or use QUORUM' : '';
+  const text =
+    missing.length === 0
+      ? explain(`too few replicas of this key could serve the request at ${level}`, NOTHING_DONE, 'Retry')
+      : explain(
+          `${subject} needs ${required} ${required === 1 ? 'replica' : 'replicas'} of this key and ${received} can be reached; ` +
+            `missing: ${missing.join(', ')}`,
+          NOTHING_DONE,
+          `Retry when ${missing.length === 1 ? 'it is' : 'they are'} back${lowerLevel}`,
+        );
+  return retryableReply('UNAVAILABLE', text, shortfallDetails(shortfall));
 }
 
 /** Builds the error for a read that reaches enough replicas, of which some have no space for the key's value. */
@@ -66,23 +75,21 @@ export function readNeedsSpace({ level, required, received }: ReplicaShortfall, 
   );
 }
 
-/**
- * Builds the error for an unreachable majority, if the policy or the kind of write (`isDecided`) requires a majority.
- */
-export function noMajority(policy: string, isDecided: boolean, shortfall: ReplicaShortfall): ErrorReply {
-  const { required, received, missing } = shortfall;
-  const why = isDecided
-    ? 'for a write that only a majority can decide (it has a condition or an operation id, or started under PC/EC)'
-    : `under ${policy}`;
-  return retryableReply(
-    'UNAVAILABLE',
-    explain(
-      `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${formatNodeNames(missing)}`,
-      NOTHING_DONE,
-      'Try another node, retry when they are back, or read with allowStale',
-    ),
-    shortfallDetails(shortfall),
-  );
+/** Builds the error for an unreachable majority, and names the level, the policy or the kind of write that needs it. */
+export function noMajority(policy: Policy, request: Request, shortfall: ReplicaShortfall): ErrorReply {
+  const needed = majority(shortfall.received + shortfall.missing.length);
+  if (shortfall.required > needed) return unavailable(shortfall);
+  const subject = request.kind === 'mutate' && servesWithoutMajority(policy) ? consensusWriteName(request) : policy;
+  return unavailable({ ...shortfall, required: needed }, subject);
+}
+
+/** Names a write by the reason why it uses consensus even under a PA policy. */
+function consensusWriteName({ key, idempotencyKey, operation: { mutation } }: MutateRequest): string {
+  if (isReservedKey(key)) return 'this write';
+  if (mutation.kind === 'increment') return 'an increment';
+  if (mutation.kind !== 'put' && mutation.kind !== 'delete') return 'a transaction';
+  if (mutation.expect !== null) return 'a conditional write';
+  return idempotencyKey === null ? 'a write that began under PC/EC' : 'a write with an idempotency key';
 }
 
 /** The write was applied, but on fewer replicas than its level requires. */

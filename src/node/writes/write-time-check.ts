@@ -74,12 +74,12 @@ function lateRefusalOf(
 /** A write that also lacks the majority that it needs gets that error, which tells the client to use another node. */
 function orNoMajority(
   context: WriteContext,
-  { key, operation }: MutateRequest,
+  request: MutateRequest,
   { level, policy }: WriteTerms,
   refusal: ErrorReply,
 ): ErrorReply {
-  const replicas = context.ring.replicasOf(key);
-  const isDecided = operation.form === 'consensus';
+  const replicas = context.ring.replicasOf(request.key);
+  const isDecided = request.operation.form === 'consensus';
   if (reachesMajority(context, replicas) || (!isDecided && servesWithoutMajority(policy))) return refusal;
-  return refusals.noMajority(policy, isDecided, shortfallOf(context, { replicas, level }, 0));
+  return refusals.noMajority(policy, request, shortfallOf(context, { replicas, level }, 0));
 }

@@ -17,6 +17,7 @@ import { RECEIPT } from '../../core/receipts.js';
 import { overWire } from './frame-round-trip.js';
 
 const SHORT = { level: 'QUORUM', required: 2, received: 1, missing: ['n2', 'n3'] } as const;
+const GET = { kind: 'get', key: 'k', level: null, allowStale: false, timeoutMs: 1 } as const;
 const FOUND = { version: NO_VERSION, existed: true, receipt: RECEIPT, accepted: NO_BALLOT, serverMicros: 1 };
 const SKEW = { replica: 'n2', ahead: 2e6 };
 const ADDITION = { kind: 'increment', by: 1, min: 0, max: 1, ttlMs: 0, expect: null } as const;
@@ -49,7 +50,7 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   invalid: [refusals.invalid('the operation id is malformed')],
   levelNotMet: [refusals.levelNotMet(SHORT, NO_VERSION)],
   membershipMismatch: [refusals.membershipMismatch()],
-  noMajority: [true, false].map((isDecided) => refusals.noMajority('PC/EC', isDecided, SHORT)),
+  noMajority: [refusals.noMajority('PC/EC', GET, SHORT)],
   noTimeLeft: [refusals.noTimeLeft()],
   notReplica: [refusals.notReplica()],
   opMismatch: [refusals.opMismatch()],
@@ -71,7 +72,7 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   transactionsDisabled: [refusals.transactionsDisabled()],
   transactionsUnconfirmed: [refusals.transactionsUnconfirmed()],
   transactionsUnsupported: [refusals.transactionsUnsupported()],
-  unavailable: [refusals.unavailable(SHORT)],
+  unavailable: [SHORT, { ...SHORT, missing: [] }].map((shortfall) => refusals.unavailable(shortfall)),
   unconfirmedClock: [refusals.unconfirmedClock('n1')],
   unknownAfterRebalance: [refusals.unknownAfterRebalance(refusals.stopping()) as ErrorReply],
   unreadable: [refusals.unreadable('transaction slot 1 is damaged')],
