@@ -30,32 +30,12 @@ export interface BenchOptions {
   readonly json: boolean;
   readonly markdown: string | undefined;
   readonly profile: string | undefined;
-  readonly paging?: boolean;
-  readonly watching?: boolean;
-  /** Output file for the pagination chart. */
-  readonly chart?: string;
-  readonly liveCost?: boolean;
   readonly security?: boolean;
-  readonly changes?: boolean;
-  readonly edge?: boolean;
-  /** Selects the rebalancing benchmark. A string runs only the membership changes whose title contains that string. */
-  readonly moving?: boolean | string;
-  readonly lostDisk?: boolean;
-  readonly growth?: boolean;
-  /** Duration of the endurance run, in minutes. */
-  readonly endurance?: number;
-  readonly transfers?: boolean;
   readonly redis?: boolean;
-  readonly bare?: boolean;
-  readonly startup?: boolean;
   readonly balancing?: boolean;
-  readonly largeValues?: boolean;
   readonly hotKey?: boolean;
   /** The least number of puts that `hotKey` sends through each interface. */
   readonly puts?: number;
-  readonly scans?: boolean;
-  /** Number of deleted keys that precede the first live item in the range read benchmark. */
-  readonly deleted: number;
   readonly peers?: boolean;
   readonly cpu?: boolean;
   /** The stores and workloads that `peers` or `cpu` measures. */
@@ -115,28 +95,17 @@ Workloads of --overload: ${OVERLOAD_NAMES.join(', ')}.
 Faults of --slow-node: ${FAULT_NAMES.join(', ')}.
 Steps of --capacity: ${STEP_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
-Each flag from --paging to --baseline (except --chart, --deleted, --puts and --stores) selects a benchmark mode, as does --profile.
-Choose at most one mode (except --paging with --watching, and --capacity or --cpu with --baseline). A flag that the mode does not use is an error.
+Each flag from --security to --baseline (except --puts and --stores) selects a benchmark mode, as does --profile.
+Choose at most one mode (except --capacity or --cpu with --baseline). A flag that the mode does not use is an error.
 ${Object.entries(MODE_DEFAULTS).map(defaultsLine).join('\n')}
 
 Examples:
   npm run bench
   npm run bench -- --only get-one,put-quorum --concurrency 16,256 --seconds 5
   npm run bench -- --only ycsb-a --value-bytes 1024 --policy PC/EL --json > result.json
-  npm run bench -- --paging --chart pages.svg
-  npm run bench -- --live-cost --seconds 4
-  npm run bench -- --watching
-  npm run bench -- --edge
-  npm run bench -- --moving --keys 100000 --seconds 10
-  npm run bench -- --moving "to 5, with a kill"
-  npm run bench -- --lost-disk --keys 1000000
-  npm run bench -- --growth --keys 1000000 --nodes 9
-  npm run bench -- --endurance 60 --keys 10000
+  npm run bench -- --security
   npm run bench -- --redis --warmup 5
-  npm run bench -- --bare --seconds 5
-  npm run bench -- --startup --keys 1000000
   npm run bench -- --balancing --markdown balancing.md
-  npm run bench -- --large-values
   npm run bench -- --hot-key --puts 100000
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
@@ -148,7 +117,6 @@ Examples:
   npm run bench -- --slow-node --stores etcd --etcd-election-ms 1000
   npm run bench -- --capacity --sizes 200000 --only gets,restart --data filled --baseline ../before
   npm run bench -- --capacity --sizes 320000 --value-bytes 32768 --only copy,count,lost-disk
-  npm run bench -- --scans --keys 100000 --deleted 5000
   npm run bench -- --baseline ../before --check-marks
   npm run bench -- --cpu --baseline ../before --only commit-two,open-loop
   npm run bench -- --profile profiles
@@ -271,35 +239,12 @@ function bench(): Command {
 
 function withModes(command: Command): Command {
   return command
-    .option('--paging', 'compare the latency of offset and cursor pagination (also in the default run)')
-    .option('--watching', 'measure the overhead of client metrics, hooks and listeners (also in the default run)')
-    .option('--chart <file>', 'also write the pagination chart as SVG')
-    .option('--live-cost', 'measure the CPU overhead of live monitoring and request sampling on the nodes')
-    .option('--changes', 'measure the latency from a write to its watch notification')
     .option('--security', 'measure the overhead of permissions and TLS')
-    .option('--edge', "measure the speed of the HTTP gateway's cache hits, revalidations and misses")
-    .option(
-      '--moving [rows]',
-      'measure throughput during rebalancing; [rows] runs only the cases whose title contains that text',
-    )
-    .option('--lost-disk', 'measure the recovery time of a node that loses a disk with --keys keys')
-    .option('--growth', 'compare 10,000 keys with --keys, and three nodes with --nodes (zoned and not)')
-    .option(
-      '--endurance <minutes>',
-      'measure throughput, memory and disk use under continuous overwrites',
-      number(0.01, 1_440),
-    )
-    .option('--transfers', 'with --endurance: run transactions between --keys accounts instead')
     .option('--redis', "run redis-benchmark against a node's Redis port, the fulcrum redis proxy and Redis")
-    .option('--bare', 'compare Fulcrum with a minimal cluster that does only network and disk I/O')
-    .option('--startup', 'measure the restart time of a killed node that stores --keys keys')
     .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
-    .option('--large-values', 'measure the throughput of 1 MiB puts with 1 to 64 concurrent callers')
     .option('--hot-key', 'count failed puts to one key, and compare increment with update')
     .option('--puts <number>', 'with --hot-key: least number of puts through each interface', integer(1, KEYS_MAX))
-    .option('--scans', 'measure range reads with --keys keys and a tenth of them, and behind --deleted keys')
-    .option('--deleted <number>', 'with --scans: deleted keys before the first live one', integer(1, KEYS_MAX), 30_000)
-    .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')
+    .option('--peers', 'compare Fulcrum with etcd and Redis, if installed')
     .option(
       '--stores <names>',
       `with --peers, --overload or --slow-node: comma-separated stores (${STORE_NAMES.join(', ')})`,

@@ -37,8 +37,8 @@ export class BenchCluster implements AsyncDisposable {
     readonly echo: EchoClient,
   ) {}
 
-  static async start({ nodes, replicas, policy, counterfactuals }: StartClusterOptions): Promise<BenchCluster> {
-    const cluster = await startCluster({ nodes, replicas, policy, counterfactuals });
+  static async start({ nodes, replicas, policy }: StartClusterOptions): Promise<BenchCluster> {
+    const cluster = await startCluster({ nodes, replicas, policy });
     try {
       const deps = { transport: new GrpcPipeTransport(), clock: systemClock };
       const self = { node: 'bench-echo', incarnation: systemRandom.hex64() };

@@ -2,8 +2,6 @@
 
 /** Maximum key count in a comparison between checkouts. */
 export const COMPARISON_KEYS_MAX = 10_000;
-/** Maximum key count in the gateway benchmark, in which every key must fit in the cache. */
-export const GATEWAY_KEYS_MAX = 1_000;
 
 interface Mode {
   /** Accepted flags, in addition to `--json`. */
@@ -12,33 +10,18 @@ interface Mode {
 }
 
 const CLUSTER = ['--nodes', '--replicas', '--policy'];
-const DATA = ['--keys', '--seed'];
-const LOAD = ['--seconds', ...DATA];
+const LOAD = ['--seconds', '--keys', '--seed'];
 const CASES = ['--full', '--only', '--concurrency', '--value-bytes', '--distribution'];
 const COMPARISON = [...LOAD, '--rounds', '--warmup', '--check-marks', '--markdown'];
 
-const DEFAULT_MODE: Mode = { flags: [...CASES, ...LOAD, ...CLUSTER, '--check-marks', '--markdown', '--chart'] };
+const DEFAULT_MODE: Mode = { flags: [...CASES, ...LOAD, ...CLUSTER, '--check-marks', '--markdown'] };
 
 /** The benchmark modes, keyed by the command-line flag that selects each. */
 const MODES: Readonly<Record<string, Mode>> = {
-  // --watching and --paging share a cluster and a report, so they can be combined. If both are set, this entry applies.
-  '--watching': { flags: ['--paging', ...DATA, ...CLUSTER, '--markdown', '--chart'] },
-  '--paging': { flags: [...CLUSTER, '--markdown', '--chart'] },
-  '--live-cost': { flags: [...LOAD, ...CLUSTER] },
-  '--changes': { flags: CLUSTER },
   '--security': { flags: ['--seconds', '--warmup', ...CLUSTER] },
-  '--edge': { flags: LOAD, keysMax: GATEWAY_KEYS_MAX },
-  '--moving': { flags: [...LOAD, '--warmup', ...CLUSTER] },
-  '--lost-disk': { flags: DATA },
-  '--growth': { flags: [...COMPARISON, '--nodes'] },
-  '--endurance': { flags: ['--transfers', ...DATA, ...CLUSTER] },
   '--redis': { flags: ['--seconds', '--rounds', '--warmup'] },
-  '--bare': { flags: LOAD },
-  '--startup': { flags: DATA },
   '--balancing': { flags: [...LOAD, ...CLUSTER, '--markdown'] },
-  '--large-values': { flags: ['--seconds', '--seed', ...CLUSTER] },
   '--hot-key': { flags: ['--seconds', '--puts', '--policy'] },
-  '--scans': { flags: [...LOAD, '--deleted', '--warmup', '--markdown'] },
   '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency', '--rate'] },
   '--overload': {
     flags: [...LOAD, '--warmup', '--stores', '--only', '--multiples', '--clients', '--processes', '--markdown'],
@@ -71,11 +54,9 @@ const MODES: Readonly<Record<string, Mode>> = {
 export const MODE_DEFAULTS = {
   '--capacity': { seconds: 10 },
   '--cpu': { seconds: 0.3, rounds: 50, warmup: 10 },
-  '--growth': { nodes: 9 },
   '--hot-key': { seconds: 4 },
   '--overload': { seconds: 10, warmup: 10 },
   '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
-  '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
   '--slow-node': { keys: 10_000, seconds: 10, warmup: 20 },
 } as const;
 

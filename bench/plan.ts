@@ -69,11 +69,6 @@ export function planOf(selection: Selection): Plan {
   return { groups: grouped(cases.filter(fits)), leftOut: cases.filter((one) => !fits(one)) };
 }
 
-/** Returns true if no flag restricts the cases, as in a default or plain `--full` run. */
-export function isUnfiltered(selection: Selection): boolean {
-  return !isNarrowed(selection);
-}
-
 function isNarrowed({ workloads, distribution, valueBytes, concurrency }: Selection): boolean {
   return [workloads, distribution, valueBytes, concurrency].some((choice) => choice !== undefined);
 }

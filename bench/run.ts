@@ -9,27 +9,14 @@ import { balancingLines, measureBalancing } from './measures/balancing.js';
 import { baselineLines, measureBaseline } from './measures/baseline.js';
 import { cpuPerCallLines, measureCpuPerCall } from './measures/cpu-per-call.js';
 import { benchmark } from './default-run.js';
-import { watchLatencyLines, measureWatchLatency } from './measures/watch-latency.js';
-import { edgeLines, measureEdge } from './measures/gateway-cache.js';
-import { enduranceLines, measureEndurance } from './measures/endurance.js';
-import { growthLines, measureGrowth } from './measures/scaling.js';
-import { lostDiskLines, measureLostDisk } from './measures/lost-disk.js';
-import { bareLines, measureBare } from './measures/bare.js';
-import { liveCostLines, measureLiveCost } from './measures/monitoring-overhead.js';
 import { measureOverload } from './overload/overload.js';
 import { overloadLines } from './overload/overload-table.js';
-import { pagingSvg } from './report/paging-chart.js';
 import { profileCases } from './measures/profile-cases.js';
 import { hotKeyLines, measureHotKey } from './hot-key/hot-key.js';
-import { largeValuesLines, measureLargeValues } from './large-values.js';
-import { measureRebalancing, rebalancingLines } from './measures/rebalancing.js';
 import { measurePeers } from './measures/peers.js';
-import { measureScans } from './measures/scans.js';
 import { peersLines } from './report/peer-tables.js';
-import { scansLines } from './report/scan-tables.js';
 import { measureRedisEndpoints, redisEndpointLines } from './measures/redis-endpoints.js';
 import { measureSecurity, securityLines } from './measures/security.js';
-import { measureStartup, startupLines } from './measures/startup.js';
 import { measureSlowNode } from './slow-node/slow-node.js';
 import { slowNodeLines } from './slow-node/slow-node-table.js';
 import { markdownText, terminalText } from './report/tables.js';
@@ -55,21 +42,11 @@ async function main(argv: readonly string[]): Promise<number> {
 
 /** Maps each command-line option that selects a special benchmark to the function that runs it. */
 const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions) => Promise<number>][] = [
-  ['liveCost', (options) => awaitAndPrint(options, measureLiveCost(options), liveCostLines)],
-  ['changes', (options) => awaitAndPrint(options, measureWatchLatency(options), watchLatencyLines)],
   ['security', (options) => awaitAndPrint(options, measureSecurity(options), securityLines)],
-  ['edge', (options) => awaitAndPrint(options, measureEdge(options), edgeLines)],
-  ['moving', (options) => awaitAndPrint(options, measureRebalancing(options), rebalancingLines)],
-  ['lostDisk', (options) => awaitAndPrint(options, measureLostDisk(options), lostDiskLines)],
   ['redis', (options) => awaitAndPrint(options, measureRedisEndpoints(options), redisEndpointLines)],
-  ['bare', (options) => awaitAndPrint(options, measureBare(options), bareLines)],
-  ['startup', (options) => awaitAndPrint(options, measureStartup(options), startupLines)],
-  ['largeValues', (options) => awaitAndPrint(options, measureLargeValues(options), largeValuesLines)],
   ['hotKey', (options) => awaitAndPrint(options, measureHotKey(options), hotKeyLines)],
   ['cpu', (options) => awaitAndPrint(options, measureCpuPerCall(options), cpuPerCallLines)],
-  ['growth', growth],
   ['balancing', balancing],
-  ['scans', scans],
   ['peers', peers],
   ['overload', (options) => reportRows(options, measureOverload(options), overloadLines)],
   ['slowNode', (options) => reportRows(options, measureSlowNode(options), slowNodeLines)],
@@ -78,8 +55,6 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
 
 async function runSelectedMode(options: BenchOptions): Promise<number> {
   for (const [name, run] of SWITCHES) if (options[name] !== undefined) return run(options);
-  if (options.endurance !== undefined)
-    return awaitAndPrint(options, measureEndurance(options.endurance, options), enduranceLines);
   if (options.baseline !== undefined) return baseline(options, options.baseline);
   return options.profile === undefined ? measured(options) : runProfile(options, options.profile);
 }
@@ -88,7 +63,6 @@ async function measured(options: BenchOptions): Promise<number> {
   const report = await benchmark(options);
   process.stdout.write(`${options.json ? JSON.stringify(report, null, 2) : terminalText(report)}\n`);
   if (options.markdown !== undefined) await writeFile(options.markdown, markdownText(report));
-  if (options.chart !== undefined && report.paging !== null) await writeFile(options.chart, pagingSvg(report.paging));
   const reached = report.marks.every(({ verdict }) => verdict === 'pass');
   if (report.failures.length > 0) return EXIT.failed;
   return options.checkMarks && !reached ? EXIT.failed : EXIT.done;
@@ -97,13 +71,6 @@ async function measured(options: BenchOptions): Promise<number> {
 async function balancing(options: BenchOptions): Promise<number> {
   const measured = await measureBalancing(options);
   const lines = balancingLines(measured);
-  if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
-  return printResult(options, measured, lines);
-}
-
-async function scans(options: BenchOptions): Promise<number> {
-  const measured = await measureScans(options);
-  const lines = scansLines(measured);
   if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
   return printResult(options, measured, lines);
 }
@@ -132,16 +99,6 @@ async function capacity(options: BenchOptions): Promise<number> {
   if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
   const failing = options.checkMarks ? ['failed', 'miss', 'skipped'] : ['failed'];
   return measured.rows.some(({ verdict }) => failing.includes(verdict)) ? EXIT.failed : EXIT.done;
-}
-
-async function growth(options: BenchOptions): Promise<number> {
-  const measured = await measureGrowth(options);
-  return reportComparison(
-    options,
-    measured,
-    growthLines(measured),
-    'Fulcrum performance with more keys and more nodes',
-  );
 }
 
 async function baseline(options: BenchOptions, folder: string): Promise<number> {

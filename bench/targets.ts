@@ -8,7 +8,7 @@ interface PerformanceTarget {
   readonly least: number;
 }
 
-export const TARGETS: readonly PerformanceTarget[] = [
+const TARGETS: readonly PerformanceTarget[] = [
   { workload: 'get-one', least: 0.6 },
   { workload: 'get-quorum', least: 0.35 },
   { workload: 'put-quorum', least: 0.12 },

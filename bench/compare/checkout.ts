@@ -35,9 +35,9 @@ export async function clusterLibraryOf(folder: string): Promise<typeof ClusterLi
   return (await import(pathToFileURL(entry).href)) as typeof ClusterLibrary;
 }
 
-export async function openCheckout(folder: string, nodes = 3, zones?: readonly string[]): Promise<Store> {
+export async function openCheckout(folder: string): Promise<Store> {
   const { startCluster } = await clusterLibraryOf(folder);
-  const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC', ...(zones && { zones }) });
+  const cluster = await startCluster({ nodes: 3, replicas: 3, policy: 'PC/EC' });
   const client = await cluster.connect();
   return {
     get servers(): Store['servers'] {

@@ -40,12 +40,8 @@ export interface Comparison {
   readonly warnings: readonly string[];
 }
 
-export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'nodes' | 'zones'> {
+export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout'> {
   readonly name: string;
-  /** Overrides the comparison's key count for this system. */
-  readonly keys?: number;
-  /** Multiplies the warm-up time. Default: 1. */
-  readonly warmupFactor?: number;
   readonly cases: readonly Omit<ComparedCase, 'side'>[];
 }
 
@@ -74,8 +70,8 @@ export async function compare(
     const cases = planned.map((side) => side.cases.map((one) => ({ ...one, side: side.name })));
     const turns = interleaved(cases, rounds);
     const progress = new Progress(cases.flat().length + turns.length);
-    for (const { name, cases: own, warmupFactor = 1 } of planned) {
-      const measureMs = (warmup * warmupFactor * 1_000) / own.length;
+    for (const { name, cases: own } of planned) {
+      const measureMs = (warmup * 1_000) / own.length;
       for (const one of own) await run.measure({ ...one, side: name }, { warmupMs: 0, measureMs }, progress);
     }
     const others = new BackgroundLoad(run.processes);

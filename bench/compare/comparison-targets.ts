@@ -6,13 +6,12 @@ import type { ComparedCase, ComparedRow } from './comparison.js';
 const FIGURES = {
   opsPerSecond: 'at least',
   p50Ms: 'median latency at most',
-  serverMicros: 'CPU time at most',
 } as const;
 
 export interface ComparisonTarget extends ComparedCase {
-  /** The case to compare with. Its concurrency defaults to the target's. */
-  readonly against: Pick<ComparedCase, 'side' | 'call'> & Partial<ComparedCase>;
-  /** The compared metric. `bound` is a minimum ratio for throughput, and a maximum for latency and CPU time. */
+  /** The case to compare with, at the target's concurrency. */
+  readonly against: Pick<ComparedCase, 'side' | 'call'>;
+  /** The compared metric. `bound` is a minimum ratio for throughput, and a maximum for latency. */
   readonly figure: keyof typeof FIGURES;
   readonly bound: number;
 }

@@ -16,9 +16,9 @@ import type { Store } from './store.js';
 /** The time that a client gets to reconnect to the last restarted server. */
 const RECONNECT_MS = 1_000;
 
-function open({ peer, checkout, nodes, zones }: SideOptions): Promise<Store> {
+function open({ peer, checkout }: SideOptions): Promise<Store> {
   const found = PEERS.find((one) => sideNameOf(one) === peer);
-  return found === undefined ? openCheckout(checkout, nodes, zones) : found.open(installClient(found));
+  return found === undefined ? openCheckout(checkout) : found.open(installClient(found));
 }
 
 function sendToParent(answer: WorkerMessage): void {

@@ -13,10 +13,6 @@ export interface SideOptions {
   readonly peer?: string;
   /** The checkout of the project whose nodes and client are used. */
   readonly checkout: string;
-  /** Number of Fulcrum nodes. Default: 3. */
-  readonly nodes?: number | undefined;
-  /** The zones over which the Fulcrum nodes are spread. Default: none. */
-  readonly zones?: readonly string[] | undefined;
   readonly keys: number;
   readonly seed: number;
   /** Whether to restart the servers after the keys are written. */

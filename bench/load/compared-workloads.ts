@@ -1,6 +1,6 @@
 /** The stores and workloads of a comparison. */
 
-export const STORE_NAMES = ['Fulcrum', 'etcd', 'Redis', 'NATS'] as const;
+export const STORE_NAMES = ['Fulcrum', 'etcd', 'Redis'] as const;
 
 interface ComparedWorkload {
   readonly title: string;

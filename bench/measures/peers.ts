@@ -1,4 +1,4 @@
-/** Compares Fulcrum with Redis, etcd and NATS. Each store runs three servers and one client process. */
+/** Compares Fulcrum with etcd and Redis. Each store runs three servers and one client process. */
 import { FULCRUM, FULCRUM_GUARANTEES, THIS_CHECKOUT } from '../compare/checkout.js';
 import { compare, type AbsentSide, type Comparison, type PlannedSide } from '../compare/compare.js';
 import {
@@ -55,7 +55,6 @@ const target = (call: ComparedName, side: string, bound: number): ComparisonTarg
 });
 const TARGETS = [
   target('put-quorum', 'etcd', 3.4),
-  target('put-quorum', 'NATS', 2),
   target('put-quorum', 'Redis', 0.4),
   target('put-new', 'etcd', 2),
   target('put-16k', 'etcd', 1.2),

@@ -4,8 +4,6 @@ import type { Column } from '../text/aligned-table.js';
 import { errorCounts, machineLine, micros, milliseconds, share, thousands } from '../text/number-format.js';
 import type { TargetOutcome, ClusterShape } from '../targets.js';
 import type { Measurement } from '../measure.js';
-import type { InstrumentationResult } from '../measures/instrumentation-overhead.js';
-import type { PagingResult } from '../measures/paging.js';
 import type { Case } from '../plan.js';
 import type { CaseResult, GroupFailure } from '../measures/suite.js';
 
@@ -18,10 +16,6 @@ export interface Report {
   readonly results: readonly CaseResult[];
   /** Groups of cases that could not be measured. */
   readonly failures: readonly GroupFailure[];
-  /** null if pagination was not measured. */
-  readonly paging: PagingResult | null;
-  /** null if instrumentation overhead was not measured. */
-  readonly watching: InstrumentationResult | null;
   readonly leftOut: readonly Case[];
   readonly marks: readonly TargetOutcome[];
   /** Cores used by unrelated processes during the run, or null if unavailable. */

@@ -1,8 +1,6 @@
 /** Formats the benchmark report as terminal text or as Markdown. */
 import Table from 'cli-table3';
 import { alignedTable } from '../text/aligned-table.js';
-import { pagingLines } from './paging-chart.js';
-import { instrumentationLines } from '../measures/instrumentation-overhead.js';
 import { COLUMNS, headingOf, targetLines, rowsOf, type Report } from './report.js';
 
 export function terminalText(report: Report): string {
@@ -13,26 +11,17 @@ export function terminalText(report: Report): string {
   });
   table.push(...rowsOf(report));
   const cases = report.results.length > 0 ? [table.toString(), '', ...targetLines(report.marks)] : [];
-  return [...headingOf(report), '', ...cases, ...notes(report), ...pages(report)].join('\n');
+  return [...headingOf(report), '', ...cases, ...notes(report)].join('\n');
 }
 
 export function markdownText(report: Report): string {
   const table = alignedTable(COLUMNS, rowsOf(report));
   const list = (lines: readonly string[]): string[] => lines.map((text) => `- ${text}`);
-  const drawn = pages(report);
-  const chart = drawn.length === 0 ? [] : ['```', ...drawn, '```'];
-  const parts = [list(headingOf(report)), table, list(targetLines(report.marks)), list(notes(report)), chart];
+  const parts = [list(headingOf(report)), table, list(targetLines(report.marks)), list(notes(report))];
   return `${parts
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
     .join('\n\n')}\n`;
-}
-
-function pages({ paging, watching }: Report): string[] {
-  return [
-    ...(paging === null ? [] : pagingLines(paging)),
-    ...(watching === null ? [] : instrumentationLines(watching)),
-  ];
 }
 
 function notes({ warnings, failures, leftOut, results }: Report): string[] {

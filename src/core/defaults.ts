@@ -124,10 +124,7 @@ export const ANTI_ENTROPY_KEYS = 512;
 export const ANTI_ENTROPY_LEAVES_MAX = 128;
 /** Keys repaired concurrently per comparison. At the maximum value size they fill half of a link's send queue. */
 export const ANTI_ENTROPY_CONCURRENCY = 32;
-/**
- * A node that serves clients throttles transfers while its event loop utilization is above this. Measure the effect on
- * clients with `npm run bench -- --moving`.
- */
+/** A node that serves clients throttles transfers while its event loop utilization is above this. */
 export const TRANSFER_SATURATION = 0.75;
 /**
  * The minimum fraction of time that a saturated node spends on a bulk copy. The copy is not urgent, because every key
@@ -332,7 +329,7 @@ export const CONCURRENT_WITHIN_MS = CLOCK_WARN_MS;
 
 /**
  * The fraction of requests sampled to estimate latency and staleness at every consistency level. A sampled read queries
- * all replicas again, so the per-second cap below keeps the cost at 1 to 2 % of a core (npm run bench -- --live-cost).
+ * all replicas again, so the per-second cap below keeps the cost at 1 to 2 % of a core.
  */
 export const COUNTERFACTUAL_SHARE = 0.01;
 export const COUNTERFACTUALS_PER_SECOND_MAX = 10;

@@ -13,7 +13,6 @@ test('an empty command line selects the default benchmark', (t) => {
     keys: 20_000,
     nodes: 3,
     seed: 1,
-    deleted: 30_000,
     rounds: 5,
     warmup: 30,
     json: false,
@@ -33,10 +32,10 @@ test('list options are split at commas and deduplicated', (t) => {
 test('cluster, workload and output options are parsed', (t) => {
   const options = parsed(
     ...['--seconds', '0.5', '--keys', '10', '--nodes', '5', '--replicas', '2', '--policy', 'pa/el', '--seed', '9'],
-    ...['--json', '--check-marks', '--full', '--distribution', 'zipfian', '--markdown', 'a.md', '--chart', 'b'],
+    ...['--json', '--check-marks', '--full', '--distribution', 'zipfian', '--markdown', 'a.md'],
   );
   t.like(options, { seconds: 0.5, keys: 10, nodes: 5, replicas: 2, policy: 'PA/EL', seed: 9 });
-  t.like(options, { json: true, checkMarks: true, markdown: 'a.md', chart: 'b' });
+  t.like(options, { json: true, checkMarks: true, markdown: 'a.md' });
   t.is(parsed('--profile', 'c').profile, 'c');
   t.like(options.selection, { full: true, distribution: 'zipfian' });
 });

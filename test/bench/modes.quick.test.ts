@@ -2,21 +2,8 @@ import test from 'ava';
 import { CommanderError } from 'commander';
 import { parseArguments } from '../../bench/arguments.js';
 
-const WITH_MARKDOWN = [
-  '--paging',
-  '--watching',
-  '--growth',
-  '--balancing',
-  '--peers',
-  '--overload',
-  '--slow-node',
-  '--scans',
-  '--baseline ../other',
-];
-const WITHOUT_MARKDOWN = [
-  ...['--live-cost', '--changes', '--security', '--edge', '--moving', '--lost-disk', '--endurance 1', '--redis'],
-  ...['--bare', '--startup', '--large-values', '--hot-key', '--profile out'],
-];
+const WITH_MARKDOWN = ['--balancing', '--peers', '--overload', '--slow-node', '--baseline ../other'];
+const WITHOUT_MARKDOWN = ['--security', '--redis', '--hot-key', '--profile out'];
 const MODES = [...WITH_MARKDOWN, ...WITHOUT_MARKDOWN];
 
 /** Returns the text that the parser prints before exiting, or '' if it accepts the command line. */
@@ -31,11 +18,10 @@ function exitMessage(commandLine: string): string {
   }
 }
 
-test('two benchmark modes cannot be combined, except --paging and --watching', (t) => {
+test('two benchmark modes cannot be combined', (t) => {
   const pairs = MODES.flatMap((first, index) => MODES.slice(index + 1).map((second) => `${first} ${second}`));
   for (const pair of pairs) {
-    if (pair === '--paging --watching') t.is(exitMessage(pair), '');
-    else t.regex(exitMessage(pair), /^error: --\S+ cannot be combined with --\S+ Run them separately/, pair);
+    t.regex(exitMessage(pair), /^error: --\S+ cannot be combined with --\S+ Run them separately/, pair);
   }
 });
 
@@ -50,18 +36,17 @@ test('every mode accepts --json', (t) => {
 
 test('unused flags are rejected with the list of accepted flags, even at their default values', (t) => {
   t.is(
-    exitMessage('--lost-disk --seconds 2 --nodes 3'),
-    'error: --lost-disk does not use --seconds, --nodes. It accepts --keys, --seed, --json.\n',
+    exitMessage('--redis --keys 20000 --nodes 3'),
+    'error: --redis does not use --keys, --nodes. It accepts --seconds, --rounds, --warmup, --json.\n',
   );
   t.regex(exitMessage('--rounds 3'), /the default run does not use --rounds/);
-  t.regex(exitMessage('--paging --only get-one'), /does not use --only/);
-  t.regex(exitMessage('--bare --check-marks'), /does not use --check-marks/);
+  t.regex(exitMessage('--balancing --only get-one'), /does not use --only/);
+  t.regex(exitMessage('--hot-key --check-marks'), /does not use --check-marks/);
 });
 
 test("a key count above the mode's limit is rejected", (t) => {
   t.is(exitMessage('--baseline ../other --keys 10000'), '');
   t.regex(exitMessage('--baseline ../other --keys 10001'), /at most 10000 with --baseline/);
-  t.regex(exitMessage('--edge --keys 1001'), /at most 1000 with --edge/);
 });
 
 test('--distribution is rejected if no selected workload uses it', (t) => {
@@ -77,7 +62,7 @@ test('--peers accepts only its own workloads and known stores', (t) => {
   });
   t.regex(exitMessage('--peers --only ycsb-f'), /--peers has no workload ycsb-f\. It has put-quorum, /);
   t.regex(exitMessage('--only full-scan'), /full-scan needs --peers/);
-  t.regex(exitMessage('--peers --stores mongo'), /"mongo" is not one of Fulcrum, etcd, Redis, NATS/);
+  t.regex(exitMessage('--peers --stores mongo'), /"mongo" is not one of Fulcrum, etcd, Redis/);
   t.regex(exitMessage('--stores etcd'), /does not use --stores/);
 });
 
@@ -113,7 +98,7 @@ test('--capacity accepts only its own steps', (t) => {
 });
 
 test("a mode's own defaults apply unless the flag is given", (t) => {
-  t.like(parseArguments(['--scans', '--seconds', '2']), { keys: 1_000_000, deleted: 30_000, seconds: 2 });
+  t.like(parseArguments(['--slow-node', '--seconds', '2']), { keys: 10_000, warmup: 20, seconds: 2 });
   t.like(parseArguments(['--peers', '--warmup', '1']), { keys: 20_000, rounds: 3, warmup: 1 });
 });
 

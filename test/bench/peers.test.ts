@@ -28,7 +28,7 @@ withPeers('the open loop runs alone on the stores with linearizable reads, also 
   t.deepEqual([...compared.rows, ...compared.failures], []);
   t.deepEqual(
     compared.skipped.map(({ side }) => side),
-    ['Redis', 'NATS'],
+    ['Redis'],
   );
   t.deepEqual(openLoopOf(compared), OPEN_LOOP_ROWS);
   t.regex(peersLines(compared).join('\n'), /^\| light +\| etcd +\| +100 \| +0\.05 \|( +[\d.]+ \|){3} +0 of 5 \|/m);
@@ -37,15 +37,10 @@ withPeers('the open loop runs alone on the stores with linearizable reads, also 
 withPeers('every store runs every workload that it supports, without errors', async (t) => {
   const compared = await measurePeers({ ...OPTIONS, compared: { concurrency: [4] } });
   t.deepEqual([...compared.skipped, ...compared.failures], []);
-  t.deepEqual(Object.keys(compared.versions), ['etcd', 'Redis', 'NATS']);
+  t.deepEqual(Object.keys(compared.versions), ['etcd', 'Redis']);
   const unmeasured = (store: string): string[] =>
     COMPARED_NAMES.filter((name) => !compared.rows.some(({ side, call }) => side === store && call === name));
-  t.deepEqual(['Fulcrum', 'etcd', 'Redis', 'NATS'].map(unmeasured), [
-    [],
-    [],
-    ['commit-two', 'commit-checked', 'get-quorum'],
-    ['commit-two', 'commit-checked', 'get-quorum', 'page', 'full-scan', 'ycsb-e'],
-  ]);
+  t.deepEqual(['Fulcrum', 'etcd', 'Redis'].map(unmeasured), [[], [], ['commit-two', 'commit-checked', 'get-quorum']]);
   t.is(compared.slowerRows.length, COMPARED_NAMES.length - 3);
   for (const row of [...compared.rows, ...compared.slowerRows]) {
     t.true(row.opsPerSecond > 0 && row.p50Ms > 0);
@@ -53,8 +48,8 @@ withPeers('every store runs every workload that it supports, without errors', as
   }
   t.deepEqual(openLoopOf(compared), OPEN_LOOP_ROWS);
   const text = peersLines(compared).join('\n');
-  t.regex(text, /^\| Workload +\| Callers \| +Fulcrum \| +etcd \| +Redis \| +NATS \| Fulcrum \/ etcd \|$/m);
-  t.regex(text, /^\| Page of 50 items +\| +4 \|( +[\d,]+\*? \|){3} +- \| +[\d.]+ \|$/m);
+  t.regex(text, /^\| Workload +\| Callers \| +Fulcrum \| +etcd \| +Redis \| Fulcrum \/ etcd \|$/m);
+  t.regex(text, /^\| Page of 50 items +\| +4 \|( +[\d,]+\*? \|){3} +[\d.]+ \|$/m);
 });
 
 withPeers('a subset has only the selected stores, workloads and targets, also without Go', async (t) => {
@@ -86,8 +81,8 @@ test('a store that is not installed is reported as skipped, and its targets as n
 });
 
 test('a selection that no store supports is an error', async (t) => {
-  await t.throwsAsync(measurePeers({ ...OPTIONS, compared: { stores: ['NATS'], workloads: ['page'] } }), {
-    message: 'Nothing was measured. NATS: it supports none of the selected workloads.',
+  await t.throwsAsync(measurePeers({ ...OPTIONS, compared: { stores: ['Redis'], workloads: ['commit-two'] } }), {
+    message: 'Nothing was measured. Redis: it supports none of the selected workloads.',
   });
 });
 

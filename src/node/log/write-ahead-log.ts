@@ -6,7 +6,7 @@ import { TransientFailure } from '../../core/storage/transient-failure.js';
 import type { WalDisk, Segment } from '../../ports/wal-disk.js';
 
 /** Segment size. An entry may extend past it; the next entry then starts another segment. */
-export const SEGMENT_BYTES = 32 * 1024 * 1024;
+const SEGMENT_BYTES = 32 * 1024 * 1024;
 /** How far a segment's file extends beyond its last entry. */
 const PREALLOCATED_BYTES_MAX = 2 * 1024 * 1024;
 /** Number of full segments that triggers a checkpoint. The same number may be filled while the checkpoint runs. */

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
+import { readdirSync, statSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { folderMiB } from '../../../bench/resource-usage.js';
 import { DiskMonitor } from '../../../src/adapters/disk/disk-monitor.js';
 import type { CompactionOptions } from '../../../src/adapters/disk/level-compactor.js';
 import { openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
@@ -75,6 +75,14 @@ for (const [change, text] of [
     t.true((await read(reopened, changed)).every((record) => textOf(record) === text));
     await reopened.close();
   });
+}
+
+/** Returns a folder's total size, counting hard links once and ignoring files that are deleted during the scan. */
+function folderMiB(folder: string): number {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const files = names.flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
+  const sizes = new Map(files.map(({ ino, size }) => [ino, size]));
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0) / 2 ** 20;
 }
 
 test.serial('a process stall during one compaction pass does not postpone the next pass for minutes', async (t) => {
