@@ -67,6 +67,7 @@ export async function portsForNewNode(
   others: readonly Pick<NodeTopology, 'address' | 'http'>[],
   host: string,
   mayUse: (freePort: number) => boolean = () => true,
+  bindHost = host,
 ): Promise<{ readonly grpc: number; readonly http: number }> {
   const portsOf = (addresses: readonly string[]): number[] =>
     addresses.map((one) => parseAddress(one)!).flatMap((one) => (one.host === host ? [one.port] : []));
@@ -74,7 +75,7 @@ export async function portsForNewNode(
   const taken = new Set([...grpcs, ...https]);
   const next = async (ports: readonly number[], first: number): Promise<number> => {
     for (;;) {
-      const port = await nextFreePort(ports.length === 0 ? first : Math.max(...ports) + 1, taken, host);
+      const port = await nextFreePort(ports.length === 0 ? first : Math.max(...ports) + 1, taken, bindHost);
       taken.add(port);
       if (mayUse(port)) return port;
     }

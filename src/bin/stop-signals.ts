@@ -10,6 +10,14 @@ export function ignoreHangups(): void {
 }
 
 /**
+ * Makes a stop signal end the process until {@link waitForStopSignal} takes over. The default action is not enough,
+ * because Linux skips it for the first process of a container.
+ */
+export function exitOnStopSignal(): void {
+  for (const signal of activeSignals()) process.on(signal, exitNow);
+}
+
+/**
  * Resolves with the name of the first stop signal. Later signals call `again`; without it, repeating the signal
  * terminates the process.
  */
@@ -21,7 +29,15 @@ export function waitForStopSignal(again?: (signal: string) => void): Promise<str
       wasSignalled = true;
       resolve(signal);
     };
-    for (const signal of STOP_SIGNALS)
-      if (signal !== 'SIGHUP' || !isHangupIgnored) process[again === undefined ? 'once' : 'on'](signal, onSignal);
+    for (const signal of activeSignals())
+      process[again === undefined ? 'once' : 'on'](signal, onSignal).off(signal, exitNow);
   });
+}
+
+function activeSignals(): readonly NodeJS.Signals[] {
+  return STOP_SIGNALS.filter((signal) => signal !== 'SIGHUP' || !isHangupIgnored);
+}
+
+function exitNow(): void {
+  process.exit();
 }

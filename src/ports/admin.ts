@@ -81,6 +81,8 @@ export interface AdminCalls {
   scrub(timeoutMs: number, onStep: (step: ScrubStep) => void): Promise<ScrubStep>;
   /** Resolves once the change is accepted, without waiting for the rebalance. */
   changeMembers(change: ConfigChange, timeoutMs: number): Promise<void>;
+  /** Rejects with UNAVAILABLE if the node cannot link to this new node. A node before 0.6.0 checks nothing. */
+  checkLink(node: string, at: MemberAddress, timeoutMs: number): Promise<void>;
   users(timeoutMs: number): Promise<UserReport>;
   /** Resolves with the new token after `add` or `rotate`, and otherwise with ''. */
   changeUser(change: UserChange, timeoutMs: number): Promise<string>;

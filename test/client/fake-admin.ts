@@ -105,6 +105,10 @@ class FakeNode implements AdminCalls {
     return error === undefined ? this.#unlessDown(`token of ${this.node}`) : Promise.reject(error);
   }
 
+  checkLink(): Promise<void> {
+    return this.#unlessDown(undefined);
+  }
+
   close(): void {
     this.down = true;
   }

@@ -12,6 +12,7 @@ import type { PeerAddresses } from '../../ports/peer-addresses.js';
 import type { Random } from '../../ports/random.js';
 import type { Tls } from '../../ports/tls.js';
 import { addressHeader, announcedAddresses } from './address-header.js';
+import { dialProblem } from './admin/peer-probe.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import type { DuplexFrameStream } from './frame-stream.js';
 import { InboundLinks } from './inbound-links.js';
@@ -116,6 +117,14 @@ export class GrpcLinks implements PeerTransport {
 
   wireVersion(peer: string): number {
     return this.#outbound.get(peer)?.software.wireVersion ?? WIRE_VERSION_MIN;
+  }
+
+  /** Returns why this node could not link to a node that joins at this address. A registered address is not checked. */
+  async linkProblem(node: string, at: MemberAddress): Promise<string | undefined> {
+    const { cluster, process, addresses, tls } = this.#options;
+    if (this.#storedAddresses.get(node)?.address === at.address) return undefined;
+    const problem = await dialProblem({ cluster, node }, addresses.candidates(node, at), tls);
+    return problem && `${process.node} cannot reach ${node} at ${problem}`;
   }
 
   /** Maps each peer that rejects this node's connection to the reason it gave. */

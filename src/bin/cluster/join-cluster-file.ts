@@ -1,9 +1,6 @@
 /** Builds the cluster file for `fulcrum node --join` from the running cluster's membership plus the new node. */
 import { existsSync } from 'node:fs';
-import { connect as dial } from 'node:net';
-import { once } from 'node:events';
 import { dirname, resolve } from 'node:path';
-import { claimPort, isInRandomRange, portsForNewNode } from '../../../cluster/processes/ports.js';
 import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files.js';
 import {
   folderOf,
@@ -15,7 +12,7 @@ import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-sec
 import { clientCredentials, loadNodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { ownerOf } from '../../adapters/disk/data-folder.js';
 import { latestReport } from '../../client/admin/members.js';
-import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
+import { formatAddress, hostOf, type HostPort } from '../../core/cluster-file/address.js';
 import {
   parseTopology,
   zonesIn,
@@ -23,17 +20,18 @@ import {
   type TlsFiles,
   type Topology,
 } from '../../core/cluster-file/topology.js';
-import { invalidArgument, messageOf, retryableRefusal, type FulcrumError } from '../../core/errors.js';
+import { invalidArgument, type FulcrumError } from '../../core/errors.js';
 import { zoneOf } from '../../core/placement/zones.js';
 import { connectAdmin } from '../../index.js';
 import { newNodeZoneProblem } from '../../core/members/requested-membership.js';
 import { entriesOfMembers } from './cluster-file-update.js';
+import { cannotJoin, movedEntry, newEntry } from './join-address.js';
 
 interface JoinOptions {
   /** Address of any existing node. */
   readonly at: HostPort;
   readonly id: string;
-  /** Host at which peers reach the new node. Default: the local address of a connection to the existing node. */
+  /** Host at which peers reach the new node. Default: see {@link newEntry}. */
   readonly host?: string | undefined;
   readonly zone?: string | undefined;
   readonly file: string;
@@ -48,14 +46,19 @@ export async function clusterFileForJoin(options: JoinOptions): Promise<ClusterF
   const path = resolve(options.file);
   const before = await readClusterFile(path);
   const listed = before?.topology.nodes.find((node) => node.id === id);
-  if (listed !== undefined) return refreshedIfEmpty(before!, listed, at);
+  if (listed !== undefined) {
+    if (host === undefined || host === hostOf(listed.address)) return refreshedIfEmpty(before!, listed, at);
+    const moved = await movedEntry(listed, host, await loadNodeTls(before!, id));
+    return refreshedIfEmpty(await writeClusterFile(path, withNode(before!.topology, moved)), moved, at);
+  }
   const running = await runningTopology(path, before?.topology.tls, at, id);
   const zones = zonesIn(running);
   const zone = zoneOf(zones, id) ?? options.zone;
   const problem = newNodeZoneProblem(zones, id, zone);
   if (problem !== undefined) throw cannotJoin(problem);
   const others = running.nodes.filter((node) => node.id !== id);
-  const joined = withNode(running, { ...(await newNode(id, host ?? (await localAddressTo(at)), others)), zone });
+  const tls = await loadNodeTls({ file: path, topology: running }, id);
+  const joined = withNode(running, { ...(await newEntry(options, others, tls)), zone });
   return writeClusterFile(path, before === undefined ? joined : withSettingsOf(before, joined));
 }
 
@@ -100,10 +103,6 @@ function withNode(topology: Topology, added: NodeTopology): Topology {
   return parseTopology({ ...topology, nodes: [...nodes.values()] });
 }
 
-function cannotJoin(problem: string): FulcrumError {
-  return invalidArgument(`The node cannot join: ${problem}. Nothing was started.`);
-}
-
 /**
  * Merges the existing cluster file's settings into the `joined` topology. The members and their addresses always come
  * from `joined`, which describes the running cluster.
@@ -120,27 +119,6 @@ export function withSettingsOf({ file, topology: before }: ClusterFile, joined: 
     return { ...known, ...node, zone: node.zone, dial, folder: known?.folder ?? node.folder };
   });
   return parseTopology({ ...before, ...joined, nodes });
-}
-
-async function newNode(id: string, host: string, others: readonly NodeTopology[]): Promise<NodeTopology> {
-  // Reserve a port in the randomly assigned range before using it. The port may look free although another starting
-  // cluster has reserved it and is about to bind it.
-  const { grpc, http } = await portsForNewNode(others, host, (port) => !isInRandomRange(port) || claimPort(port));
-  return { id, address: formatAddress({ host, port: grpc }), http: formatAddress({ host, port: http }), folder: id };
-}
-
-/** Returns the local IP address that this machine uses to connect to `at`. */
-async function localAddressTo(at: HostPort): Promise<string> {
-  const socket = dial(at);
-  try {
-    await once(socket, 'connect');
-    return socket.localAddress!.replace(/^::ffff:/, '');
-  } catch (cause) {
-    const message = `No node answers at ${formatAddress(at)}: ${messageOf(cause)}. Nothing was started.`;
-    throw retryableRefusal('UNAVAILABLE', message, cause);
-  } finally {
-    socket.destroy();
-  }
 }
 
 function missingSecretError(file: string): FulcrumError {

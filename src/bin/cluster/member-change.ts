@@ -1,7 +1,7 @@
 /** Applies a membership change, waits for the rebalance and updates the cluster file. */
 import { latestReport } from '../../client/admin/members.js';
 import { majority } from '../../core/level.js';
-import type { MemberChange, Members } from '../../index.js';
+import type { ChangeMembersOptions, MemberChange, Members } from '../../index.js';
 import type { NodesOptions } from '../arguments.js';
 import { startProgress } from '../terminal/progress.js';
 import { createWaitReporter } from '../terminal/wait-notice.js';
@@ -15,6 +15,7 @@ export function changeMembers(
   change: MemberChange,
   options: NodesOptions,
   output: Output,
+  { checkLinks }: Pick<ChangeMembersOptions, 'checkLinks'> = {},
 ): Promise<Members> {
   return withAdmin(options, async (admin) => {
     // Asked first, because a removed node stops answering.
@@ -22,7 +23,7 @@ export function changeMembers(
     const progress = startProgress(title, 100, '%');
     const onProgress = (done: number): void => progress.update(Math.floor(done * 100));
     const members = await admin
-      .changeMembers(change, { onProgress, onWaiting: createWaitReporter() })
+      .changeMembers(change, { checkLinks, onProgress, onWaiting: createWaitReporter() })
       .finally(() => progress.stop());
     await recordChange(change, { ...before, replicas: members.replicas }, options, output);
     const warning = faultToleranceWarning(members);

@@ -14,6 +14,7 @@ import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../../core/defaults
 import { invalidArgument } from '../../core/errors.js';
 import type { Policy } from '../../core/policy.js';
 import { addJsonOption, parsePolicy, integerParser } from '../arguments.js';
+import { listenFieldFor } from '../cluster/bind-host.js';
 import { membersCopyOf } from '../node-process/member-directory.js';
 import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
@@ -83,7 +84,7 @@ function topologyOf(hosts: readonly string[], options: InitOptions, $schema: str
       zone,
       address: formatAddress({ host, port }),
       http: formatAddress({ host, port: httpPortOf(port) }),
-      listen: bindAddressFor(host),
+      listen: listenFieldFor(host),
     });
   }
   return parseTopology({ $schema, name, policy, replicas, nodes });
@@ -107,15 +108,6 @@ function addressOf(text: string, isFree: (address: string) => boolean): HostPort
 function httpPortOf(port: number): number {
   const distance = HTTP_PORT_FIRST - GRPC_PORT_FIRST;
   return port + distance <= 65_535 ? port + distance : port - distance;
-}
-
-/**
- * Returns the bind address 0.0.0.0 if `host` is a name rather than an IP address, because many machines resolve their
- * own name to loopback.
- */
-function bindAddressFor(host: string): string | undefined {
-  const isName = /[A-Za-z]/.test(host) && !host.includes(':') && host !== 'localhost';
-  return isName ? '0.0.0.0' : undefined;
 }
 
 /** Returns the relative `$schema` path for editors, if fulcrum-kv can be resolved from the file's folder. */

@@ -6,9 +6,12 @@ import { toAddNodeChange, nodeNamed } from '../../core/cluster-file/topology.js'
 import { addJsonOption } from '../arguments.js';
 import { clusterFileForJoin } from '../cluster/join-cluster-file.js';
 import { changeMembers } from '../cluster/member-change.js';
+import { withAdmin } from '../cluster/with-connection.js';
 import { runNode } from '../node-process/run-node.js';
 import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
+import { exitOnStopSignal } from '../stop-signals.js';
+import { EXIT, exitCodeOf, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';
 import { memberTable } from './members/members.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -36,7 +39,10 @@ export function setup(command: Command): void {
     .requiredOption('--id <node>', "this node's id in the cluster file")
     .option('--config <file>', 'cluster file', 'cluster.json')
     .option('--join <host:port>', 'join a running cluster through the node at this address', parseHostPort)
-    .option('--host <host>', 'with --join: the host at which peers reach this node (default: detected)')
+    .option(
+      '--host <host>',
+      'with --join: the host at which peers reach this node (default: its address, or a name in its certificate)',
+    )
     .option('--zone <zone>', 'with --join: the zone of this node, required if the cluster has zones')
     .addOption(new Option('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info'))
     .option(
@@ -45,11 +51,16 @@ export function setup(command: Command): void {
     )
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('node --config cluster.json --id n2', 'node --join 10.0.0.1:7401 --id n4'))
-    .action(commandAction(node));
+    .action(async (options: NodeOptions) => {
+      await commandAction(node)(options, command);
+      // An unfinished join would keep the process alive.
+      if (options.join !== undefined) process.exit();
+    });
 }
 
-async function node(options: NodeOptions, output: Output): Promise<void> {
+async function node(options: NodeOptions, output: Output): Promise<ExitCode> {
   runAsServer();
+  exitOnStopSignal();
   requireNodePlatform();
   const { config: configFile, join: at, host, zone, id, logLevel, insecure } = options;
   if (at === undefined && zone !== undefined)
@@ -57,15 +68,29 @@ async function node(options: NodeOptions, output: Output): Promise<void> {
   if (at !== undefined) await clusterFileForJoin({ at, host, zone, id, file: configFile });
   const running = await runNode({ configFile, id, logLevel, insecure });
   output.event({ node: running.id, pid: process.pid, address: running.address, http: running.http });
-  if (at !== undefined) await join(configFile, id, output);
+  let exitCode: ExitCode = EXIT.done;
+  const onJoinFailure = async (error: unknown): Promise<void> => {
+    output.failure(error);
+    exitCode = exitCodeOf(error);
+    if (await isOutsideCluster(configFile, id)) running.stop('the node could not join');
+  };
+  if (at !== undefined) join(configFile, id, output).catch(onJoinFailure);
   await running.ended;
+  return exitCode;
+}
+
+/** Whether the members do not know the node. A member must keep running, because the cluster may need its vote. */
+async function isOutsideCluster(configFile: string, id: string): Promise<boolean> {
+  const nodes = await withAdmin({ cluster: configFile }, (admin) => admin.status()).catch(() => []);
+  const reports = nodes.flatMap(({ report }) => (report?.node === id ? [] : (report ?? [])));
+  return reports.length > 0 && reports.every(({ members }) => !Object.hasOwn(members.addresses, id));
 }
 
 /** Adds the node to the membership and waits for rebalancing. Safe to repeat, for example after a crash. */
 async function join(configFile: string, id: string, output: Output): Promise<void> {
   const { topology } = (await readClusterFile(configFile))!;
   const change = toAddNodeChange(nodeNamed(topology, id));
-  const members = await changeMembers(`join as ${id}`, change, { cluster: configFile }, output);
+  const members = await changeMembers(`join as ${id}`, change, { cluster: configFile }, output, { checkLinks: true });
   output.event({ node: id, ...members }, `${id} joined the cluster`, ...memberTable(members, output));
 }
 

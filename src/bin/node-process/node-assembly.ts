@@ -491,6 +491,7 @@ export class NodeAssembly {
       mint: node.mint,
       chooseSlot: node.chooseSlot,
       link: (call) => links.accept(call),
+      linkProblem: (peer, at) => links.linkProblem(peer, at),
       clock: this.#platform.clock,
       log,
     });

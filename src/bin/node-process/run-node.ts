@@ -22,6 +22,7 @@ import { invalidArgument } from '../../core/errors.js';
 import { exposureProblem, exposureWarning } from '../../core/access/insecure-bind.js';
 import { InvariantViolation } from '../../core/invariants.js';
 import type { Log } from '../../ports/log.js';
+import { availableBindHost } from '../cluster/bind-host.js';
 import { wrapConfigErrors } from '../cluster/start-failure.js';
 import { refuseUnfinishedRestore } from '../cluster/unfinished-restore.js';
 import { waitForStopSignal } from '../stop-signals.js';
@@ -52,6 +53,7 @@ interface RunningNode {
    * with a StartFailure if the node had to recover its data and could not start again.
    */
   readonly ended: Promise<number>;
+  readonly stop: (reason: string) => void;
 }
 
 /**
@@ -72,7 +74,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const crashed = (error: unknown): void => crash(log, 'The node crashed', error);
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
   let exitCode: number = NODE_EXIT.stopped;
-  const { promise: removed, resolve: leave } = Promise.withResolvers<string>();
+  const { promise: left, resolve: leave } = Promise.withResolvers<string>();
   const secondCluster = new SecondClusterGuard(folder, log);
   const assemble = (knownDamage?: DamagedStore): NodeAssembly =>
     new NodeAssembly({
@@ -101,7 +103,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   tuneHeapForMemory(log);
   const run = async (): Promise<number> => {
     try {
-      const reason = await running.runUntil(Promise.race([stopRequest, removed]));
+      const reason = await running.runUntil(Promise.race([stopRequest, left]));
       log.info({ reason }, 'The node is stopping');
     } finally {
       await closeRedis();
@@ -112,7 +114,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     log.info({}, 'The node has stopped');
     return exitCode;
   };
-  return { id: node.id, address, http, ended: run() };
+  return { id: node.id, address, http, ended: run(), stop: leave };
 }
 
 /** Resolves with the reason once a signal or the end of the parent process asks the node to stop. */
@@ -192,5 +194,8 @@ function exposureWarnings({ address, http, redis, listen }: NodeTopology, isSecu
 async function findNode({ configFile, id }: RunNodeOptions): Promise<{ cluster: ClusterFile; node: NodeTopology }> {
   const cluster = await readClusterFile(configFile);
   if (cluster === undefined) throw invalidArgument(`There is no cluster file at ${configFile}.`);
-  return { cluster, node: nodeNamed(cluster.topology, id) };
+  const listed = nodeNamed(cluster.topology, id);
+  const node = { ...listed, listen: listed.listen && (await availableBindHost(listed.listen)) };
+  const nodes = cluster.topology.nodes.map((one) => (one === listed ? node : one));
+  return { cluster: { ...cluster, topology: { ...cluster.topology, nodes } }, node };
 }

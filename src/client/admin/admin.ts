@@ -49,6 +49,8 @@ export interface ChangePolicyOptions {
 }
 
 export interface ChangeMembersOptions {
+  /** Adds a node only once every running member has connected to it at the given address. Default: false. */
+  readonly checkLinks?: boolean | undefined;
   /** Called repeatedly with a sentence that says what the change is waiting for, such as a node that is down. */
   readonly onWaiting?: ((reason: string) => void) | undefined;
   /** Called repeatedly with the progress of rebalancing, from 0 to 1. */
@@ -74,6 +76,7 @@ export interface ConflictsOptions {
 
 const CHANGE_POLICY_OPTION_NAMES: OptionNames<ChangePolicyOptions> = { onStep: true, timeoutMs: true };
 const CHANGE_MEMBERS_OPTION_NAMES: OptionNames<ChangeMembersOptions> = {
+  checkLinks: true,
   onProgress: true,
   onWaiting: true,
   timeoutMs: true,
@@ -165,7 +168,10 @@ export class Admin {
       clock: this.#clock,
       isClosed: () => this.#isClosed,
       status: () => this.status(),
-      ask: (nodes) => this.#pickReadyNode(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
+      ask: async (nodes) => {
+        if (options.checkLinks === true && change.kind === 'add') await this.#checkLinks(nodes, change);
+        await this.#pickReadyNode(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
+      },
       fetchMembers: () => this.#fetchMembers(),
       onWaiting: options.onWaiting,
     };
@@ -283,6 +289,13 @@ export class Admin {
     // The list came from a seed, which may not have heard of a removal yet.
     const current = known.filter(({ id }) => latest.nodes.includes(id) || id in latest.addresses);
     return { members: buildMembersView([...current, ...asked], latest), latest };
+  }
+
+  async #checkLinks(nodes: readonly NodeStatus[], { node, at }: MemberChange & { kind: 'add' }): Promise<void> {
+    const members = nodes.filter(({ id, report }) => report !== undefined && id !== node);
+    await Promise.all(
+      members.map(({ address }) => this.#clientForAddress(address).checkLink(node, at, CHANGE_MEMBERS_TIMEOUT_MS)),
+    );
   }
 
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {

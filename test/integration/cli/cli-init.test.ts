@@ -16,8 +16,8 @@ test('init writes a cluster file, prints the next steps and never overwrites a f
   t.deepEqual(
     topology.nodes.map(({ address, http, listen }) => [address, http, listen]),
     [
-      ['db1:7401', 'db1:7501', '0.0.0.0'],
-      ['db2:7411', 'db2:7511', '0.0.0.0'],
+      ['db1:7401', 'db1:7501', '::'],
+      ['db2:7411', 'db2:7511', '::'],
       ['10.0.0.3:7401', '10.0.0.3:7501', undefined],
       ['10.0.0.3:7402', '10.0.0.3:7502', undefined],
       ['[::1]:7401', '[::1]:7501', undefined],

@@ -60,8 +60,12 @@ export class SeparateFolders {
     await writeFile(file, JSON.stringify({ ...topology, nodes }));
   }
 
+  async topology(machine: string) {
+    return (await readClusterFile(this.path(machine, 'cluster.json')))!.topology;
+  }
+
   async entry(id: string) {
-    return nodeNamed((await readClusterFile(this.path(id, 'cluster.json')))!.topology, id);
+    return nodeNamed(await this.topology(id), id);
   }
 
   start(id: string, ...args: string[]): RunningCli {

@@ -2,7 +2,7 @@
 import { status } from '@grpc/grpc-js';
 import { explain, FulcrumError, permanentRefusal } from '../../../core/errors.js';
 import type { ScrubStep } from '../../../core/live/damage-stats.js';
-import type { ConfigChange } from '../../../core/members/rebalance-plan.js';
+import type { ConfigChange, MemberAddress } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
 import type {
@@ -83,9 +83,7 @@ export class AdminClient implements AdminCalls {
       return await this.#callMethod('Marks', request, timeoutMs);
     } catch (error) {
       // A cluster with a node of an older release cannot have transactions.
-      const { cause } = error as Error;
-      if (cause instanceof GrpcStatusError && cause.code === status.UNIMPLEMENTED)
-        return { isEnabled: false, results: [] };
+      if (isUnimplemented(error)) return { isEnabled: false, results: [] };
       throw error;
     }
   }
@@ -106,6 +104,14 @@ export class AdminClient implements AdminCalls {
   async changeMembers(change: ConfigChange, timeoutMs: number): Promise<void> {
     const { kind, ...rest } = change;
     await this.#callMethod('ChangeMembers', { action: kind.toUpperCase().replace('-', '_'), ...rest }, timeoutMs);
+  }
+
+  async checkLink(node: string, at: MemberAddress, timeoutMs: number): Promise<void> {
+    try {
+      await this.#callMethod('CheckLink', { action: 'ADD', node, at }, timeoutMs);
+    } catch (error) {
+      if (!isUnimplemented(error)) throw error;
+    }
   }
 
   users(timeoutMs: number): Promise<UserReport> {
@@ -188,6 +194,11 @@ export class AdminClient implements AdminCalls {
   }
 }
 
+function isUnimplemented(error: unknown): boolean {
+  const { cause } = error as Error;
+  return cause instanceof GrpcStatusError && cause.code === status.UNIMPLEMENTED;
+}
+
 /** Protobuf decodes absent maps and lists as empty ones. This removes them again. */
 function withoutEmptyZones<T extends Membership>({ zones, placement, targetPlacement, ...rest }: T): T {
   const fields = Object.entries({ zones, placement, targetPlacement });
@@ -204,6 +215,7 @@ type Method =
   | 'Inspect'
   | 'Scrub'
   | 'ChangeMembers'
+  | 'CheckLink'
   | 'Users'
   | 'ChangeUser';
 

@@ -13,7 +13,7 @@ import type { Hello } from '../../../ports/pipe.js';
 import { encodeRecords } from '../../disk/record-codec.js';
 import type { ClusterVersions } from '../../../core/wire-version.js';
 import { refusal } from '../grpc-errors.js';
-import { changeMembersHandler } from './member-server.js';
+import { changeMembersHandler, checkLinkHandler, type LinkCheck } from './member-server.js';
 import { scrubHandler } from './scrub-server.js';
 import { markRequestProblem, type MarkRequest } from '../../../core/transaction/mark-change.js';
 
@@ -39,6 +39,8 @@ export interface AdminHandlerDeps {
   readonly live: LiveSource;
   /** Default: the statistics of `admin`. */
   readonly stats?: () => NodeStats;
+  /** Without it, the node does not implement CheckLink. */
+  readonly linkProblem?: LinkCheck;
   readonly hello: () => Hello;
   readonly versions: () => ClusterVersions;
 }
@@ -48,6 +50,7 @@ export function adminHandlers({
   admin,
   live,
   stats,
+  linkProblem,
   hello,
   versions,
 }: AdminHandlerDeps): Record<string, UntypedHandleCall> {
@@ -62,6 +65,7 @@ export function adminHandlers({
     Records: recordsHandler(admin, hello) as UntypedHandleCall,
     Marks: marksHandler(admin) as UntypedHandleCall,
     ChangeMembers: changeMembersHandler(admin) as UntypedHandleCall,
+    ...(linkProblem && { CheckLink: checkLinkHandler(linkProblem) as UntypedHandleCall }),
     Scrub: scrubHandler(admin) as UntypedHandleCall,
     Watch: watchHandler(live) as UntypedHandleCall,
   };

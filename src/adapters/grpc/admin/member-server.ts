@@ -2,7 +2,7 @@
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { parseAddress } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
-import { explain, type ErrorDetails } from '../../../core/errors.js';
+import { explain, retryableRefusal, type ErrorDetails } from '../../../core/errors.js';
 import type { MemberAddress, ConfigChange } from '../../../core/members/rebalance-plan.js';
 import type { AdminService, RefusedChange } from '../../../ports/admin.js';
 import { failure, refusal } from '../grpc-errors.js';
@@ -37,6 +37,22 @@ export function changeMembersHandler(admin: AdminService) {
     admin.changeMembers(change, (refused) => {
       if (refused === undefined) answer(null, {});
       else answer(failure(errorOf(refused, change)));
+    });
+  };
+}
+
+/** Returns why this node cannot link to a new node at these addresses, or undefined if it can. */
+export type LinkCheck = (node: string, at: MemberAddress) => Promise<string | undefined>;
+
+export function checkLinkHandler(linkProblem: LinkCheck) {
+  return ({ request }: ServerUnaryCall<ChangeRequest, object>, answer: sendUnaryData<object>): void => {
+    const change = request.action === 'ADD' ? parseMemberChange(request) : undefined;
+    if (typeof change !== 'object' || change.kind !== 'add')
+      return answer(refusal('INVALID_ARGUMENT', typeof change === 'string' ? change : 'action must be ADD'));
+    void linkProblem(change.node, change.at).then((problem) => {
+      if (problem === undefined) return answer(null, {});
+      const remedy = 'Check the name, the firewall and the certificate, or join with another --host.';
+      answer(failure(retryableRefusal('UNAVAILABLE', explain(problem, 'The membership is unchanged', remedy))));
     });
   };
 }

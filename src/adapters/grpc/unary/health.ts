@@ -17,7 +17,7 @@ export const HEALTH_REQUEST_LIMITS = METHODS.map((name) => [`/${SERVICE}/${name}
 
 const NODE_SERVICE_PREFIX = 'fulcrum.node/';
 
-/** Returns the service name that only this node reports as serving. It is not listed, so a caller must know the node. */
+/** Returns the service name that only this node knows. It is not listed, so a caller must know the node. */
 export function nodeServiceName(cluster: string, node: string): string {
   return `${NODE_SERVICE_PREFIX}${cluster}/${node}`;
 }
@@ -81,7 +81,8 @@ export class Health {
         call.request = service[name]!.requestDeserialize(call.request as Buffer);
         const asked = (call.request as { service?: string }).service ?? '';
         if (name !== 'Check' || !asked.startsWith(NODE_SERVICE_PREFIX)) handlers[name.toLowerCase()]!(call, answer);
-        else answer!(null, { status: this.#isServing && asked === this.ownName() ? 'SERVING' : 'NOT_SERVING' });
+        else if (asked !== this.ownName()) answer!(null, { status: 'SERVICE_UNKNOWN' });
+        else answer!(null, { status: this.#isServing ? 'SERVING' : 'NOT_SERVING' });
       } catch (error) {
         // Loading can fail for lack of file descriptors, so the next request tries again.
         if (this.#loadedService === undefined) this.#serviceLoading = undefined;
