@@ -7,7 +7,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     ['down [options]', 'stop all nodes and keep their data', () => import('./commands/down.js')],
     ['stop [options] <node>', 'stop one node gracefully', () => import('./commands/stop.js')],
     ['restart [options] <node>', 'restart a node, or start a stopped one', () => import('./commands/restart.js')],
-    ['tour [options]', 'demonstrate the consistency trade-offs', () => import('./commands/tour.js')],
+    ['tour [options] [pattern]', 'demonstrate consistency, or one pattern', () => import('./commands/tour.js')],
   ]),
   ...group('Read and write keys:', [
     ['put [options] <key> [value]', 'store a value under a key', () => import('./commands/put.js')],

@@ -1,5 +1,5 @@
-/** `fulcrum tour`: runs the console's guided tour in the terminal, on a temporary cluster. */
-import type { Command } from 'commander';
+/** `fulcrum tour`: shows one pattern, or the console's guided tour, in the terminal on a temporary cluster. */
+import { Argument, type Command } from 'commander';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/chaos-cluster.js';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { TourFact, TourState, TourCluster } from '../../console/tour/step-types.js';
@@ -11,15 +11,38 @@ import { createAdminOperations } from '../console/admin-operations.js';
 import { createPinnedClient } from '../console/single-node-client.js';
 import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
+import type { Pattern } from '../tour/pattern.js';
+import { PATTERNS } from '../tour/patterns.js';
 
 const WIDTH = 88;
 
 export function setup(command: Command): void {
-  addJsonOption(command).addHelpText('after', example('tour', 'tour --json')).action(commandAction(tour));
+  const argument = new Argument('[pattern]', 'show one pattern instead of the six steps on consistency');
+  addJsonOption(command.addArgument(argument.choices(PATTERNS.map(({ name }) => name))))
+    .addHelpText('after', example('tour', 'tour circuit-breaker', 'tour pagination --json'))
+    .action(
+      commandAction((name: string | undefined, _options: object, output: Output) => {
+        const pattern = PATTERNS.find((one) => one.name === name);
+        return pattern === undefined ? tour(output) : showPattern(pattern, output);
+      }),
+    );
+}
+
+async function showPattern(pattern: Pattern, output: Output): Promise<void> {
+  const { name, title, lead, manual } = pattern;
+  const { bold } = output.style;
+  output.lines(bold(title), ...wrapText(lead, '  '), '');
+  output.note(output.noteStyle.dim('Starting a temporary cluster …'));
+  const steps = [];
+  for await (const step of pattern.run()) {
+    output.lines('', bold(step.title), ...step.facts.map((one) => bullet(one, output)));
+    steps.push({ step: steps.length + 1, ...step });
+  }
+  output.result({ pattern: name, steps, manual }, '', `How to use it: ${bold(manual)}`);
 }
 
 /** Runs the tour and always stops the cluster afterwards. Throws if a step fails. */
-async function tour(_options: object, output: Output): Promise<void> {
+async function tour(output: Output): Promise<void> {
   output.note('Starting a cluster of three nodes, connected through fault injection proxies …');
   await using cluster = await startChaosCluster({ nodes: 3 });
   const stage = await createTourCluster(cluster);

@@ -21,6 +21,11 @@ export interface TopSnapshot extends ClusterLive {
   readonly figures: LevelTable;
 }
 
+const WAITING_LINES = [
+  'Waiting for traffic. The latency and stale reads of ONE, QUORUM and ALL will appear here.',
+  'Run your application, or open the page of "npx fulcrum console" and turn on its demo load.',
+];
+
 export function topView(live: TopSnapshot, style: Style, showsDetails: boolean): string[] {
   return [
     title(live, style),
@@ -34,12 +39,19 @@ export function topView(live: TopSnapshot, style: Style, showsDetails: boolean):
     renderLinks(live, style),
     ...renderHints(live, style),
     '',
-    ...levelTable(live.figures, style),
+    ...section('Consistency levels', live.figures.scope, style),
+    ...(isIdle(live) ? WAITING_LINES : levelTable(live.figures, style)),
     ...(showsDetails && live.policy !== undefined ? renderDetails(live, style) : []),
   ];
 }
 
-function levelTable({ scope, headline, sides }: LevelTable, style: Style): string[] {
+/** Whether the cluster answers and is not partitioned, but the table has neither a measurement nor an estimate. */
+function isIdle({ policy, figures: { sides } }: TopSnapshot): boolean {
+  const rows = sides.flatMap(({ levels, transactions }) => [...levels, ...transactions]);
+  return policy !== undefined && sides.length === 1 && rows.every(({ success }) => success.value === undefined);
+}
+
+function levelTable({ headline, sides }: LevelTable, style: Style): string[] {
   const head = ['level', 'read latency', 'write latency', 'stale reads', 'success rate', 'linearizable'];
   const tables = sides.flatMap(({ name, levels, transactions }) => {
     const rows = [...levels, ...transactions].flatMap((row) => {
@@ -50,7 +62,7 @@ function levelTable({ scope, headline, sides }: LevelTable, style: Style): strin
     });
     return [...(sides.length > 1 ? [style.warning(`Side ${name}`)] : []), textTable(head, rows, style)];
   });
-  return [...section('Consistency levels', scope, style), headline, ...tables];
+  return [headline, ...tables];
 }
 
 function renderDetails(live: ClusterLive, style: Style): string[] {

@@ -4,6 +4,7 @@ import { trafficTable } from '../../../src/console/figures/level-table.js';
 import { sidesOf } from '../../../src/console/partition-sides.js';
 import { TrafficStats } from '../../../src/console/traffic-stats.js';
 import { buildClusterStats } from '../../../src/core/live/cluster-stats.js';
+import { RequestCounters } from '../../../src/core/live/request-counters.js';
 import { sampledTimes, sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
 const plain = (text: string): string => text;
@@ -74,6 +75,15 @@ test('top shows no comparison of levels from fewer than ten samples', (t) => {
   const text = shown(sampledTimes(9));
   t.regex(text, /\n +ONE( +-){9}\n/);
   t.regex(text, /ONE at n1( +-){5}/);
+});
+
+test('top says that it waits for traffic on an idle cluster, and how to get some', (t) => {
+  const idle = new RequestCounters();
+  const text = shown({ ...sampledTimes(0), levels: idle.second(1), transactions: idle.transactions(1) });
+  t.regex(text, /^Waiting for traffic\..*\n.*npx fulcrum console/m);
+  t.notRegex(text, /read latency/);
+  t.notRegex(shown({}), /Waiting for traffic/);
+  t.notRegex(shown(undefined), /Waiting for traffic/);
 });
 
 test('top shows every fact about a silent node as unknown', (t) => {

@@ -48,22 +48,27 @@ test('tour runs six steps on a temporary cluster and reports real results', asyn
   t.true(figures(6).some(({ guarantee }) => guarantee === 'linearizable'));
 });
 
-test("Ctrl-C during the tour's partition leaves no processes or data behind", async (t) => {
-  t.timeout(MINUTES_5);
-  const folder = await workFolder(t);
-  // The tour gets a private temporary folder but shares port reservations with the other tests.
-  await mkdir(PORT_RESERVATIONS_FOLDER, { recursive: true });
-  await symlink(PORT_RESERVATIONS_FOLDER, join(folder, basename(PORT_RESERVATIONS_FOLDER)));
-  const cli = new RunningCli(folder, ['tour'], undefined, { TMPDIR: folder });
-  t.teardown(() => cli.child.kill('SIGKILL'));
-  await cli.waitForOutput(/The network is partitioned/, MINUTES_5);
-  // Ignore the port reservations, which all clusters on the machine share.
-  const files = (await readdir(folder)).map((name) => join(folder, name, 'cluster.json'));
-  const cluster = (await readClusterFile(files.find(existsSync)!))!;
-  const pids = cluster.topology.nodes.map((node) => runningNode(folderOf(cluster, node))!.pid);
-  t.is(pids.length, 3);
-  cli.child.kill('SIGINT');
-  await cli.finished;
-  t.true(await waitUntil(() => pids.every((pid) => processState(pid) === 'gone'), WAIT_MS));
-  t.true(await waitUntil(() => !existsSync(dirname(cluster.file)), WAIT_MS));
-});
+for (const { args, midway } of [
+  { args: ['tour'], midway: /The network is partitioned/ },
+  { args: ['tour', 'cap'], midway: /Choosing consistency/ },
+]) {
+  test(`Ctrl-C during ${args.join(' ')} leaves no processes or data behind`, async (t) => {
+    t.timeout(MINUTES_5);
+    const folder = await workFolder(t);
+    // The tour gets a private temporary folder but shares port reservations with the other tests.
+    await mkdir(PORT_RESERVATIONS_FOLDER, { recursive: true });
+    await symlink(PORT_RESERVATIONS_FOLDER, join(folder, basename(PORT_RESERVATIONS_FOLDER)));
+    const cli = new RunningCli(folder, args, undefined, { TMPDIR: folder });
+    t.teardown(() => cli.child.kill('SIGKILL'));
+    await cli.waitForOutput(midway, MINUTES_5);
+    // Ignore the port reservations, which all clusters on the machine share.
+    const files = (await readdir(folder)).map((name) => join(folder, name, 'cluster.json'));
+    const cluster = (await readClusterFile(files.find(existsSync)!))!;
+    const pids = cluster.topology.nodes.map((node) => runningNode(folderOf(cluster, node))!.pid);
+    t.is(pids.length, 3);
+    cli.child.kill('SIGINT');
+    await cli.finished;
+    t.true(await waitUntil(() => pids.every((pid) => processState(pid) === 'gone'), WAIT_MS));
+    t.true(await waitUntil(() => !existsSync(dirname(cluster.file)), WAIT_MS));
+  });
+}

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { EXIT } from '../../../src/bin/terminal/exit-codes.js';
+import { PATTERNS } from '../../../src/bin/tour/patterns.js';
 import { README, savedAs, transcriptOf } from '../../docs/readme.js';
 import { until } from '../../until.js';
 import { EXAMPLE_OUTPUTS } from '../cli/example-outputs.js';
@@ -44,11 +45,7 @@ export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
       t.regex(await second.run('npx fulcrum get greeting'), /^hi$/, 'the data is kept');
     },
   ],
-  ['npm run example rate-limited-api', example('rate-limited-api')],
-  ['fulcrum balance', withNpx(runsUntilInterrupted('--port 0', /ready[^]*Ctrl-C stops/))],
   ['npx fulcrum top', runsUntilInterrupted('', /policy PC\/EC[^]*Consistency levels/)],
-  ['npm run example order-intake', example('order-intake')],
-  ['fulcrum gateway', withNpx(serves('--port 0', /gateway at (\S+) for/, '/', /<title>/))],
 ]);
 
 /** All commands. Those added here install, run a benchmark, or repeat what other real-process tests check. */
@@ -81,11 +78,8 @@ export const FRESH_CLONE_STEPS: Steps = new Map<string, Step>([
       prints(/^\| Page of 50 items +\| +4 \| +[1-9]/m),
     ),
   ],
-  ['npm run bench -- --paging', prints(/cursor: of \d+ unmodified keys, 0 repeated, 0 skipped/)],
-  ['npm run bench -- --balancing', shortened('--seconds 0.2 --keys 50', prints(/^\| L4 /m, /^\| L7, n3 paused /m))],
-  ['npx fulcrum chaos sdk', showsBenefitOfBreakers],
   ['npx fulcrum tour', prints(/^1 {2}\w/m, /^6 {2}\w/m, /See it live/)],
-  ['npm run bench -- --edge', shortened('--seconds 0.1 --keys 50', prints(/^\| given \| 100 \|/m))],
+  ...PATTERNS.map(({ name }) => [`npx fulcrum tour ${name}`, prints(/^How to use it: docs/m)] as const),
 ]);
 
 function startsCluster(pattern: RegExp): Step {
@@ -135,11 +129,6 @@ function example(name: string): Step {
 
 function shortened(options: string, step: Step): Step {
   return (t, command, reader) => step(t, `${command} ${options}`, reader);
-}
-
-/** For a command that the README names as a feature, without the `npx` that a clone needs. */
-function withNpx(step: Step): Step {
-  return (t, command, reader) => step(t, `npx ${command}`, reader);
 }
 
 function withFile(name: string, step: Step): Step {
@@ -196,22 +185,4 @@ async function installsInOwnProject(t: ExecutionContext, command: string, { seco
   await writeFile(join(project.folder, 'hello.mjs'), savedAs('hello.mjs'));
   await project.run(command.replace('PATH/TO', '..'));
   t.regex(await project.run('FULCRUM_CLUSTER=../fulcrum/.fulcrum node hello.mjs'), HELLO_OUTPUT);
-}
-
-async function showsBenefitOfBreakers(t: ExecutionContext, command: string, { second }: Reader): Promise<void> {
-  const output = await second.run(command);
-  t.regex(output, /All guarantees held/);
-  const slowNodeRow = (client: string): Readonly<Record<string, number>> => {
-    const rows = output.split('\n').map((line) => line.trim().split(/ {2,}/));
-    const head = rows.find(([first]) => first === 'situation')!;
-    const row = rows.find(([situation, name]) => situation === 'slow node' && name === client)!;
-    return Object.fromEntries(head.map((column, index) => [column, Number.parseFloat(row[index]!)]));
-  };
-  const [without, withBreakers] = [slowNodeRow('retries'), slowNodeRow('+ breakers')];
-  t.like(without, { opened: 0, hedges: 0 }, output);
-  t.like(withBreakers, { hedges: 0 }, output);
-  t.true(withBreakers.opened! > 0, output);
-  // Without breakers, every call for a key of the slow node times out there first. With them, only the calls before
-  // the breaker opens and its probes do.
-  t.true(withBreakers['on time']! > without['on time']!, output);
 }
