@@ -16,8 +16,8 @@ export interface FailureCase {
 export const ATTEMPT_TIMEOUT_MS = 400;
 /**
  * The delay of the slow node's replies. It exceeds the attempt timeout, so every attempt at the node fails, but is
- * below SUSPECT_AFTER_MS, so the client's heartbeat still finds the node alive. Only a circuit breaker then stops a
- * client from sending calls to the node.
+ * below SUSPECT_AFTER_MS, so the client's heartbeat still finds the node alive. A new client has not seen the link
+ * fast and takes the delay for distance, so only a circuit breaker stops it from sending calls to the node.
  */
 const SLOW_REPLY_MS = 700;
 const FLAPS = 2;

@@ -254,5 +254,5 @@ function rowOf(side: ClientVariantResult): string[] {
 function breakerSummary(sides: readonly ClientVariantResult[]): string {
   const onTime = (resilience: ClientVariantResult['resilience']): string =>
     percent(sides.find((side) => side.situation === SLOW_NODE.name && side.resilience === resilience)!.onTime);
-  return `  With a slow node, ${onTime('off')} of calls were on time without circuit breakers, and ${onTime('breakers')} with them.`;
+  return `  With a slow node, ${onTime('off')} of a new client's calls were on time without circuit breakers, and ${onTime('breakers')} with them.`;
 }
