@@ -2,7 +2,8 @@
 import type { Client } from '../../src/client/client.js';
 import { rangeOf, type PageArguments, type ScanItem, type ScanArguments } from '../../src/client/scan/scan-options.js';
 import type { Level } from '../../src/core/level.js';
-import { decodeCursor, splitCursorMac, type Cursor } from '../../src/core/scan/cursor.js';
+import { decodeCursor, type Cursor } from '../../src/core/scan/cursor.js';
+import { splitMac } from '../../src/core/scan/mac.js';
 import { compareInScanOrder, rangeAfterKey, type KeyRange } from '../../src/core/scan/key-range.js';
 import { historyTimeMs, type HistoryWriter } from '../history-writer.js';
 import type { HistoryEvent } from '../history.js';
@@ -110,8 +111,8 @@ class ScanRecording {
 /** Decodes a cursor without verifying it, which the client does. */
 function cursorOf(text: unknown): Cursor | undefined {
   if (typeof text !== 'string') return undefined;
-  const sealed = splitCursorMac(Buffer.from(text, 'base64url'));
-  return typeof sealed === 'string' ? undefined : decodeCursor(sealed.encoded);
+  const sealed = splitMac(Buffer.from(text, 'base64url'));
+  return sealed && decodeCursor(sealed.encoded);
 }
 
 /**

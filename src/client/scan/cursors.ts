@@ -1,8 +1,8 @@
 /** Creates and verifies scan cursors, which are opaque signed strings. */
-import { decodeCursor, encodeCursor, splitCursorMac, rangeFingerprint, type Cursor } from '../../core/scan/cursor.js';
+import { CURSOR_VERSION, decodeCursor, encodeCursor, rangeFingerprint, type Cursor } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
-import { joinMac, macKey, sameMac } from '../../core/scan/mac.js';
+import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { refuse } from '../calls/settings.js';
 
@@ -52,17 +52,22 @@ export class Cursors {
 
   #verifyAndDecode(text: unknown): Cursor {
     if (typeof text !== 'string') refuse(`a cursor must be a string, not ${typeof text}`);
-    const parts = splitCursorMac(this.seal.fromText(text));
-    if (typeof parts === 'string') refuse(`the cursor ${parts}`);
-    const cursor = this.#acceptedSecrets.some((secret) => sameMac(parts.mac, this.seal.mac(secret, parts.encoded)))
-      ? decodeCursor(parts.encoded)
-      : undefined;
-    return (
-      cursor ??
+    const bytes = this.seal.fromText(text);
+    const sealed = bytes && splitMac(bytes);
+    if (sealed === undefined) refuse(INVALID_CURSOR_MESSAGE);
+    const { encoded, mac } = sealed;
+    if (!this.#acceptedSecrets.some((secret) => sameMac(mac, this.seal.mac(secret, encoded))))
+      refuse(INVALID_CURSOR_MESSAGE);
+    if (encoded[0]! > CURSOR_VERSION) {
       refuse(
-        'the cursor was changed on its way, or belongs to another cluster or another cursorSecret: pass the unmodified ' +
-          'nextCursor of the previous page, or begin without a cursor',
-      )
-    );
+        `the cursor was made by a later version of the SDK (cursor version ${encoded[0]}, supported up to ` +
+          `${CURSOR_VERSION}): upgrade this SDK, or start without a cursor`,
+      );
+    }
+    return decodeCursor(encoded) ?? refuse(INVALID_CURSOR_MESSAGE);
   }
 }
+
+const INVALID_CURSOR_MESSAGE =
+  "the cursor is invalid, was modified, or belongs to another cluster or cursorSecret: pass the previous page's " +
+  'nextCursor unchanged, or start without a cursor';

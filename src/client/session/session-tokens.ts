@@ -34,16 +34,16 @@ export class SessionTokens {
   read(text: unknown): Map<KeyHash, SeenKeyState> {
     if (typeof text !== 'string') refuse(`a session token must be a string, not ${typeof text}`);
     const bytes = text.length > LENGTH_MAX ? undefined : this.seal.fromText(text);
-    if (bytes === undefined || bytes.length === 0) refuse(INVALID_TOKEN_MESSAGE);
-    if (bytes[0]! > SESSION_TOKEN_VERSION) {
+    const sealed = bytes && splitMac(bytes);
+    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded)))
+      refuse(INVALID_TOKEN_MESSAGE);
+    // Only a valid MAC shows that the first byte is a version.
+    if (sealed.encoded[0]! > SESSION_TOKEN_VERSION) {
       refuse(
-        `the session token was made by a later version of the SDK (token version ${bytes[0]}, supported ` +
+        `the session token was made by a later version of the SDK (token version ${sealed.encoded[0]}, supported ` +
           `up to ${SESSION_TOKEN_VERSION}): upgrade this SDK, or start a session without the token`,
       );
     }
-    const sealed = splitMac(bytes);
-    if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded)))
-      refuse(INVALID_TOKEN_MESSAGE);
     return decodeSeenStates(sealed.encoded) ?? refuse(INVALID_TOKEN_MESSAGE);
   }
 }

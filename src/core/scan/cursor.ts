@@ -3,13 +3,14 @@
  * survives restarts and membership changes. Sizes in bytes:
  *
  *   version 1 | level and direction 1 | range fingerprint 4 | position, UTF-8 | MAC 16
+ *
+ * A later version must keep the first byte and the MAC, so that this SDK can tell its cursors from arbitrary text.
  */
 import { hashText } from '../util/hash.js';
 import type { KeyRange } from './key-range.js';
 import { LEVELS, type Level } from '../level.js';
-import { splitMac, type PayloadWithMac } from './mac.js';
 
-const VERSION = 1;
+export const CURSOR_VERSION = 1;
 const HEAD_BYTES = 6;
 const LEVEL_BITS = 3;
 const REVERSE = 4;
@@ -27,27 +28,16 @@ export interface Cursor {
 export function encodeCursor({ level, fingerprint, reverse, position }: Cursor): Uint8Array {
   const text = new TextEncoder().encode(position);
   const bytes = new Uint8Array(HEAD_BYTES + text.length);
-  bytes[0] = VERSION;
+  bytes[0] = CURSOR_VERSION;
   bytes[1] = LEVELS.indexOf(level) | (reverse ? REVERSE : 0);
   new DataView(bytes.buffer).setUint32(2, fingerprint);
   bytes.set(text, HEAD_BYTES);
   return bytes;
 }
 
-/** Splits a cursor into payload and MAC. On failure, returns a message fragment that follows "the cursor". */
-export function splitCursorMac(bytes: Uint8Array | undefined): PayloadWithMac | string {
-  if (bytes === undefined || bytes.length === 0) return FOREIGN_CURSOR_MESSAGE;
-  if (bytes[0]! > VERSION) {
-    return `was made by a later version of the SDK (cursor version ${bytes[0]}, supported up to ${VERSION}): upgrade this SDK, or start without a cursor`;
-  }
-  const sealed = splitMac(bytes);
-  return bytes[0] !== VERSION || sealed === undefined || sealed.encoded.length <= HEAD_BYTES
-    ? FOREIGN_CURSOR_MESSAGE
-    : sealed;
-}
-
-/** Decodes a payload whose MAC has been verified. Returns undefined if it is malformed. */
+/** Decodes a payload whose MAC has been verified. Returns undefined if it is malformed or has another version. */
 export function decodeCursor(encoded: Uint8Array): Cursor | undefined {
+  if (encoded[0] !== CURSOR_VERSION || encoded.length <= HEAD_BYTES) return undefined;
   const level = LEVELS[encoded[1]! & LEVEL_BITS];
   if (level === undefined || encoded[1]! > (LEVEL_BITS | REVERSE)) return undefined;
   const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.byteLength);
@@ -59,6 +49,3 @@ export function decodeCursor(encoded: Uint8Array): Cursor | undefined {
 export function rangeFingerprint({ from, to, reverse }: KeyRange): number {
   return hashText(JSON.stringify([from, to, reverse]));
 }
-
-const FOREIGN_CURSOR_MESSAGE =
-  "was not issued by this SDK: pass the previous page's nextCursor unchanged, or start without a cursor";

@@ -2,7 +2,7 @@
 export const MAC_BYTES = 16;
 
 /** A payload and its MAC. */
-export interface PayloadWithMac {
+interface PayloadWithMac {
   readonly encoded: Uint8Array;
   readonly mac: Uint8Array;
 }

@@ -62,14 +62,6 @@ test('a cursor changed in any byte, shortened or lengthened is refused', async (
   t.is(await firstOf(here, { cursor }), 'k10');
 });
 
-test('a cursor from a newer SDK is refused with a remedy', async (t) => {
-  const here = await scannable(KEYS);
-  const bytes = Buffer.from(await cursorOf(here), 'base64url');
-  bytes[0] = 2;
-  const { message } = await fails(t, here.client.page({ cursor: bytes.toString('base64url') }), 'INVALID_ARGUMENT');
-  t.regex(message, /later version of the SDK.*upgrade this SDK/);
-});
-
 test('a cursor is refused with another range or direction', async (t) => {
   const here = await scannable(KEYS);
   const cursor = await cursorOf(here, { prefix: 'k' });

@@ -192,10 +192,6 @@ test('session tokens that are malformed, modified, or from another cluster or se
     const changed = token.slice(0, at) + (token[at] === 'A' ? 'B' : 'A') + token.slice(at + 1);
     refused(() => client.session(changed));
   }
-  t.regex(
-    refused(() => client.session('Ag')),
-    /later version/,
-  );
   refused(() => client.session({ token: 7 as unknown as string }));
 });
 

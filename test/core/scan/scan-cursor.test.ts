@@ -1,5 +1,5 @@
 import test from 'ava';
-import { decodeCursor, encodeCursor, splitCursorMac, rangeFingerprint } from '../../../src/core/scan/cursor.js';
+import { decodeCursor, encodeCursor, rangeFingerprint } from '../../../src/core/scan/cursor.js';
 import { LEVELS } from '../../../src/core/level.js';
 import { MAC_BYTES, sameMac } from '../../../src/core/scan/mac.js';
 import { fc } from '../../property-testing.js';
@@ -11,30 +11,13 @@ const cursors = fc.record({
   position: fc.string({ unit: 'binary', minLength: 1, maxLength: 50 }).filter((text) => text.isWellFormed()),
 });
 
-function sealed(encoded: Uint8Array): Uint8Array {
-  return Uint8Array.from([...encoded, ...new Uint8Array(MAC_BYTES).fill(7)]);
-}
-
 test('a cursor round-trips', async (t) => {
-  await fc.assert(
-    fc.property(cursors, (cursor) => {
-      const opened = splitCursorMac(sealed(encodeCursor(cursor)));
-      if (typeof opened === 'string') throw new Error(opened);
-      t.deepEqual(decodeCursor(opened.encoded), cursor);
-      t.deepEqual(opened.mac, new Uint8Array(MAC_BYTES).fill(7));
-    }),
-  );
-});
-
-test('a cursor in a newer format is rejected with advice to update', (t) => {
-  t.regex(splitCursorMac(Uint8Array.from([2])) as string, /later version.*upgrade/);
-  t.regex(splitCursorMac(new Uint8Array(100).fill(255)) as string, /later version/);
+  await fc.assert(fc.property(cursors, (cursor) => void t.deepEqual(decodeCursor(encodeCursor(cursor)), cursor)));
 });
 
 test('an empty, truncated or unversioned cursor is rejected', (t) => {
-  for (const bytes of [undefined, new Uint8Array(0), new Uint8Array(100), new Uint8Array(22).fill(1)]) {
-    t.regex(splitCursorMac(bytes) as string, /was not issued by this SDK/);
-  }
+  for (const bytes of [new Uint8Array(0), new Uint8Array(100), new Uint8Array(6).fill(1)])
+    t.is(decodeCursor(bytes), undefined);
 });
 
 test('a cursor with an unknown level is rejected', (t) => {
