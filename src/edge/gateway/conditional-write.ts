@@ -53,7 +53,7 @@ export async function writeIf(
     // A repeated request must reach the same verdict, so with an idempotency key the verdict cannot depend on the time.
     const nowMs = opId === undefined ? clock.physicalMicros() / 1_000 : Infinity;
     const failed = failedHeader(conditions, { exists: currentVersion !== 'absent', version: currentVersion }, nowMs);
-    if (failed !== undefined) return preconditionFailed(failed, { currentVersion, receipt });
+    if (failed !== undefined) return preconditionFailed(conditions, failed, { currentVersion, receipt });
     if (receipt?.replayed !== true && conflicts++ > CONFLICTS_MAX) throw contentionError(write.key);
     const stepId = opId === undefined ? undefined : `gateway/${digestOf([opId])}/${step}`;
     outcome = await catchConflict(write.send(currentVersion!, stepId));

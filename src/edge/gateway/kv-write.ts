@@ -72,7 +72,7 @@ export async function createUnderPrefix(
   const conditions = preconditionsOf(exchange, nowMs);
   // Preconditions refer to the listing at this path, which always exists and has no validators.
   const failed = conditions && failedHeader(conditions, { exists: true }, nowMs);
-  if (failed !== undefined) return preconditionFailed(failed);
+  if (failed !== undefined) return preconditionFailed(conditions, failed);
   const value = decodeBody(await exchange.body(deps.user), exchange.headers['content-type']);
   const keyOf = (opId: string | undefined): string =>
     prefix + (opId === undefined ? randomUUID() : deriveKeyName(prefix, opId));

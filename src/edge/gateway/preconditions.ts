@@ -87,17 +87,27 @@ export function conditionalRead(
   headers: GatewayResponse['headers'],
   nowMs: number,
 ): GatewayResponse | undefined {
-  const failed = conditions && failedHeader(conditions, { exists: true, version }, nowMs);
+  if (conditions === undefined) return undefined;
+  const failed = failedHeader(conditions, { exists: true, version }, nowMs);
   if (failed === undefined) return undefined;
   if (failed === 'If-None-Match' || failed === 'If-Modified-Since') return { status: 304, headers, body: '' };
-  return preconditionFailed(failed, { currentVersion: version });
+  return preconditionFailed(conditions, failed, { currentVersion: version });
 }
 
-export function preconditionFailed(header: FailedHeader, more: ProblemMembers = {}): GatewayResponse {
-  const remedy =
-    header === 'If-Unmodified-Since'
-      ? 'The value is newer, or its write time is not known. Read it again, and send its ETag in If-Match.'
-      : 'Read the current state, then decide whether to repeat the request.';
-  const detail = `The condition in ${header} is false. Nothing was changed. ${remedy}`;
+export function preconditionFailed(
+  conditions: Preconditions | undefined,
+  header: FailedHeader,
+  more: ProblemMembers = {},
+): GatewayResponse {
+  const detail = `The condition in ${header} is false. Nothing was changed. ${remedyFor(header, conditions?.match)}`;
   return problem(412, detail, { ...more, code: 'CONDITION_FAILED', definite: true, retryable: false });
+}
+
+function remedyFor(header: FailedHeader, match: Preconditions['match']): string {
+  if (header === 'If-Unmodified-Since')
+    return 'The value is newer, or its write time is not known. Read it again, and send its ETag in If-Match.';
+  // RFC 9110, 13.1.1, requires the strong comparison. Reading again would return another weak tag.
+  if (header === 'If-Match' && match !== '*' && match?.some((tag) => tag.startsWith('W/')) === true)
+    return 'A weak ETag never matches. Send it without the "W/", which a proxy adds when it compresses a response.';
+  return 'Read the current state, then decide whether to repeat the request.';
 }

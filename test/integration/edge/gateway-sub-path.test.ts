@@ -18,12 +18,13 @@ test.before(async () => {
   gateway = (await startGatewayProcess(AFTER_FILE, cluster)).url;
 });
 
-/** Puts the gateway behind the documented block, and returns the URL of the sub-path. */
+/** Puts the gateway behind the documented block in a server that compresses JSON, and returns the URL of the sub-path. */
 async function proxied(t: ExecutionContext): Promise<string> {
+  const compression = 'gzip on; gzip_types application/json;';
   const block = withAddresses(await documentedBlock('interfaces/gateway.md', 'nginx'), {
     'http://127.0.0.1:7700': gateway,
   });
-  return `${await startHttpProxy(t, gateway, block)}/store/`;
+  return `${await startHttpProxy(t, gateway, compression + block)}/store/`;
 }
 
 withNginx('awkward keys reach the gateway unchanged', async (t) => {
@@ -64,6 +65,29 @@ withNginx('Location and Link work for long prefixes and dot segments', async (t)
     const next = await fetch(new URL(/<(.+)>/.exec(headers.get('link')!)![1]!, base));
     t.is(((await next.json()) as { items: unknown[] }).items.length, 1);
   }
+});
+
+withNginx('If-Match works through the documented block, and explains an ETag that gzip has weakened', async (t) => {
+  const base = await proxied(t);
+  const put = (url: string, headers = {}): Promise<Response> =>
+    fetch(url, { method: 'PUT', body: 'x'.repeat(500), headers });
+  const tagOf = async (url: string): Promise<string> => (await fetch(`${url}?level=QUORUM`)).headers.get('etag')!;
+  const [documented, compressed] = [`${base}kv/tagged`, new URL('/kv/tagged', base).href];
+  await put(documented);
+  t.is((await put(documented, { 'if-match': await tagOf(documented) })).status, 200);
+
+  const weak = await tagOf(compressed);
+  t.regex(weak, /^W\//);
+  for (const refused of [
+    await put(compressed, { 'if-match': weak }),
+    await fetch(compressed, { headers: { 'if-match': weak } }),
+    await fetch(compressed, { method: 'DELETE', headers: { 'if-match': weak } }),
+  ]) {
+    t.is(refused.status, 412);
+    t.regex(((await refused.json()) as { detail: string }).detail, /weak ETag never matches.*without the "W\/"/);
+  }
+  t.is((await put(compressed, { 'if-match': weak.slice(2) })).status, 200, 'the remedy works');
+  t.notRegex(await (await put(compressed, { 'if-match': weak.slice(2) })).text(), /weak/, 'an outdated strong ETag');
 });
 
 withNginx('an event stream passes through the sub-path', async (t) => {
