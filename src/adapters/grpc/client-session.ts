@@ -124,7 +124,8 @@ export class GrpcClientSession {
     headers?: Readonly<Record<string, string>>,
   ): GrpcClientStream {
     const stream = this.#session.request({
-      [constants.HTTP2_HEADER_METHOD]: constants.HTTP2_METHOD_POST,
+      // Deno has no constants.HTTP2_METHOD_POST.
+      [constants.HTTP2_HEADER_METHOD]: 'POST',
       [constants.HTTP2_HEADER_PATH]: path,
       [constants.HTTP2_HEADER_AUTHORITY]: this.#authority,
       [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',

@@ -1,5 +1,5 @@
 /**
- * Tests the fulcrum-kv and fulcrum-client tarballs under Node, Jest, TypeScript and esbuild. The tests share one
+ * Tests the fulcrum-kv and fulcrum-client tarballs under Node, Bun, Deno, Jest, TypeScript and esbuild. The tests share one
  * installation and one cluster.
  */
 import { spawn } from 'node:child_process';
@@ -14,8 +14,10 @@ import { build } from 'esbuild';
 import { RawRedis } from '../../edge/redis/raw-redis.js';
 import { CHECKOUT, COMPILER, temporaryFolder } from '../cli/consumer-project.js';
 import { ownPorts } from '../cli/run-cli.js';
+import { securedCluster } from '../security/secured-cluster.js';
 import { asJestTest, asScript, HARNESS_PROGRAM, sdkProgram } from './programs.js';
 import { Project, tarballs } from './project.js';
+import { installRuntimes, RUNTIME_PROGRAM } from './runtimes.js';
 import { CLIENT_PROGRAM, FULL_PROGRAM, outputOf } from './strict-programs.js';
 
 const JEST = 'jest@30.5.2';
@@ -158,3 +160,19 @@ async function filesBelow(folder: string): Promise<{ readonly path: string; read
   const paths = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
   return Promise.all(paths.map(async (path) => ({ path, bytes: (await stat(path)).size })));
 }
+
+test.serial('the SDK of both packages works in Bun and Deno, with and without TLS', async (t) => {
+  const runtimes = await installRuntimes(join(folder, 'runtimes'));
+  const { authority, cluster: secured } = await securedCluster(t);
+  await project.write('runtime.mjs', RUNTIME_PROGRAM);
+  const tls = authority.issue('client');
+  for (const [runtime, [command, ...args]] of Object.entries(runtimes)) {
+    const run = (name: string, prefix: string, options: object): Promise<string> =>
+      project.run(command!, ...args, 'runtime.mjs', name, prefix, JSON.stringify(options));
+    for (const name of PACKAGES)
+      for (const options of [{ nodes: addresses }, { nodes: secured.addresses, tls }])
+        t.is(await run(name, `${runtime}/${name}/`, options), 'a,b,c\n', `${name} in ${runtime}`);
+    const otherName = { nodes: secured.addresses, tls: { ...tls, name: 'other.example' } };
+    await t.throwsAsync(run('fulcrum-client', 'refused/', otherName), { message: /does not name the host/ });
+  }
+});
