@@ -18,7 +18,7 @@ import { CodecError } from '../wire/codec-error.js';
 import { parseCause } from '../wire/legacy-errors.js';
 import type { GrpcStatusError } from './client-session.js';
 import { OversizedMessage } from './message-framing.js';
-import { tlsProblem } from './tls.js';
+import { tlsProblem } from '../../core/cluster-file/tls-problem.js';
 
 const STATUS_BY_ERROR_CODE: Record<ErrorCode, status> = {
   INVALID_ARGUMENT: status.INVALID_ARGUMENT,

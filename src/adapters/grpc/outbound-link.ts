@@ -12,7 +12,8 @@ import { UNKNOWN_SOFTWARE_VERSION } from '../../core/wire-version.js';
 import { describeGrpcError } from './grpc-errors.js';
 import type { LinkHello } from '../wire/link-frames.js';
 import { LinkConnection, type LinkConnectionEvents, type LinkConnectionOptions } from './link-connection.js';
-import { PLAINTEXT_DIALER, tlsProblem } from './tls.js';
+import { PLAINTEXT_DIALER } from './tls.js';
+import { tlsProblem } from '../../core/cluster-file/tls-problem.js';
 
 interface OutboundLinkOptions extends Omit<LinkConnectionOptions, 'address'> {
   /** Returns the addresses at which the peer may listen. Each failed attempt moves on to the next one. */

@@ -1,4 +1,4 @@
-/** Builds client TLS settings and translates TLS errors into readable explanations. */
+/** Builds client TLS settings. */
 import type { SecureClientSessionOptions } from 'node:http2';
 import { isIP } from 'node:net';
 import { checkServerIdentity, createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
@@ -101,36 +101,4 @@ export function loadCurrentPem(tls: Tls): Pem {
 
 export function samePem(one: Pem, other: Pem): boolean {
   return one.ca.equals(other.ca) && one.cert.equals(other.cert) && one.key.equals(other.key);
-}
-
-const TLS_ERROR_EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
-  [
-    /does not match certificate's altnames/,
-    "the node's certificate does not name the host that was dialled: add a subject alternative name for the host, or set tls.name to a name in the certificate",
-  ],
-  [
-    /has expired|not yet valid/,
-    "the node's certificate has expired or is not valid yet, or this machine's clock is wrong",
-  ],
-  [/(unsupported|unsuitable) certificate purpose/, "the node's certificate is not for servers (extendedKeyUsage)"],
-  [
-    /self-signed certificate|unable to get (local )?issuer|unable to verify|certificate signature failure/,
-    "the node's certificate is not signed by the trusted CA (tls.ca)",
-  ],
-  [
-    /wrong version number|packet length too long/,
-    'the server did not answer with TLS: the cluster runs without TLS, or this is not its gRPC port',
-  ],
-  [/alert (bad |unsupported |unknown )?(certificate|ca\b)/, 'the node rejected the client certificate (tls.cert)'],
-  [
-    // A rejected client certificate looks like a dropped connection, because a TLS 1.3 server verifies it after the
-    // client considers the handshake complete.
-    /No connection established.*(Failed to connect|ECONNRESET|socket disconnected|socket hang up|socket ended|closed it)/,
-    'the server closed the connection immediately: either it requires TLS and the client certificate is missing or untrusted, or it is a proxy with no backend',
-  ],
-];
-
-/** Explains an OpenSSL or gRPC error message. Returns undefined if the message is not about TLS. */
-export function tlsProblem(errorText: string): string | undefined {
-  return TLS_ERROR_EXPLANATIONS.find(([pattern]) => pattern.test(errorText))?.[1];
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
-import { startAdvice } from '../../core/cluster-file/start-advice.js';
+import { withStartAdvice } from '../../core/cluster-file/start-advice.js';
 import { disagreementLines, policyAgreement } from '../../core/live/policy-agreement.js';
 import { mergedSlowNode, slowNodeLines } from '../../core/live/slow-node-report.js';
 import { addConnectionOptions, type NodesOptions } from '../arguments.js';
@@ -96,7 +96,7 @@ async function printNotes(nodes: readonly ProcessStatus[], options: NodesOptions
   for (const warning of expiryWarnings(nodes, client?.tls, Date.now())) output.warning(warning);
   for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
   if (nodes.every(({ state }) => state === 'down'))
-    output.note(`No node of the cluster answers. ${startAdvice(nodes.map(({ address }) => address))}.`);
+    output.note(`${withStartAdvice('No node of the cluster answers', nodes)}.`);
 }
 
 function exitCodeFor(nodes: readonly ProcessStatus[]): ExitCode {

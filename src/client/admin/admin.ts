@@ -1,5 +1,5 @@
 /** The admin client, for a cluster's node status, policy, membership, users and log of write conflicts. */
-import { startAdvice } from '../../core/cluster-file/start-advice.js';
+import { withStartAdvice } from '../../core/cluster-file/start-advice.js';
 import { deepCopy } from '../calls/copy-arguments.js';
 import { compareKeys } from '../../core/scan/key-range.js';
 import { FulcrumError, isAccessDenied, retryableRefusal } from '../../core/errors.js';
@@ -370,8 +370,9 @@ export class Admin {
 
 function noNodeReachable(asked: readonly NodeStatus[]): FulcrumError {
   const who = asked.map(({ id, problem }) => `${id} (${problem?.message ?? 'no answer'})`).join('; ');
+  const failed = asked.map(({ address, problem }) => ({ address, reason: problem?.message }));
   const causeText = 'No node of the cluster answers';
-  const message = `${causeText}, and nothing was changed. ${startAdvice(asked.map(({ address }) => address))}, or check these addresses: ${who}`;
+  const message = `${withStartAdvice(`${causeText}, and nothing was changed`, failed)}: ${who}`;
   return retryableRefusal('UNAVAILABLE', { message, causeText });
 }
 

@@ -1,5 +1,5 @@
 /** Decides when `connect` resolves or fails, based on the first connection attempt to each node. */
-import { startAdvice } from '../../core/cluster-file/start-advice.js';
+import { withStartAdvice } from '../../core/cluster-file/start-advice.js';
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { isAuthFailure, unreachableError } from '../failures.js';
@@ -52,9 +52,10 @@ export class InitialConnection {
   #rejectConnect(): void {
     const pipes = this.pipes();
     const cause = pipes.find((pipe) => pipe.problem !== undefined)?.problem;
+    const failed = pipes.map(({ address, problem }) => ({ address, reason: problem?.message }));
     const summary = isAuthFailure(cause)
       ? 'the cluster did not accept this client'
-      : `no node of the cluster could be reached. ${startAdvice(pipes.map(({ address }) => address))}, or check these addresses`;
+      : withStartAdvice('no node of the cluster could be reached', failed);
     const message = `${summary}: ${describeProblems(pipes)}`;
     this.#waiter?.timer.cancel();
     this.#waiter?.reject(unreachableError(message, cause));

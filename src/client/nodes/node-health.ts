@@ -54,9 +54,11 @@ export function describeProblems(
   pipes: readonly NodeChannel[],
   quote = ({ message }: Error): string => withoutFinalPeriod(message),
 ): string {
-  return pipes
-    .map((pipe) => `${pipe.name} (${pipe.address}): ${pipe.problem ? quote(pipe.problem) : stateOf(pipe)}`)
-    .join('; ');
+  return pipes.map((pipe) => `${labelOf(pipe)}: ${pipe.problem ? quote(pipe.problem) : stateOf(pipe)}`).join('; ');
+}
+
+function labelOf({ name, address }: NodeChannel): string {
+  return name === address ? address : `${name} (${address})`;
 }
 
 function stateOf(pipe: NodeChannel): string {

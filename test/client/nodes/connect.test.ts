@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -61,8 +63,18 @@ test('connect fails with UNAVAILABLE and lists every address if no node is runni
     const error = await refused(t, connecting);
     t.is(error.code, 'UNAVAILABLE', error.message);
     t.true(error.definite);
+    t.regex(error.message, /Start it with "fulcrum up"/);
     for (const address of addresses) t.true(error.message.includes(address), error.message);
   }
+});
+
+test('a client that dials an HTTP port is not told to start the cluster', async (t) => {
+  const server = createHttpServer().listen(0, '127.0.0.1');
+  t.teardown(() => void server.close());
+  await once(server, 'listening');
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { message } = await refused(t, connect(address));
+  t.regex(message, /Use the nodes' gRPC ports/);
 });
 
 test('a client that the nodes reject is not told to start the cluster', async (t) => {

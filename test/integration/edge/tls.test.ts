@@ -107,6 +107,7 @@ test.serial('a node certificate for another host is trusted only if tls.name mat
   t.teardown(() => one.stop());
   const error = await t.throwsAsync(one.connect(), { instanceOf: FulcrumError });
   t.regex(error.message, /does not name the host that was dialled.*IP: 127\.0\.0\.1 is not in the cert's list/);
+  t.notRegex(error.message, /Start/);
   const client = await one.connect({ tls: { ...ours.issue('client'), name: 'kv.example' } });
   await client.put('key', 1);
   t.is((await client.get('key')).value, 1);
