@@ -24,6 +24,9 @@ const paths = new Set([
 
 const read = (path: string): string => readFileSync(CHECKOUT + path, 'utf8');
 
+/** Omits the files that a user has saved in the root of the clone, as the formatter does. */
+const projectPaths = [...paths].filter((path) => path.includes('/') || read('.oxfmtrc.json').includes(`"!/${path}"`));
+
 /** Returns the text of a page without its code blocks, or the comments of a source file. */
 function proseOf(path: string, load = read): string {
   if (path.endsWith('.md')) return load(path).replaceAll(CODE_BLOCK, '');
@@ -56,7 +59,7 @@ function brokenCitations(path: string, load = read): string[] {
 }
 
 test('every relative link points to an existing file and heading', (t) => {
-  const pages = [...paths].filter((path) => path.endsWith('.md'));
+  const pages = projectPaths.filter((path) => path.endsWith('.md'));
   const links = pages.flatMap((page) =>
     [...proseOf(page).matchAll(RELATIVE_LINK)].map(([text, path = '', anchor]) => ({
       label: `${page}: ${text}`,
@@ -76,7 +79,7 @@ test('every relative link points to an existing file and heading', (t) => {
 
 test('every document cited in a page, comment or proto is in the repository', (t) => {
   t.deepEqual(
-    [...paths].flatMap((path) => brokenCitations(path)),
+    projectPaths.flatMap((path) => brokenCitations(path)),
     [],
   );
 });
