@@ -44,12 +44,17 @@ export class CommandProcess implements AsyncDisposable {
   static async start(command: 'balance' | 'gateway' | 'redis', ...more: readonly string[]): Promise<CommandProcess> {
     const args = [CLI, command, '--port', '0', '--json', ...more];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-    const lines = createInterface({ input: child.stdout });
-    const first = await Promise.race([once(lines, 'line'), once(child, 'exit').then(() => [])]);
-    const output = JSON.parse((first[0] as string | undefined) ?? '{}') as { address?: string; url?: string };
+    // A module that NODE_OPTIONS preloads may print other lines first.
+    let report = '{}';
+    for await (const line of createInterface({ input: child.stdout })) {
+      if (!/^\{.*"(address|url)":/.test(line)) continue;
+      report = line;
+      break;
+    }
+    child.stdout.resume();
+    const output = JSON.parse(report) as { address?: string; url?: string };
     const address = output.address ?? output.url;
-    if (address === undefined || child.pid === undefined)
-      throw new Error(`fulcrum ${command} did not start: ${String(first[0])}`);
+    if (address === undefined || child.pid === undefined) throw new Error(`fulcrum ${command} did not start.`);
     return new CommandProcess(address, child.pid, child);
   }
 

@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { RedisStore } from 'connect-redis';
 import express from 'express';
 import session from 'express-session';
@@ -30,8 +31,11 @@ const command = join(dirname(createRequire(import.meta.url).resolve('fulcrum-kv/
 const endpoint = spawn(process.execPath, [command, 'redis', '--cluster', cluster.file, '--port', '0', '--json'], {
   stdio: ['ignore', 'pipe', 'inherit'],
 });
-const [said] = (await once(endpoint.stdout, 'data')) as [Buffer];
-const { url } = JSON.parse(String(said)) as { readonly url: string };
+let url = '';
+for await (const line of createInterface({ input: endpoint.stdout })) {
+  url = /"url":"(redis:.+?)"/.exec(line)?.[1] ?? '';
+  if (url !== '') break;
+}
 console.log(`the shop connects to the Redis endpoint at ${url}`);
 
 const redis = createClient({ url });

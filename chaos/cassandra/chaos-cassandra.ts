@@ -1,6 +1,5 @@
 /** A Cassandra cluster with a fault-injection proxy on every link. */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { OrphanCleanup } from '../../cluster/processes/orphan-cleanup.js';
 import { childHandle } from '../../cluster/processes/node-child.js';
@@ -10,6 +9,7 @@ import { clientAddress, nodeNamed, type Topology } from '../../src/core/cluster-
 import type { Policy } from '../../src/core/policy.js';
 import { connect, type Client } from '../../src/index.js';
 import { initKeyspace } from '../../src/adapters/cassandra/keyspace-init.js';
+import { readyReportOf } from '../ready-report.js';
 import { ChaosControls } from '../chaos-controls.js';
 import type { PathProbe, Processes, TargetNode } from '../faults/fault.js';
 import type { Network, UpstreamResolver } from '../network.js';
@@ -177,11 +177,10 @@ function routesOf(plan: CassandraPlan, wired: Topology): Route[] {
 async function startRouter(routes: readonly Route[], cleanup: OrphanCleanup): Promise<void> {
   const child = spawn(process.execPath, [ROUTER_SCRIPT, JSON.stringify(routes)], {
     detached: true,
-    stdio: ['pipe', 'pipe', 'ignore'],
+    stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
   });
   const started = childHandle(child);
   cleanup.watch(started);
-  const output = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
-  child.stdout.destroy();
-  if (!Buffer.isBuffer(output[0])) throw startupError('The connection router in front of Cassandra failed to start.');
+  if ((await readyReportOf(child)) === undefined)
+    throw startupError('The connection router in front of Cassandra failed to start.');
 }

@@ -7,6 +7,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { parseAddress } from '../../src/core/cluster-file/address.js';
+import { reportReady } from '../ready-report.js';
 
 export interface Route {
   /** The host:port to listen on. */
@@ -50,7 +51,7 @@ for (const route of routes) {
   );
   await once(server.listen(parseAddress(route.listen)), 'listening');
 }
-process.stdout.write('open\n');
+reportReady('open');
 // Exit with the parent process: stdin closes when the parent exits.
 for (const event of ['end', 'close', 'error']) process.stdin.on(event, () => process.exit(0));
 process.stdin.resume();

@@ -1,6 +1,7 @@
 /** Runs the embedded Toxiproxy server as a separate process, so that a busy test does not delay traffic. */
 import { parseArgs } from 'node:util';
 import { exposureProblem, exposureWarning } from '../../src/core/access/insecure-bind.js';
+import { reportReady } from '../ready-report.js';
 import { startProxyServer } from './server.js';
 
 const { values } = parseArgs({
@@ -12,6 +13,8 @@ const { values } = parseArgs({
     insecure: { type: 'boolean', default: false },
     /** Exit when stdin closes, which happens when the parent process exits. */
     'with-parent': { type: 'boolean', default: false },
+    /** Reports the URL to the parent process instead of printing it. */
+    report: { type: 'boolean', default: false },
   },
 });
 
@@ -23,9 +26,8 @@ if (problem !== undefined && !values.insecure) {
 const server = await startProxyServer({ host: values.host, port: Number(values.port) });
 const warning = exposureWarning('The proxy server', values.host, 'cut and delay every link');
 if (warning !== undefined) process.stderr.write(`warning: ${warning}.\n`);
-process.stdout.write(`${JSON.stringify({ url: server.url })}\n`);
-// The parent may close stdout after reading the URL.
-process.stdout.on('error', () => undefined);
+if (values.report) reportReady(server.url);
+else process.stdout.write(`${JSON.stringify({ url: server.url })}\n`);
 
 const end = (): void => void server.close().finally(() => process.exit(0));
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, end);

@@ -1,8 +1,7 @@
 /** Starts toxiproxy-server or the embedded server as a child process. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { getJson } from '../../cluster/processes/http-json.js';
@@ -10,6 +9,7 @@ import { childHandle, type ChildHandle } from '../../cluster/processes/node-chil
 import { killAndWait } from '../../cluster/processes/signals.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 import { retryableRefusal } from '../../src/core/errors.js';
+import { readyReportOf } from '../ready-report.js';
 
 const TOXIPROXY_PROGRAM = 'toxiproxy-server';
 
@@ -32,16 +32,15 @@ export interface ProcessOptions {
 export async function startEmbedded({ withParent }: ProcessOptions): Promise<ToxiproxyProcess> {
   const child = spawn(
     process.execPath,
-    withParent ? [EMBEDDED_SERVER_SCRIPT, '--with-parent'] : [EMBEDDED_SERVER_SCRIPT],
+    [EMBEDDED_SERVER_SCRIPT, '--report', ...(withParent ? ['--with-parent'] : [])],
     {
       detached: true,
-      stdio: [withParent ? 'pipe' : 'ignore', 'pipe', 'ignore'],
+      stdio: [withParent ? 'pipe' : 'ignore', 'ignore', 'ignore', 'pipe'],
     },
   );
   const started = childHandle(child);
-  const line = await firstLine(child);
-  child.stdout?.destroy();
-  if (line !== undefined) return Object.assign(started, JSON.parse(line) as { url: string });
+  const url = await readyReportOf(child);
+  if (url !== undefined) return Object.assign(started, { url });
   await killAndWait(started);
   throw retryableRefusal('UNAVAILABLE', 'The embedded Toxiproxy server did not start.');
 }
@@ -84,16 +83,4 @@ export function installedToxiproxy(path = process.env['PATH'] ?? ''): string | u
       return false;
     }
   });
-}
-
-async function firstLine(child: ChildProcess): Promise<string | undefined> {
-  if (child.stdout === null) return undefined;
-  const lines = createInterface({ input: child.stdout });
-  const timer = setTimeout(() => lines.close(), START_TIMEOUT_MS);
-  try {
-    for await (const line of lines) return line;
-    return undefined;
-  } finally {
-    clearTimeout(timer);
-  }
 }
