@@ -5,8 +5,8 @@ import type { ConnectOptions } from '../../src/index.js';
 import type { SpikeLoadOptions, SpikeProgress } from './spike-load.js';
 
 const PROGRAM = fileURLToPath(new URL('./spike-program.js', import.meta.url));
-/** Ends a process that hangs. A spike takes at most about a minute. */
-const TIMEOUT_MS = 90_000;
+/** Ends a process that hangs. A spike takes under a minute, unless calls time out. */
+const TIMEOUT_MS = 120_000;
 
 export interface SpikeRequest extends Pick<SpikeLoadOptions, 'keyPrefix' | 'ttlMs'> {
   /** Sent as a message, so that a token does not appear in the list of processes. It cannot hold functions. */

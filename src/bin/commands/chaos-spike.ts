@@ -37,7 +37,8 @@ async function chaosSpike({ multiple, seconds, clients }: SpikeOptions, output: 
     if (output.json) output.note(progressLine(progress));
     else output.lines(progressLine(progress));
   };
-  const result = await runSpikeExperiment({ multiple, seconds, clients, onProgress });
+  const onWarmUp = (perSecond: number): void => output.note(`Warming up: ${Math.round(perSecond)} puts per second`);
+  const result = await runSpikeExperiment({ multiple, seconds, clients, onWarmUp, onProgress });
   const times = (rate: number): string => (rate / result.capacityPerSecond).toFixed(2);
   const errors = Object.entries(result.errors).map(([code, count]) => `${code} ${count}`);
   output.result(

@@ -111,7 +111,7 @@ class Page {
   }
 
   #startSpike(): Promise<void> {
-    const question = 'Overload the cluster for about 20 seconds? This slows every client of the cluster.';
+    const question = 'Overload the cluster for about 40 seconds? This slows every client of the cluster.';
     return this.#sendIfConfirmed({ do: 'spike' }, question, 'Start spike');
   }
 

@@ -36,7 +36,7 @@ const count = (value: number): string => Math.round(value).toLocaleString('en');
 
 function statusOf({ isRunning, problem, capacityPerSecond, timeline }: SpikeView): string {
   if (problem !== undefined) return problem;
-  if (capacityPerSecond === undefined) return 'Measuring the capacity …';
+  if (capacityPerSecond === undefined) return 'Warming up the nodes and measuring their capacity, for 15 to 30 s …';
   const totals = SERIES.map(([field]) => `${count(timeline.reduce((sum, one) => sum + one[field], 0))} ${field}`);
   return `Capacity: ${count(capacityPerSecond)} puts/s. ${isRunning ? 'So far' : 'In all'}: ${totals.join(', ')}.`;
 }
