@@ -62,6 +62,21 @@ withBrowser('the page loads without errors or external requests, and removes the
   t.deepEqual(problems, []);
 });
 
+withBrowser('demo keys are listed only by their prefix, and below the conflict ledger', async (t) => {
+  const { page } = shared;
+  const list = async (prefix: string): Promise<void> => {
+    await page.locator('#key-prefix').fill(prefix);
+    await page.getByRole('button', { name: 'List', exact: true }).click();
+  };
+  await list('console/');
+  await page.locator('#key-rows tr', { hasText: 'console/' }).first().waitFor();
+  const [ledger, keys] = await Promise.all(['#ledger', '#keys'].map((id) => page.locator(id).boundingBox()));
+  t.true(ledger!.y < keys!.y);
+  await list('');
+  await page.locator('#key-page.hint', { hasText: 'Page 1: 0 keys' }).waitFor();
+  await page.evaluate('scrollTo(0, 0)');
+});
+
 withBrowser('the charts update continuously', async (t) => {
   const { page } = shared;
   const drawn = 'document.querySelector("#chart-latency canvas").toDataURL()';

@@ -23,8 +23,8 @@ export function keyStoreOf(
     return client;
   };
   return {
-    page: async (prefix, cursor, limit) => {
-      const { items, pagination } = await (await connected()).page({ prefix, cursor, limit, level: 'ONE' });
+    page: async (request) => {
+      const { items, pagination } = await (await connected()).page({ ...request, level: 'ONE' });
       return { items, nextCursor: pagination.nextCursor };
     },
     get: async (key) => {

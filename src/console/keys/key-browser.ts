@@ -3,27 +3,16 @@ import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import type { ReplicaComparison, ReportedCopy } from '../../core/live/replica-comparison.js';
 import type { KeyReplies, KeyRequest, ReplicaView } from './key-api.js';
+import { listKeys, type KeyPages } from './key-pages.js';
 import { fromValueText, previewOf, toValueText } from './value-text.js';
-
-const KEYS_PER_PAGE = 20;
 
 interface StoredValue {
   readonly value: unknown;
   readonly version: string;
-  readonly expiresAtMs?: number | undefined;
 }
 
 /** The cluster's data, with the permissions of the console's user. Methods reject with a FulcrumError. */
-export interface KeyStore {
-  /** Lists keys at ONE. */
-  page(
-    prefix: string,
-    cursor: string | undefined,
-    limit: number,
-  ): Promise<{
-    readonly items: readonly (StoredValue & { readonly key: string })[];
-    readonly nextCursor: string | undefined;
-  }>;
+export interface KeyStore extends KeyPages {
   /** Reads at ONE. Resolves with undefined if the key has no value. */
   get(key: string): Promise<StoredValue | undefined>;
   inspect(key: string): Promise<ReplicaComparison>;
@@ -35,7 +24,7 @@ export interface KeyStore {
 export async function answerKeyRequest(store: KeyStore, request: KeyRequest): Promise<KeyReplies[keyof KeyReplies]> {
   switch (request.do) {
     case 'list': {
-      const { items, nextCursor } = await store.page(request.prefix, request.cursor, KEYS_PER_PAGE);
+      const { items, nextCursor } = await listKeys(store, request.prefix, request.cursor);
       return {
         items: items.map(({ key, value, expiresAtMs }) => ({ key, preview: previewOf(value), expiresAtMs })),
         nextCursor,
