@@ -23,7 +23,8 @@ export function applyUserChange(
   const { read, write, admin } = change.grants;
   const problem = userProblem(name, change.grants);
   if (problem !== undefined) return problem;
-  if (known !== undefined) return `user ${name} already exists: remove it first`;
+  if (known !== undefined)
+    return `user ${name} already exists: "fulcrum user rotate ${name}" issues a new token, and other permissions need "user remove" first`;
   if (users.size >= USERS_MAX) return `the cluster already has the maximum of ${USERS_MAX} users`;
   const user: User = { name, read, write, admin, token };
   return new Map([...users, [name, user]]);
