@@ -94,7 +94,8 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
 async function printNotes(nodes: readonly ProcessStatus[], options: NodesOptions, output: Output): Promise<void> {
   const client = await locateNodes(options).catch(() => undefined);
   for (const warning of expiryWarnings(nodes, client?.tls, Date.now())) output.warning(warning);
-  for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
+  for (const { id, state, phase, reason } of nodes)
+    if (state === 'starting' || phase === 'asking') output.note(`${id}: ${reason}`);
   if (nodes.every(({ state }) => state === 'down'))
     output.note(`${withStartAdvice('No node of the cluster answers', nodes)}.`);
 }
@@ -162,6 +163,7 @@ function formatNodeState(node: ProcessStatus, style: Style): string {
   if (node.ready) return style.good('ready');
   if (node.state === 'starting') return style.warning(node.state);
   if (node.state !== 'up') return style.bad(node.state);
+  if (node.phase === 'asking') return style.warning('waiting');
   return style.warning(node.phase === undefined || node.phase === 'voting' ? 'not ready' : node.phase);
 }
 

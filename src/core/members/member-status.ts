@@ -21,6 +21,8 @@ export interface MemberStatus {
 interface StatusDetails {
   /** Nodes that have not answered yet. */
   readonly silent: readonly string[];
+  /** Whether the node has no data from an earlier start. */
+  readonly isFirstStart: boolean;
   /** The evidence that the node may have lost data. */
   readonly lossEvidence: string;
   /**
@@ -38,13 +40,14 @@ export function memberStatusOf(phase: MemberPhase, details: StatusDetails): Memb
 }
 
 /** Explains why a node in this phase does not vote. Returns '' for a voter. */
-function reasonOf(phase: MemberPhase, { silent, lossEvidence, remainingMs }: StatusDetails, learnt: number): string {
+function reasonOf(phase: MemberPhase, details: StatusDetails, learnt: number): string {
+  const { silent, isFirstStart, lossEvidence, remainingMs } = details;
   const names = silent.join(', ');
   switch (phase) {
     case 'voting':
       return '';
     case 'asking':
-      return `the node is checking its write-ahead log position with ${names || 'its peers'}`;
+      return `the node is waiting for ${names || 'its peers'}${isFirstStart ? ', because a first start needs every member' : ' to verify its write-ahead log'}`;
     case 'catching up':
       return 'the node is catching up on missed writes';
     case 'in doubt':

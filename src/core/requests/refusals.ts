@@ -313,7 +313,8 @@ export const STARTING_PREFIX = 'this node cannot serve requests yet: ';
  * @param missing - the unavailable peers without which the node cannot start. A client does not wait for such a node.
  */
 export function starting(why: string, missing?: readonly string[]): ErrorReply {
-  const text = explain(`${STARTING_PREFIX}${why}`, NOTHING_DONE, 'ask another node');
+  const remedy = missing?.length ? `start or reconnect ${missing.join(', ')}, or ask another node` : 'ask another node';
+  const text = explain(`${STARTING_PREFIX}${why}`, NOTHING_DONE, remedy);
   return retryableReply('UNAVAILABLE', text, { received: 0, ...(missing ? { missing } : { reason: 'starting' }) });
 }
 

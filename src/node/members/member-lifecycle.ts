@@ -121,6 +121,7 @@ export class MemberLifecycle {
     const remainingMs = this.#progress.stream?.remainingMs;
     return memberStatusOf(this.#phase, {
       silent: this.#reports.silent,
+      isFirstStart: this.#deps.memory.members === undefined,
       lossEvidence: this.#lossEvidence,
       compared,
       peers,

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { WIRE_VERSION_MIN } from '../../../core/wire-version.js';
 import type { Member, Members } from '../../../index.js';
 import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { printLossPreview } from '../../cluster/data-loss-preview.js';
@@ -58,8 +59,11 @@ export function memberTable({ nodes, replicas, wanted, wireVersion, zones }: Mem
   const going =
     wanted === null ? [] : [`rebalancing to ${wanted.nodes.join(', ')}, ${formatReplicaCount(wanted.replicas)}`];
   const highest = Math.max(...nodes.map((node) => node.wireVersion));
-  const held =
-    highest === wireVersion ? [] : [`wire version ${wireVersion} is used until every node supports version ${highest}`];
+  // Nodes also report the minimum version for a peer that they have not heard from, which says nothing about its release.
+  const hasOlderNode =
+    wireVersion < highest &&
+    (wireVersion > WIRE_VERSION_MIN || nodes.some((node) => node.wireVersion > 0 && node.wireVersion < highest));
+  const held = hasOlderNode ? [`wire version ${wireVersion} is used until every node supports version ${highest}`] : [];
   return [
     formatReplicaCount(replicas),
     textTable(['node', ...(zones ? ['zone'] : []), 'state', 'keys', 'gRPC', 'release', ''], rows, style),
