@@ -1,4 +1,7 @@
-/** The short walk through docs/operations. manual.release.test.ts adds the upgrade, real npm and real systemd. */
+/**
+ * The short walk through docs/operations, with DNS names in place of its addresses. manual.release.test.ts keeps the
+ * addresses, and adds the upgrade, real npm and real systemd.
+ */
 import test from 'ava';
 import { pages } from '../../docs/code-blocks.js';
 import { canCreateMachines, Network } from './machines.js';
@@ -14,10 +17,10 @@ function documentedFiles(): string[] {
   return pages().flatMap(({ name, content }) => (name.startsWith('docs/operations/') && content.match(path)) || []);
 }
 
-withMachines('the procedures of the manual work on separate machines, and no call fails', async (t) => {
+withMachines('the procedures of the manual work on separate machines with DNS names, and no call fails', async (t) => {
   const network = await Network.create(['npm', 'npx', 'systemctl']);
   t.teardown(() => network.close());
-  const site = await Site.create(network, `cp /mnt/files/${await pack(network)} .`);
+  const site = await Site.create(network, `cp /mnt/files/${await pack(network)} .`, 'names');
   const installed = await site.administrator.run(`cd node_modules/fulcrum-kv; ls -d ${documentedFiles().join(' ')}`);
   t.regex(installed, /fulcrum@\.service/);
 

@@ -13,6 +13,8 @@ interface Status {
   readonly nodes: readonly { readonly id: string; readonly address: string; readonly ready: boolean }[];
 }
 
+type Hosts = 'addresses' | 'names';
+
 export type Step = (site: Site) => Promise<void>;
 
 /** Packs a built release for the machines, and returns the tarball's name in /mnt/files. */
@@ -32,20 +34,21 @@ export class Site {
   private constructor(
     private readonly network: Network,
     private readonly preparation: string,
+    private readonly hosts: Hosts,
     readonly administrator: Machine,
     readonly application: Machine,
   ) {}
 
   /** @param preparation - a script for every new machine, which puts the tarball in the home folder */
-  static async create(network: Network, preparation: string): Promise<Site> {
+  static async create(network: Network, preparation: string, hosts: Hosts = 'addresses'): Promise<Site> {
     await copyFile(new URL('application-process.js', import.meta.url), join(network.folder, 'files/application.mjs'));
     const machines = await Promise.all([
       network.add('administrator', '10.0.0.10'),
       network.add('application', '10.0.0.20'),
     ]);
-    const site = new Site(network, preparation, ...machines);
+    const site = new Site(network, preparation, hosts, ...machines);
     const install = site.script('deployment.md: Install', "the administrator's machine");
-    await Promise.all(machines.map((machine) => machine.run(`${preparation}\n${install}`)));
+    await Promise.all(machines.map((machine) => site.#prepare(machine, install)));
     await site.application.run('cp /mnt/files/application.mjs .');
     return site;
   }
@@ -53,7 +56,19 @@ export class Site {
   script(section: string, machine: string, index?: number): string {
     const block = blockOf(section, machine, index);
     this.usedBlocks.add(block);
-    return block.script;
+    return this.withHosts(block.script);
+  }
+
+  /** Replaces each address 10.0.X.Y with the name db-X-Y, if the site uses names. */
+  withHosts(text: string): string {
+    return this.hosts === 'names' ? text.replaceAll(/10\.0\.(\d)\./g, 'db-$1-') : text;
+  }
+
+  /** As on Debian, a machine resolves its own name to loopback. */
+  async #prepare(machine: Machine, install: string): Promise<void> {
+    const hostsFile = `{ echo 127.0.0.1 localhost; for x in 0 1; do for y in {1..20}; do echo 10.0.$x.$y db-$x-$y; done; done; } |
+      sed 's/^${machine.address} /127.0.1.1 /' | sudo tee /etc/hosts >/dev/null`;
+    await machine.run(`${hostsFile}\n${this.preparation}\n${install}`);
   }
 
   /** Runs a section's block for the administrator's machine. */
@@ -66,7 +81,7 @@ export class Site {
     const installing = addresses.map(async (address) => {
       const machine = await this.network.add('node', address);
       this.members.set(`n${address.split('.').at(-1)}`, machine);
-      await machine.run(`${this.preparation}\n${this.script('deployment.md: Install', 'each new node')}`);
+      await this.#prepare(machine, this.script('deployment.md: Install', 'each new node'));
     });
     await Promise.all(installing);
   }
@@ -94,7 +109,7 @@ export class Site {
 
   /** `status` shows the true members, on the administrator's machine and on every node. */
   async #checkStatus(): Promise<void> {
-    const expected = [...this.members].map(([id, { address }]) => `${id} ${address}:7401 true`).sort();
+    const expected = [...this.members].map(([id, { address }]) => `${id} ${this.withHosts(address)}:7401 true`).sort();
     const check = async (machine: Machine, command: string): Promise<void> => {
       const { nodes } = JSON.parse(await machine.run(`${command} --json`)) as Status;
       const shown = nodes.map(({ id, address, ready }) => `${id} ${address} ${ready}`).sort();

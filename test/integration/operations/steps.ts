@@ -12,6 +12,11 @@ export async function deploy(site: Site): Promise<void> {
 
 export async function startApplication(site: Site): Promise<void> {
   await site.follow('security.md: Secure a cluster');
+  // Repeating the command fails, and must keep the token that the application has received.
+  const [addUser] = site.script('security.md: Secure a cluster', "the administrator's machine").split('\n');
+  const kept = await site.administrator.run(`{ ${addUser}; } || cat certs/ada.token`);
+  assert.match(kept, /^ada:/);
+  assert.equal(kept, await site.application.run('cat certs/ada.token'));
   site.load = new Load(site.application.spawn(applicationScript(site, 'load')));
   await site.load.progress();
 }
@@ -76,7 +81,10 @@ export async function backUpAndRestore(site: Site): Promise<void> {
   await site.install('10.0.1.1', '10.0.1.2', '10.0.1.3');
   await site.follow('backup.md: Restore');
   site.folder = 'restored';
-  const check = applicationScript(site, `check ${backedUp}`).replaceAll('10.0.0.', '10.0.1.');
+  const check = applicationScript(site, `check ${backedUp}`).replaceAll(
+    site.withHosts('10.0.0.'),
+    site.withHosts('10.0.1.'),
+  );
   const counter = Number(await site.application.run(check));
   assert.ok(counter >= backedUp && counter <= load.rounds, `${counter} is not in ${backedUp} to ${load.rounds}`);
 }
