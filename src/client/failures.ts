@@ -203,7 +203,11 @@ export function circuitOpen(
     `(replicas needed: ${required}, available: ${received})`;
   return new FulcrumError({
     code: 'CIRCUIT_OPEN',
-    ...notSent(call, cause, `Try again in ${Math.ceil(retryAfterMs)} ms, or use a lower level`),
+    ...notSent(
+      call,
+      cause,
+      `Try again in ${Math.ceil(retryAfterMs)} ms${received > 0 ? ', or use a lower level' : ''}`,
+    ),
     definite: true,
     required,
     received,

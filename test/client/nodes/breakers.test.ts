@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
+import { circuitOpen } from '../../../src/client/failures.js';
 import type { Entry } from '../../../src/client/calls/batch.js';
 import type { ClientEvent } from '../../../src/client/events.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
@@ -304,4 +305,12 @@ test('a request for a specific node is not sent while that node’s breaker is o
   t.deepEqual(missing?.toSorted(), ['n2', 'n3']);
   t.true(retryAfterMs > 0, 'CIRCUIT_OPEN reports when the breakers will allow a call');
   t.deepEqual([...new Set(here.cluster.received.slice(sent).map(({ node }) => node))], ['n1']);
+});
+
+test('CIRCUIT_OPEN offers a lower level only if a replica is left', (t) => {
+  const call = { title: 'get', mutates: false, isSafeToRepeat: false, unresolved: 0 };
+  const messageWith = (received: number): string =>
+    circuitOpen(call, { broken: ['n1', 'n2'], required: 2, received, retryAfterMs: 5 }).message;
+  t.regex(messageWith(1), /Try again in 5 ms, or use a lower level$/);
+  t.regex(messageWith(0), /Try again in 5 ms$/);
 });

@@ -113,7 +113,10 @@ const servesBothSides = test.macro({
     ]) {
       const error = await refusal(call);
       t.like(error, { code: 'UNAVAILABLE', definite: true }, error.message);
-      t.regex(error.message, /majority/);
+      t.regex(
+        error.message,
+        /(conditional write|this write|idempotency key) needs 2 replicas of this key and 1 can be reached/,
+      );
     }
     const other = await untilAnswered(() => majority.put('key', 'together', { level: 'QUORUM' }));
     t.like(other.receipt, { degraded: false, guarantee: policy === 'PA/EC' ? 'linearizable' : 'quorum' });
