@@ -31,6 +31,8 @@ export interface BenchOptions {
   readonly markdown: string | undefined;
   readonly profile: string | undefined;
   readonly security?: boolean;
+  /** Selects the rebalancing benchmark. A string runs only the membership changes whose title contains that string. */
+  readonly moving?: boolean | string;
   readonly redis?: boolean;
   readonly balancing?: boolean;
   readonly hotKey?: boolean;
@@ -104,6 +106,8 @@ Examples:
   npm run bench -- --only get-one,put-quorum --concurrency 16,256 --seconds 5
   npm run bench -- --only ycsb-a --value-bytes 1024 --policy PC/EL --json > result.json
   npm run bench -- --security
+  npm run bench -- --moving --keys 100000 --seconds 10
+  npm run bench -- --moving "to 5, with a kill"
   npm run bench -- --redis --warmup 5
   npm run bench -- --balancing --markdown balancing.md
   npm run bench -- --hot-key --puts 100000
@@ -240,6 +244,10 @@ function bench(): Command {
 function withModes(command: Command): Command {
   return command
     .option('--security', 'measure the overhead of permissions and TLS')
+    .option(
+      '--moving [rows]',
+      'measure throughput during rebalancing; [rows] runs only the cases whose title contains that text',
+    )
     .option('--redis', "run redis-benchmark against a node's Redis port, the fulcrum redis proxy and Redis")
     .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
     .option('--hot-key', 'count failed puts to one key, and compare increment with update')

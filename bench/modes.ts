@@ -19,6 +19,7 @@ const DEFAULT_MODE: Mode = { flags: [...CASES, ...LOAD, ...CLUSTER, '--check-mar
 /** The benchmark modes, keyed by the command-line flag that selects each. */
 const MODES: Readonly<Record<string, Mode>> = {
   '--security': { flags: ['--seconds', '--warmup', ...CLUSTER] },
+  '--moving': { flags: [...LOAD, '--warmup', ...CLUSTER] },
   '--redis': { flags: ['--seconds', '--rounds', '--warmup'] },
   '--balancing': { flags: [...LOAD, ...CLUSTER, '--markdown'] },
   '--hot-key': { flags: ['--seconds', '--puts', '--policy'] },

@@ -1,4 +1,4 @@
-/** Reads the CPU time of processes. */
+/** Reads the CPU time of processes and the machine's CPU steal time. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
@@ -32,6 +32,17 @@ export function mainThreadMicrosOf(pid: number): number | null {
 export function parseProcStat(text: string): number | null {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const ticks = Number(fields[11]) + Number(fields[12]);
+  return Number.isFinite(ticks) ? ticks * MICROS_PER_TICK : null;
+}
+
+/** Returns the machine's total CPU steal time in microseconds, or null if unavailable. */
+export function stolenMicros(): number | null {
+  return process.platform === 'linux' ? parseStolen(readFileSync('/proc/stat', 'utf8')) : null;
+}
+
+/** Parses steal time, the eighth number on the first line of /proc/stat. */
+export function parseStolen(text: string): number | null {
+  const ticks = Number(text.split('\n')[0]!.split(/ +/)[8]);
   return Number.isFinite(ticks) ? ticks * MICROS_PER_TICK : null;
 }
 

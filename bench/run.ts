@@ -13,6 +13,7 @@ import { measureOverload } from './overload/overload.js';
 import { overloadLines } from './overload/overload-table.js';
 import { profileCases } from './measures/profile-cases.js';
 import { hotKeyLines, measureHotKey } from './hot-key/hot-key.js';
+import { measureRebalancing, rebalancingLines } from './measures/rebalancing.js';
 import { measurePeers } from './measures/peers.js';
 import { peersLines } from './report/peer-tables.js';
 import { measureRedisEndpoints, redisEndpointLines } from './measures/redis-endpoints.js';
@@ -43,6 +44,7 @@ async function main(argv: readonly string[]): Promise<number> {
 /** Maps each command-line option that selects a special benchmark to the function that runs it. */
 const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions) => Promise<number>][] = [
   ['security', (options) => awaitAndPrint(options, measureSecurity(options), securityLines)],
+  ['moving', (options) => awaitAndPrint(options, measureRebalancing(options), rebalancingLines)],
   ['redis', (options) => awaitAndPrint(options, measureRedisEndpoints(options), redisEndpointLines)],
   ['hotKey', (options) => awaitAndPrint(options, measureHotKey(options), hotKeyLines)],
   ['cpu', (options) => awaitAndPrint(options, measureCpuPerCall(options), cpuPerCallLines)],

@@ -124,7 +124,10 @@ export const ANTI_ENTROPY_KEYS = 512;
 export const ANTI_ENTROPY_LEAVES_MAX = 128;
 /** Keys repaired concurrently per comparison. At the maximum value size they fill half of a link's send queue. */
 export const ANTI_ENTROPY_CONCURRENCY = 32;
-/** A node that serves clients throttles transfers while its event loop utilization is above this. */
+/**
+ * A node that serves clients throttles transfers while its event loop utilization is above this. Measure the effect on
+ * clients with `npm run bench -- --moving`.
+ */
 export const TRANSFER_SATURATION = 0.75;
 /**
  * The minimum fraction of time that a saturated node spends on a bulk copy. The copy is not urgent, because every key
