@@ -1,4 +1,4 @@
-# Three nodes as a StatefulSet. Their files come from a secret: docs/operations/deployment.md has the commands that make it.
+# Three nodes as a StatefulSet. Their files come from a secret: docs/operations/containers.md has the commands that make it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -27,6 +27,7 @@ metadata:
   name: fulcrum
 spec:
   serviceName: fulcrum
+  # Before you change this, read "Grow and shrink" in the manual.
   replicas: 3
   # Start the pods together: a node is not ready until a second one runs.
   podManagementPolicy: Parallel
@@ -46,6 +47,7 @@ spec:
         fsGroup: 1000
         # Do not change the mode of every data file at each start.
         fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -56,12 +58,29 @@ spec:
         - name: node
           image: fulcrum:0.6.0
           workingDir: /data
-          command: [sh, -c]
-          # Link the files instead of copying them, so that the node sees renewed certificates.
+          command: [sh, -ec]
           args:
             - |
-              rm -rf certs && ln -s /files certs && ln -sf /files/cluster.json /files/cluster.secret . &&
-              exec fulcrum node --config cluster.json --id n$((${HOSTNAME##*-} + 1))
+              id=n$((${HOSTNAME##*-} + 1))
+              # Link the files instead of copying them, so that the node sees renewed certificates.
+              rm -rf certs
+              ln -s /files certs
+              ln -sf /files/cluster.secret .
+              if grep -q "\"$id\"" /files/cluster.json; then
+                ln -sf /files/cluster.json .
+              elif [ ! -s joined ]; then
+                # Join only until the command has printed its result, or a removed node would add itself again.
+                [ -s cluster.json ] || cat /files/cluster.json > cluster.json
+                exec fulcrum node --id $id --join fulcrum:7401 --host $HOSTNAME.fulcrum.$NAMESPACE.svc > joined
+              fi
+              exec fulcrum node --config cluster.json --id $id
+          env:
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           ports:
             - { name: grpc, containerPort: 7401 }
             - { name: http, containerPort: 7501 }

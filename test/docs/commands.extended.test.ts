@@ -35,7 +35,7 @@ test.serial('documented fulcrum commands and options exist', async (t) => {
 });
 
 test.serial('the systemd, container and Kubernetes examples start a node with valid options', async (t) => {
-  const lines = ['fulcrum@.service', 'Containerfile', 'kubernetes.yaml'].map((name) => {
+  const lines = ['fulcrum@.service', 'entrypoint.sh', 'kubernetes.yaml'].map((name) => {
     const text = readFileSync(join(CHECKOUT, 'examples', 'deploy', name), 'utf8').replaceAll(/^ *#.*$/gm, '');
     return /\bnode"?,? .*--id.*$/m
       .exec(text)![0]

@@ -31,7 +31,8 @@ const projectPaths = [...paths].filter((path) => path.includes('/') || read('.ox
 function proseOf(path: string, load = read): string {
   if (path.endsWith('.md')) return load(path).replaceAll(CODE_BLOCK, '');
   if (/\.(ts|m?js|proto|css)$/.test(path)) return load(path).match(SLASH_COMMENT)?.join('\n') ?? '';
-  if (/\.(ya?ml|service)$|Containerfile$|^\.ci\//.test(path)) return load(path).match(HASH_COMMENT)?.join('\n') ?? '';
+  if (/\.(ya?ml|service|sh)$|Containerfile$|^\.ci\//.test(path))
+    return load(path).match(HASH_COMMENT)?.join('\n') ?? '';
   return '';
 }
 

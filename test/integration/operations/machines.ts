@@ -113,7 +113,7 @@ export class Machine {
   }
 }
 
-async function outputOf(child: ChildProcessWithoutNullStreams, subject: string): Promise<string> {
+export async function outputOf(child: ChildProcessWithoutNullStreams, subject: string): Promise<string> {
   let stdout = '';
   let both = '';
   child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
