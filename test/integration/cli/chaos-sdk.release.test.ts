@@ -18,4 +18,9 @@ test('chaos sdk compares three clients in each situation, and finds no violation
     if (resilience !== 'on') t.is(hedges, 0);
     if (resilience === 'off') t.is(breakersOpened, 0);
   }
+  // Without breakers, every call for a key of the slow node times out there first. With them, only the calls before
+  // the breaker opens and its probes do.
+  const [without, withBreakers] = sides.filter(({ situation }) => situation === 'slow node');
+  t.true(withBreakers!.breakersOpened > 0, out);
+  t.true(withBreakers!.onTime > without!.onTime, out);
 });
