@@ -227,7 +227,10 @@ export class AdmissionQueue implements WorkOwner<Call> {
     const queuedMs = flow.longestQueuedMs(call, ownMs);
     // The node refuses a call that its own queue makes late.
     const serviceMs = Math.min(latencyMs - Math.max(0, atNodeMs - targetMs), SERVICE_MAX_MS);
-    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, stepMs: serviceMs / call.stepCount };
+    // Property 1: a call waits there once. Divided among a write's steps, that wait would overstate a commit's time.
+    const fixedMs = Math.min(atNodeMs, targetMs, serviceMs);
+    const stepMs = (serviceMs - fixedMs) / call.stepCount;
+    return { latencyMs: latencyMs - ownMs + queuedMs, queuedMs, targetMs, stepMs, fixedMs };
   }
 }
 

@@ -19,6 +19,8 @@ export interface LatencySample {
   readonly targetMs: number;
   /** How much time the next such request needs once it starts, for each step of its kind. */
   readonly stepMs: number;
+  /** How much more time it needs whatever its number of steps, as for its wait in a node's queue. */
+  readonly fixedMs?: number;
 }
 
 /** Property 1: below this share of the target, the limit doubles in each round trip, however long that takes. */
@@ -31,6 +33,8 @@ export class AdaptiveLimit {
   activeFlows = 0;
   /** The average time in service of one step, over about as much work as is in flight. */
   stepMs = 0;
+  /** The same average of the time that does not depend on the number of steps. */
+  fixedMs = 0;
   #scale: number;
 
   constructor(
@@ -49,7 +53,7 @@ export class AdaptiveLimit {
 
   /** Records a request of this `cost` that started with `startedWith` units of work in flight. */
   record(cost: number, startedWith: number, sample: LatencySample): void {
-    const { latencyMs, queuedMs, targetMs, stepMs } = sample;
+    const { latencyMs, queuedMs, targetMs, stepMs, fixedMs = 0 } = sample;
     const [initial, min] = [this.settings.initial * this.#scale, this.settings.min * this.#scale];
     const concurrency = Math.max(startedWith, this.inFlightCost);
     const isUncongested = queuedMs < UNCONGESTED_SHARE * targetMs;
@@ -61,7 +65,9 @@ export class AdaptiveLimit {
     const goal = isUncongested ? Math.max(initial, estimate) : estimate;
     const value = queuedMs > targetMs ? Math.min(this.value, concurrency) : this.value;
     this.value = Math.max(min, Math.min(Math.max(goal, value - cost), this.value + cost));
-    this.stepMs += (stepMs - this.stepMs) * (this.stepMs === 0 ? 1 : cost / concurrency);
+    const weight = this.stepMs + this.fixedMs === 0 ? 1 : cost / concurrency;
+    this.stepMs += (stepMs - this.stepMs) * weight;
+    this.fixedMs += (fixedMs - this.fixedMs) * weight;
   }
 
   /** Called when no work is left, which ends any congestion. */

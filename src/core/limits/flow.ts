@@ -97,7 +97,8 @@ export class Flow<T extends Work> {
   }
 
   serviceMsOf({ stepCount, startedMs, deadlineMs }: T): number {
-    return Math.min(this.limit.stepMs * stepCount, Math.max(SERVICE_MAX_MS, (deadlineMs - startedMs) / 4));
+    const { stepMs, fixedMs } = this.limit;
+    return Math.min(fixedMs + stepMs * stepCount, Math.max(SERVICE_MAX_MS, (deadlineMs - startedMs) / 4));
   }
 
   /** When the next request must start, less the margin that all requests have. */

@@ -81,6 +81,16 @@ test('the limit follows the capacity up and down', (t) => {
   }
 });
 
+test('a wait counts once in the time in service, whichever kind of call has measured it', (t) => {
+  const limit = new AdaptiveLimit({ initial: 64, min: 8 });
+  const flow = new Flow<Job>(limit);
+  const serviceMsOf = (stepCount: number) => flow.serviceMsOf({ stepCount, startedMs: 0, deadlineMs: 5_000 } as Job);
+  limit.record(1, 2, { latencyMs: 200, queuedMs: 200, targetMs: 250, stepMs: 0, fixedMs: 200 });
+  t.deepEqual([serviceMsOf(3), serviceMsOf(8)], [200, 200]);
+  limit.record(1, 2, { latencyMs: 160, queuedMs: 100, targetMs: 250, stepMs: 20, fixedMs: 100 });
+  t.deepEqual([serviceMsOf(3), serviceMsOf(8)], [180, 230]);
+});
+
 test('a growing limit keeps the delay near its target, whatever the capacity', (t) => {
   const random = seeded(1);
   for (let run = 0; run < 20; run += 1) {
