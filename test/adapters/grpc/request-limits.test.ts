@@ -25,7 +25,7 @@ const ADA = { name: 'ada', read: [''], write: ['w/'], admin: [], token: hash('ad
 const EMPTY_ITEMS = Buffer.alloc(2 ** 20, '0a00', 'hex');
 
 async function serve(t: ExecutionContext, options: Partial<GrpcServerOptions> = {}) {
-  const { server, kv } = await startWire(options);
+  const { server, kv } = await startWire({ linkProblem: () => Promise.resolve(undefined), ...options });
   const [raw, client] = [new RawClient(server.address), new UnaryClient(server.address)];
   t.teardown(async () => {
     raw.close();
