@@ -13,7 +13,8 @@ const BEFORE_MS = 3_000;
 const AFTER_MS = 5_000;
 /** The keys are written in turn, so that no key is busier than the others. */
 const KEY_COUNT = 5_000;
-const VALUE = 'x'.repeat(100);
+/** Nodes serve small values nearly as fast as one process can send them, so those would overload nothing. */
+const VALUE = 'x'.repeat(4_096);
 
 export interface SpikeLoadOptions {
   readonly multiple: number;
