@@ -53,7 +53,8 @@ export class ContainerHost {
       FOLDER: root,
       CHECKOUT,
       NODE: process.execPath,
-      REGISTRY_CA: process.env['NODE_EXTRA_CA_CERTS'],
+      // .ci/run gives the extra certificates to npm alone.
+      REGISTRY_CA: process.env['npm_config_cafile'] ?? process.env['NODE_EXTRA_CA_CERTS'],
       CONTAINERS_CONF: join(root, 'containers.conf'),
       CONTAINERS_STORAGE_CONF: join(root, 'storage.conf'),
     };
