@@ -125,6 +125,11 @@ export interface HeaderQuery {
   readonly bytesMax?: number | undefined;
   /** Makes all records count for `bytesMax`, so that the end of the page does not depend on `selects`. */
   readonly countsAll?: boolean | undefined;
+  /**
+   * Keys, in scan order, that the caller merges into the page before it cuts the page at `limit`. The store need not
+   * select the records that they displace, which the next page would read again.
+   */
+  readonly mergedKeys?: readonly string[] | undefined;
 }
 
 export interface HeaderEntry {

@@ -1,5 +1,6 @@
 /** Reads records and their headers from LevelDB. It follows a pointer into the value files only if it has to. */
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
+import { compareInScanOrder } from '../../core/scan/key-range.js';
 import type { HeaderEntry, HeaderQuery, RangePage, RecordPage, StoreEntry } from '../../ports/store.js';
 import { RECORD_PREFIX, type LevelDatabase } from './level-database.js';
 import type { Bounds } from './level-iterator.js';
@@ -77,11 +78,12 @@ export class LevelRecords {
     // Read one record beyond the limit, to find out whether the range continues.
     const found = await readEntries(this.database, bounds, limit + 1, Math.min(bytesMax, READ_BYTES_MAX));
     const entries: StoredEntry[] = [];
+    const selectsNext = createSelector(bounds, query);
     let [counted, toRead] = [0, 0];
     for (const [prefixed, bytes] of found.entries) {
       if (entries.length === limit || counted > bytesMax || toRead > READ_BYTES_MAX) break;
       const key = prefixed.slice(RECORD_PREFIX.length);
-      const stored = { key, bytes, pointer: decodePointer(key, bytes), isSelected: selects?.(key) === true };
+      const stored = { key, bytes, pointer: decodePointer(key, bytes), isSelected: selectsNext(key) };
       entries.push(stored);
       if (countsAll || stored.isSelected) counted += stored.pointer?.recordBytes ?? bytes.length;
       toRead += pointerToFollow(stored)?.recordBytes ?? 0;
@@ -98,6 +100,17 @@ export class LevelRecords {
       return followed[at] && recordAt(key, pointer, entries[at], decode);
     });
   }
+}
+
+/** Returns a filter to call once with each stored key, in scan order. It rejects those that `mergedKeys` displace. */
+function createSelector(bounds: Bounds, { limit, selects, mergedKeys = [] }: HeaderQuery): (key: string) => boolean {
+  let [pageLength, nextMerged] = [0, 0];
+  return (key) => {
+    while (nextMerged < mergedKeys.length && compareInScanOrder(bounds, mergedKeys[nextMerged]!, key) <= 0)
+      if (mergedKeys[nextMerged++] !== key) pageLength += 1;
+    pageLength += 1;
+    return pageLength <= limit && selects?.(key) === true;
+  };
 }
 
 function pointerToFollow({ pointer, isSelected }: StoredEntry): ValuePointer | undefined {

@@ -78,7 +78,7 @@ export function isInRange(key: string, { from, to }: { readonly from: string; re
 }
 
 /** Compares two keys in the order of a range. */
-export function compareInScanOrder({ reverse }: KeyRange, a: string, b: string): number {
+export function compareInScanOrder({ reverse }: { readonly reverse?: boolean }, a: string, b: string): number {
   return reverse ? compareKeys(b, a) : compareKeys(a, b);
 }
 

@@ -158,7 +158,7 @@ export class WalStore implements LoggedStore {
     const { store, pending, clock } = this.#deps;
     if (!pending.sortSome()) return clock.defer(() => this.headers(range, query, done));
     const unflushed = pending.within(range, query.limit + 1);
-    store.headers(range, query, (error, stored) => {
+    store.headers(range, { ...query, mergedKeys: unflushed?.keys }, (error, stored) => {
       this.#failIfDamaged(error);
       done(error, error === null && unflushed ? overlay(stored, unflushed, range, query) : stored);
     });
