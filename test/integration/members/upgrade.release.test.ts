@@ -130,5 +130,7 @@ test.serial('an upgraded cluster gets transactions from one command, which ends 
   t.true(await hasValueFiles(cluster));
   startAt(NEW);
   await cluster.restart('n1');
+  // If the two starts took 5 s, calls fail fast until the client has reconnected.
+  await until(() => client.cluster.nodes[0]!.connected, 'the client has reconnected');
   t.is((await client.get('b')).value, 2);
 });
