@@ -1,5 +1,5 @@
 /**
- * Reads and writes pid files. A node keeps run.json in its data folder from when it listens until it shuts down
+ * Reads and writes pid files. A node keeps run.json in its data folder from when it listens until it has shut down
  * cleanly. A foreground `fulcrum up` keeps up.json next to the cluster file. The process that makes a node
  * stutter keeps stutter.json in the node's data folder.
  */

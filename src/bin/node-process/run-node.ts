@@ -107,9 +107,9 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
       log.info({ reason }, 'The node is stopping');
     } finally {
       await closeRedis();
-      // The run file outlasts a restart, so that commands can still find and stop a node that waits for its peers.
-      if (runningNode(folder)?.pid === process.pid) await removeRunFile(folder);
       await running.assembly.stop();
+      // The run file outlasts restarts and the shutdown, so that commands find the process while it holds the folder.
+      if (runningNode(folder)?.pid === process.pid) await removeRunFile(folder);
     }
     log.info({}, 'The node has stopped');
     return exitCode;
