@@ -3,7 +3,7 @@
 name: fulcrum
 
 x-fulcrum: &fulcrum
-  image: fulcrum:0.6.0
+  image: fulcrum:0.7.0
   pull_policy: never
   # The first container writes cluster.json and cluster.secret. Each node has its own folder beside them.
   volumes: ['data:/data']

@@ -15,7 +15,7 @@ spec:
     seccompProfile: { type: RuntimeDefault }
   containers:
     - name: admin
-      image: fulcrum:0.6.0
+      image: fulcrum:0.7.0
       workingDir: /data
       command: [sh, -c, 'ln -s /files certs && cat /files/cluster.json > cluster.json && exec sleep infinity']
       env:

@@ -15,7 +15,7 @@ spec:
   containers:
     - name: application
       # Use your own image and command: `connect()` reads the same variable.
-      image: fulcrum:0.6.0
+      image: fulcrum:0.7.0
       command: [fulcrum, put, shop/greeting, hello]
       env:
         - name: TOKEN

@@ -56,7 +56,7 @@ spec:
                 matchLabels: { app: fulcrum }
       containers:
         - name: node
-          image: fulcrum:0.6.0
+          image: fulcrum:0.7.0
           workingDir: /data
           command: [sh, -ec]
           args:
