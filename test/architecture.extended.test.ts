@@ -51,20 +51,6 @@ test('files import only what their layer allows', (t) => {
   t.deepEqual(layerViolations(product), []);
 });
 
-test('only the codec, the handshakes and the holders of a wire version compare it with a feature', (t) => {
-  const others = only(product, (path) => !/^src\/(core\/wire-version|adapters\/(wire|grpc)\/)/.test(path));
-  t.deepEqual(
-    [...others].filter(([, text]) => text.includes('supportsFeature(')).map(([path]) => path),
-    [
-      'src/adapters/backup/ready-nodes.ts',
-      'src/bin/node-process/node-version.ts',
-      'src/client/admin/members.ts',
-      'src/client/nodes/node-channel.ts',
-      'src/node/peers/peer-links.ts',
-    ],
-  );
-});
-
 test('there are no import cycles between files', (t) => {
   t.deepEqual(importCycles(everything), []);
 });

@@ -104,8 +104,7 @@ interface AwaitLinksOptions {
 
 /**
  * Waits until all responding nodes are connected to each other, so that requests at level ALL can succeed. Returns
- * false on timeout. Readiness is not enough: a started node waits only for its own links and, before 0.4.0, only for a
- * majority.
+ * false on timeout. Readiness is not enough: a started node waits only for its own links.
  */
 export async function awaitLinks(
   nodes: readonly LinkedNode[],

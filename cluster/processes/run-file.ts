@@ -29,7 +29,7 @@ export interface RunFile extends ProcessIdentity {
 type StoredRunFile = Omit<RunFile, 'folder'>;
 
 interface SupervisorFile extends ProcessIdentity {
-  /** The program that the supervisor runs as a node. Absent before 0.4.0. */
+  /** The program that the supervisor runs as a node. */
   readonly nodeProgram?: string;
 }
 

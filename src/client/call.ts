@@ -9,7 +9,6 @@ import { KEY_COST, STEPS, type WorkKind } from '../core/limits/work-cost.js';
 import type { Policy } from '../core/policy.js';
 import type { TransactionItem } from '../core/register/transaction.js';
 import type { ErrorReply, Reply, Request } from '../core/requests/request.js';
-import type { WireFeature } from '../core/wire-version.js';
 import type { AsyncContext } from '../ports/async-contexts.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
@@ -19,7 +18,6 @@ import type { CircuitBreaker, Lease } from './resilience/circuit-breaker.js';
 import type { CallObserver } from './telemetry.js';
 import type { TrafficClass } from './resilience/fair-queue.js';
 import type { LoadScore } from './resilience/load-score.js';
-import { incrementUnsupported, scanUnsupported } from '../core/requests/refusals.js';
 
 /**
  * The life cycle of a call.
@@ -78,8 +76,6 @@ export interface AttemptChannel {
   heldUntilMs: number;
   /** Other nodes are preferred until this time, because this one had no quorum. -Infinity after it has recovered. */
   cutOffUntilMs: number;
-  /** Whether the node had the feature when it last connected. */
-  supports(feature: WireFeature): boolean;
   send(attempt: CallAttempt): void;
   /** Stops tracking the attempt; a late reply is ignored. */
   forget(attempt: CallAttempt): void;
@@ -240,21 +236,6 @@ export abstract class Call extends ListEntry implements Work {
   /** Null unless the call requests a page of a scan. */
   get page(): PageUsage | null {
     return null;
-  }
-
-  /** The feature without which a node cannot serve this call, if there is one. */
-  protected get requiredFeature(): WireFeature | undefined {
-    return undefined;
-  }
-
-  isSupportedBy(channel: AttemptChannel): boolean {
-    const feature = this.requiredFeature;
-    return feature === undefined || channel.supports(feature);
-  }
-
-  /** Returns the refusal for a node that does not understand the request. */
-  unsupported(): ErrorReply {
-    return this.mutates ? incrementUnsupported() : scanUnsupported();
   }
 
   /** Whether the call is a write that requires its key to have no value. */

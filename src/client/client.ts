@@ -162,7 +162,7 @@ export class Client {
     this.#deps = deps;
     this.dispatch = new Dispatch(settings, engine, deps.codec, deps.warn);
     this.updater = new Updater(settings, { ...deps, dispatch: this.dispatch });
-    this.incrementer = new Incrementer({ dispatch: this.dispatch, updater: this.updater, codec: deps.codec });
+    this.incrementer = new Incrementer(this.dispatch);
     this.#transactions = new RequestSender({ ...deps, engine, dispatch: this.dispatch });
     const context = { ...deps, dispatch: this.dispatch, transactions: this.#transactions };
     this.transactionRunner = new FunctionRunner(settings, context, deps.stacks ?? NO_STACKS);

@@ -14,7 +14,6 @@ import {
 } from '../core/errors.js';
 import { OVERLOAD_RETRY_AFTER_MS, RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
 import { mayHaveBeenApplied } from '../core/requests/refusals.js';
-import type { ErrorReply } from '../core/requests/request.js';
 
 /** The fields of a call that determine its error. */
 export interface CallSummary {
@@ -141,11 +140,6 @@ export function unreachableError(text: string | Explanation, cause: Error | unde
   const isUnknown = isAuthFailure(cause);
   const code = isUnknown ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
   return new FulcrumError(definiteError(code, text, !isUnknown), { cause });
-}
-
-/** Returns the error for a scan or an increment that only an older node could receive. */
-export function unsupported(call: CallSummary & { unsupported(): ErrorReply }): FulcrumError {
-  return finalCallError(call, new FulcrumError(call.unsupported().error));
 }
 
 export function unexpectedReplyError(call: CallSummary, node: string, kind: string): FulcrumError {

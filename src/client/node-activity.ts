@@ -7,7 +7,7 @@ interface SentAttempt {
 }
 
 export class NodeActivity {
-  /** Whether the node sends load reports, as nodes since 0.5.0 do. */
+  /** Whether the node sends load reports. The Cassandra back end sends none. */
   reportsLoad = false;
   /** How long this client's requests wait in the node's queue. */
   queuedMs = 0;

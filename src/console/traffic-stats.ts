@@ -10,7 +10,7 @@ import {
   type TransactionCall,
   type TransactionSample,
 } from '../core/live/live-sample.js';
-import { incompleteReads, trafficPerLevel } from '../core/live/unverified-reads.js';
+import { incompleteReads } from '../core/live/unverified-reads.js';
 import type { LevelMetrics, PerLevel, ChartSample } from './api.js';
 import { splitBySide, type Sides } from './partition-sides.js';
 import { estimateStaleShare, type StaleShare } from './stale-share.js';
@@ -105,7 +105,7 @@ export class TrafficStats {
 }
 
 function metricsOf(samples: readonly LiveSample[]): PerLevel<LevelMetrics> {
-  const merged = mergedLevels(samples.map(trafficPerLevel));
+  const merged = mergedLevels(samples.map(({ levels }) => levels));
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);
     const { reads, writes } = merged[index]!;
@@ -168,7 +168,7 @@ function withTransactionsAtQuorum(sample: LiveSample): LiveSample {
 
 function stalenessIn(all: readonly LiveSample[], index: number): StaleShare | undefined {
   const strata = byNode(all).map((samples) => {
-    const seconds = samples.map((sample) => trafficPerLevel(sample)[index]!);
+    const seconds = samples.map((sample) => sample.levels[index]!);
     const unverified = sum(seconds, ({ reads }) => reads.unverified ?? 0);
     return {
       served: sum(seconds, servedReads),

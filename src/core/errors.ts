@@ -56,8 +56,8 @@ export interface ValueIssue {
 }
 
 /**
- * The refusals that have no error code of their own, because older releases cannot decode a new code. The order is part
- * of the wire format.
+ * The refusals that have no error code of their own. The order is part of the wire format, so the two `unsupported`
+ * reasons keep their places although no node of this release sends them.
  */
 export const REFUSAL_REASONS = [
   'starting',

@@ -30,8 +30,6 @@ export interface NodeOptions {
   /** The space left for `store`. Default: unlimited. */
   readonly diskSpace?: DiskSpace | undefined;
   readonly transport: PeerTransport;
-  /** The highest wire version that this node uses. Default: the newest. */
-  readonly wireVersion?: number | undefined;
   readonly log: Log;
   readonly cacheBytesMax: number;
   /** Shrinks the leaf index cache and the limits on requests in flight, for a small container. Default: 1. */
@@ -43,7 +41,7 @@ export interface NodeOptions {
   readonly historyEntriesMax?: number | undefined;
   /** False makes a replica coordinate every write that it receives. Only tests set it, to make coordinators compete. */
   readonly forwardsWrites?: boolean | undefined;
-  /** True makes the node ignore its peers' clocks, as older releases do for ballots. Only tests set it. */
+  /** True makes the node ignore its peers' clocks for ballots. Only tests set it. */
   readonly trustsOwnClock?: boolean | undefined;
   readonly metadataCodec: MetadataCodec;
   readonly ownerWriteCodec: OwnerWriteCodec;

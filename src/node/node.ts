@@ -67,12 +67,11 @@ export class Node implements Kv {
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const attributed = attributeToUser(this.live.received(request, this.policyState.policy), caller?.who);
-    const { connection = '', keepsOperationIds, holdsBacklog, onLoad } = caller ?? {};
+    const { connection = '', keepsOperationIds, onLoad } = caller ?? {};
     this.#components.requests.execute(attributed, done, {
       origin: 'client',
       connection,
       keepsOperationIds,
-      holdsBacklog,
       onLoad,
     });
   }

@@ -3,7 +3,7 @@
  * not enough for that, because the next node may be part of it. After its start, a node therefore also waits until it
  * and each running peer count each other as reachable voters.
  */
-import { PROBATION_MAX_MS, RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '../core/defaults.js';
+import { RECONNECT_BACKOFF_MAX_MS, SUSPECT_AFTER_MS } from '../core/defaults.js';
 import { majority } from '../core/level.js';
 import type { NodeState } from '../core/live/node-stats.js';
 import { MEMBERSHIP_KEY } from '../core/placement/ring.js';
@@ -64,9 +64,6 @@ export class Readiness {
       );
     // A peer that does not vote yet is not ready itself, and will wait for this node.
     if (view?.votes === false) return false;
-    const isReachable = this.context.links.reachable(id);
-    if (view !== undefined) return !(isReachable && view.reachesCaller && firstCallMs <= nowMs);
-    // A peer of an older release does not report its view, so wait out the longest probation of its link to this node.
-    return (peer.votes && !isReachable) || nowMs < Math.max(firstCallMs, this.#becameVoterAtMs) + PROBATION_MAX_MS;
+    return !(view?.reachesCaller === true && this.context.links.reachable(id) && firstCallMs <= nowMs);
   }
 }

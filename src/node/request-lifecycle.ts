@@ -9,6 +9,8 @@ import {
   type Reply,
   type Request,
   type ScanRequest,
+  isIncrement,
+  isTransaction,
 } from '../core/requests/request.js';
 import type { Micros } from '../core/register/ballot.js';
 import type { Ring } from '../core/placement/ring.js';
@@ -29,7 +31,6 @@ import type { RequestRouter } from './request-router.js';
 import type { ScanService } from './scan/scan-service.js';
 import * as refusals from '../core/requests/refusals.js';
 import type { NodeOptions } from './node-options.js';
-import { visibleReply } from './requests/increment-support.js';
 
 type Done = (reply: Reply) => void;
 
@@ -151,4 +152,10 @@ export class RequestLifecycle implements RequestOwner {
   #levelOf(request: GetRequest | MutateRequest | ScanRequest): Level {
     return request.level ?? defaultLevel(this.deps.node.policyState.policy);
   }
+}
+
+/** Removes an increment's result from the reply to a client's look-up, which needs no read permission (rule 26b). */
+function visibleReply({ request, source }: PendingRequest, reply: Reply): Reply {
+  if (!('counter' in reply) || isIncrement(request) || isTransaction(request)) return reply;
+  return source.origin === 'client' ? { ...reply, counter: undefined } : reply;
 }

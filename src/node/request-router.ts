@@ -9,7 +9,6 @@ import type { MemberLifecycle } from './members/member-lifecycle.js';
 import type { Coordinator } from './coordinator.js';
 import { ForwardCall } from './requests/forward-call.js';
 import { IdempotentWriteQueue } from './idempotency/idempotent-write-queue.js';
-import { canForwardTo } from './requests/increment-support.js';
 import { KeyReservations } from './reads/key-reservations.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { readFromWrite } from './reads/answer-read-from-write.js';
@@ -132,11 +131,9 @@ export class RequestRouter {
     else this.deps.coordinator.mutate(pending);
   }
 
-  #isFirstUsableReplica({ replicas, request }: PendingRequest): boolean {
-    const { context } = this.deps;
-    const { self, links } = context;
-    const isUsable = (id: string): boolean => id === self.node || canForwardTo(context, id, request);
-    return links.ranking.coordinator(replicas, isUsable) === self.node;
+  #isFirstUsableReplica({ replicas }: PendingRequest): boolean {
+    const { self, links } = this.deps.context;
+    return links.ranking.coordinator(replicas) === self.node;
   }
 
   #coordinateWrite(pending: PendingRequest<MutateRequest>): void {

@@ -81,7 +81,7 @@ export interface AdminCalls {
   scrub(timeoutMs: number, onStep: (step: ScrubStep) => void): Promise<ScrubStep>;
   /** Resolves once the change is accepted, without waiting for the rebalance. */
   changeMembers(change: ConfigChange, timeoutMs: number): Promise<void>;
-  /** Rejects with UNAVAILABLE if the node cannot link to this new node. A node before 0.6.0 checks nothing. */
+  /** Rejects with UNAVAILABLE if the node cannot link to this new node. */
   checkLink(node: string, at: MemberAddress, timeoutMs: number): Promise<void>;
   users(timeoutMs: number): Promise<UserReport>;
   /** Resolves with the new token after `add` or `rotate`, and otherwise with ''. */
@@ -93,7 +93,7 @@ export interface RecordsRequest {
   readonly keys: readonly string[];
   /** For each key, the ballot that all its replicas held, or '' if they did not agree. Empty if none were compared. */
   readonly ballots: readonly string[];
-  /** Whether the node first gives the cluster an identity, unless it has one. Older nodes ignore this. */
+  /** Whether the node first gives the cluster an identity, unless it has one. */
   readonly createsIdentity?: boolean | undefined;
 }
 
@@ -145,8 +145,8 @@ export interface MemberReport extends MemberStatus, Membership {
   readonly moved: number;
   /** Nodes whose data was declared lost and that have not recovered yet. */
   readonly lost: readonly string[];
-  /** Whether the cluster accepts transactions. Empty on nodes before 0.3.0. */
-  readonly transactions?: TransactionStatus | '' | undefined;
+  /** Whether the cluster accepts transactions. */
+  readonly transactions?: TransactionStatus | undefined;
 }
 
 /** A node's reply to a status request. */
@@ -171,20 +171,20 @@ export interface NodeReport extends ClusterVersions {
   readonly peers: readonly Omit<PeerStats, 'phi' | 'heardMsAgo' | 'queuedBytes'>[];
   /** Repair status. `comparing` is empty if no anti-entropy comparison is running. */
   readonly repair: Omit<RepairStats, 'comparing' | 'mended'> & { readonly comparing: string };
-  /** Application keys with a value on this node. Absent while it counts them. Older nodes omit all three fields. */
+  /** Application keys with a value on this node. Absent while it counts them. */
   readonly keys?: number | undefined;
   /** The size of the store and the write-ahead log. */
   readonly diskBytes?: number | undefined;
   /** The resident set size of the node's process. */
   readonly memoryBytes?: number | undefined;
-  /** The node's free disk space. Absent on nodes before 0.4.0, and if the file system reports no size. */
+  /** The node's free disk space. Absent if the file system reports no size. */
   readonly disk?: SpaceStats | undefined;
-  /** Counts of damaged records since the node started. Nodes before 0.4.0 omit this and `scrub`. */
+  /** Counts of damaged records since the node started. */
   readonly damage?: DamageStats | undefined;
   readonly scrub?: ScrubStats | undefined;
-  /** When the node's certificate and its CA's expire. Absent without TLS, and on nodes before 0.5.0. */
+  /** When the node's certificate and its CA's expire. Absent without TLS. */
   readonly certificateExpiresAtMs?: NodeStats['certificateExpiresAtMs'];
-  /** The node, possibly this one, that a majority finds slow. Absent if there is none, and on older nodes. */
+  /** The node, possibly this one, that a majority finds slow. Absent if there is none. */
   readonly slowNode?: NodeStats['slowNode'];
 }
 

@@ -21,9 +21,10 @@ export interface Caller {
   readonly who?: Identity | undefined;
   /** True if the caller may repeat an operation ID after the operation lifetime, as a unary gRPC client may. */
   readonly keepsOperationIds?: boolean | undefined;
-  /** True if the caller slows down under overload, and refuses its oldest calls itself. */
-  readonly holdsBacklog?: boolean | undefined;
-  /** Called several times a second while the connection has unanswered requests. */
+  /**
+   * Called several times a second while the connection has unanswered requests. A caller that takes these reports slows
+   * down under overload, and refuses its oldest calls itself.
+   */
   readonly onLoad?: ((report: LoadReport) => void) | undefined;
 }
 

@@ -75,7 +75,7 @@ export interface Heartbeat {
   readonly isFull?: true;
   /** Set once the sender is stopping, so that it gets no more forwarded requests. */
   readonly isStopping?: true;
-  /** The peer that the sender finds slow, from wire version 15. */
+  /** The peer that the sender finds slow. */
   readonly suspect?: SlowNode;
 }
 
@@ -107,9 +107,7 @@ export interface HeartbeatReply {
   readonly clock: Micros;
   /** The version number of the responder's user list. */
   readonly users: number;
-  /** Absent before wire version 13. */
   readonly view?: PeerView;
-  /** Absent before wire version 15. */
   readonly load?: NodeLoad;
 }
 
@@ -170,8 +168,6 @@ export interface PeerTransport {
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void;
   /** Returns the bytes waiting in the send queue for this peer. */
   queuedBytes(peer: string): number;
-  /** Returns the wire version of the link to this peer. */
-  wireVersion(peer: string): number;
   /** Reconnects to a peer whose link is open but unresponsive. */
   reset(peer: string): void;
   stop(): Promise<void>;

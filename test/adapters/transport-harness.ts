@@ -16,6 +16,7 @@ import type { OperationKind, ReceiptShape } from '../../src/core/receipt.js';
 import type { MutateRequest, Reply, Request } from '../../src/core/requests/request.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../../src/core/register/version.js';
 import { ChangeLog } from '../../src/node/watch/change-log.js';
+import { WIRE_VERSION_HEADER } from '../../src/adapters/grpc/frame-stream.js';
 import { WIRE_VERSION_MAX, type ClusterVersions } from '../../src/core/wire-version.js';
 import type { Kv, LoadReport } from '../../src/ports/kv.js';
 import type { Log } from '../../src/ports/log.js';
@@ -41,7 +42,7 @@ export const HELLO: Hello = {
 export const VERSIONS: ClusterVersions = {
   release: '1.2.3',
   wireVersion: WIRE_VERSION_MAX,
-  commonWireVersion: 8,
+  commonWireVersion: WIRE_VERSION_MAX,
   peerReleases: { n2: '1.2.2' },
 };
 
@@ -228,6 +229,9 @@ export function get(key: string): Request {
   return { kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs: 10_000 };
 }
 
+/** The header without which a node refuses a stream of frames. */
+export const VERSION_HEADER = { [WIRE_VERSION_HEADER]: String(WIRE_VERSION_MAX) };
+
 /** A gRPC client that sends and receives raw bytes. */
 export class RawClient {
   readonly client: Client;
@@ -246,7 +250,7 @@ export class RawClient {
     });
   }
 
-  stream(method: string, metadata = new Metadata()): ClientDuplexStream<Buffer, Buffer> {
+  stream(method: string, metadata = Metadata.fromHttp2Headers(VERSION_HEADER)): ClientDuplexStream<Buffer, Buffer> {
     const call = this.client.makeBidiStreamRequest(method, asIs, asIs, metadata);
     call.on('error', () => undefined);
     return call;

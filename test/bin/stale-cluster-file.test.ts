@@ -26,12 +26,12 @@ async function folderWith(t: ExecutionContext, nodes: readonly object[]): Promis
 }
 
 /** Runs `status` with a file that lists only n1. `reaches` has the peers that each running node reaches. */
-async function statusWith(t: ExecutionContext, reaches: Record<string, string[]>, isOlderRelease = false) {
+async function statusWith(t: ExecutionContext, reaches: Record<string, string[]>) {
   const ids = ['n1', 'n2', 'n3'];
   const addresses: Record<string, { address: string; clients: string; http: string }> = {};
   for (const node of ids) {
     const peers = ids.filter((id) => id !== node).map((id) => ({ id, reachable: reaches[node]?.includes(id) }));
-    const members = isOlderRelease ? undefined : { epoch: 4, replicas: 3, addresses };
+    const members = { epoch: 4, replicas: 3, addresses };
     const body = { cluster: 'shop', node, pid: 7, ready: true, peers, members };
     const server = createServer((_, reply) => (node in reaches ? reply.end(JSON.stringify(body)) : reply.destroy()));
     await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -53,12 +53,6 @@ test.serial('status shows no fact about a silent member', async (t) => {
   const { code, out } = await statusWith(t, { n1: ['n2'], n2: ['n1'] });
   t.is(code, 1);
   t.regex(out, /n3 +down +\S+ +\S+( +unknown){6}/);
-});
-
-test.serial('status notices an unlisted dead member of an older release', async (t) => {
-  const { code, out } = await statusWith(t, { n1: ['n2'], n2: ['n1'] }, true);
-  t.is(code, 1);
-  t.regex(out, /replica count unknown.*n1 cannot reach n3/s);
 });
 
 /** An entry with an address that is reserved for documentation. Nothing connects to it. */

@@ -1,5 +1,4 @@
 /** A scripted cluster: tests inspect every request and choose the replies. */
-import { downgradeRequest } from '../../src/adapters/wire/frame-downgrade.js';
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import { permanentRefusal, type ErrorDetails } from '../../src/core/errors.js';
 import type { Policy } from '../../src/core/policy.js';
@@ -11,7 +10,6 @@ import type {
   Request,
   ValueReply,
 } from '../../src/core/requests/request.js';
-import { WIRE_VERSION_MIN } from '../../src/core/wire-version.js';
 import { NO_LOAD, type LoadReport } from '../../src/ports/kv.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../src/ports/pipe.js';
 import type { ReceiptShape } from '../../src/core/receipt.js';
@@ -55,12 +53,9 @@ export class FakePipe implements Pipe {
     return this.batches.flat();
   }
 
-  /** Like the real adapter, removes the fields that the node's wire version lacks. */
-  send(requests: readonly PipeRequest[]): void {
-    const { script, wireVersions } = this.cluster;
+  send(batch: readonly PipeRequest[]): void {
+    const { script } = this.cluster;
     const node = this.cluster.nodeAt(this.address)!;
-    const wireVersion = wireVersions.get(node) ?? WIRE_VERSION_MIN;
-    const batch = requests.map(({ id, request }) => ({ id, request: downgradeRequest(wireVersion, request) }));
     this.batches.push(batch);
     for (const sent of batch) this.cluster.received.push({ node, request: sent.request, pipe: this, sent });
     if (script === undefined) return;
@@ -132,8 +127,8 @@ export class FakeCluster implements PipeTransport {
   readonly clockAhead = new Map<string, number>();
   /** The new process ID of each node that has restarted. */
   readonly incarnations = new Map<string, string>();
-  /** The wire version in each node's hello. A node without one cannot coordinate scans. */
-  readonly wireVersions = new Map<string, number>();
+  /** Whether the nodes present themselves as the Cassandra back end, which coordinates no scans. */
+  isCassandra = false;
   /** Nodes whose connections are refused. */
   readonly down = new Set<string>();
   /** Nodes that accept a connection but never send a hello message. */
@@ -226,7 +221,7 @@ export class FakeCluster implements PipeTransport {
       membersEpoch: this.membersEpoch,
       clock: this.clockOf(address),
       slowNode: this.slowNodes.get(node),
-      ...(this.wireVersions.has(node) && { wireVersion: this.wireVersions.get(node)! }),
+      ...(this.isCassandra && { isCassandra: true }),
     };
   }
 }

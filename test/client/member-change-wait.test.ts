@@ -8,19 +8,14 @@ const CURRENT = withInitialPlacement({ nodes: Object.keys(ZONES), replicas: 3, z
 function whileRemoving(
   node: string,
   down: readonly string[],
-  { starting, older, lost = [] }: { starting?: string; older?: string; lost?: string[] } = {},
+  { starting, lost = [] }: { starting?: string; lost?: string[] } = {},
 ): string {
   const nodes = CURRENT.nodes.map((id) =>
     id === starting
       ? ({ id, state: 'starting', reason: 'the node is catching up' } as const)
       : ({ id, state: down.includes(id) ? 'down' : 'voting', reason: '' } as const),
   );
-  const versions = nodes.map((one) => ({ ...one, wireVersion: one.state === 'down' ? 0 : one.id === older ? 10 : 11 }));
-  return describeWait(
-    versions,
-    { ...CURRENT, lost },
-    { nodes: CURRENT.nodes.filter((id) => id !== node), replicas: 3 },
-  );
+  return describeWait(nodes, { ...CURRENT, lost }, { nodes: CURRENT.nodes.filter((id) => id !== node), replicas: 3 });
 }
 
 test('a stalled membership change names the nodes that it waits for, and the remedy', (t) => {
@@ -31,15 +26,7 @@ test('a stalled membership change names the nodes that it waits for, and the rem
   t.regex(whileRemoving('n3', ['n3']), /to copy and compare/);
 });
 
-test('a removal promises no time limit while a running node is too old to revoke votes', (t) => {
-  const message = whileRemoving('n3', ['n3', 'n6'], { older: 'n2' });
-  t.notRegex(message, /up to/);
-  t.regex(message, /Waiting for n6 \(down\).*upgrade n2 to/);
-  t.regex(whileRemoving('n3', ['n3'], { older: 'n2' }), /to copy and compare/);
-});
-
 test('a removal reports no wait for nodes that have already lost their votes', (t) => {
   const lost = ['n3', 'n6'];
   t.regex(whileRemoving('n3', lost, { lost }), /to copy and compare/);
-  t.regex(whileRemoving('n3', lost, { lost, older: 'n2' }), /to copy and compare/);
 });

@@ -27,7 +27,7 @@ test('data folders of ecadb32 open with all data, also after a crash of the upgr
     const { items } = await client.page({ prefix: 'data/' });
     t.deepEqual(Object.fromEntries(items.map(({ key, value }) => [key, value])), VALUES, start);
     t.deepEqual(Object.fromEntries(items.map(({ key, version }) => [key, version])), versions, start);
-    await t.throwsAsync(client.snapshot(['a']), { message: /fulcrum transactions --enable/ });
+    t.like(await client.snapshot(['data/overwritten']), [{ value: 'second' }]);
     const expiresAtMs = Number((await client.get('data/expiring')).expiresAtMs);
     t.true(expiresAtMs >= expected.expiry.earliestMs && expiresAtMs <= expected.expiry.latestMs, start);
     t.is((await client.session({ token: expected.sessionToken }).get('data/overwritten')).value, 'second', start);

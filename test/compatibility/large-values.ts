@@ -1,4 +1,4 @@
-/** Values that are large enough for value files, so that an upgrade and a rollback have to convert the store. */
+/** Values that are large enough for value files, which each release must read after the other has written them. */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export class LargeValues {
     }
   }
 
-  /** Writes, and waits for the checkpoint that gives every node a new value file in its newest format. */
+  /** Writes, and waits for the checkpoint that gives every node a new value file. */
   async writeToValueFiles(client: Client): Promise<void> {
     const before = this.folders.map(newestValueFile);
     await this.write(client);

@@ -72,6 +72,11 @@ export const CURRENT = new Release(fileURLToPath(new URL('../../../', import.met
 /** The directory that has one subdirectory of API snapshots and stored data per release. */
 export const RECORDINGS = join(CURRENT.folder, 'test', 'fixtures', 'releases');
 
+/** The commit of the only release from which a rolling upgrade is supported. */
+export const PREVIOUS_RELEASE = /^previous_release=(\w+)/m.exec(
+  readFileSync(join(CURRENT.folder, '.ci', 'run'), 'utf8'),
+)![1]!;
+
 /** Builds a commit of this repository in an empty folder, with the dependencies of its own lock file. */
 export async function buildRelease(commit: string, folder: string): Promise<Release> {
   const archive = join(folder, 'source.tar');

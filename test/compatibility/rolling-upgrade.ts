@@ -1,7 +1,6 @@
 /**
- * `npm run test:upgrade`: upgrades a real cluster of an earlier release node by node under load, then rolls it back.
+ * `npm run test:upgrade`: upgrades a real cluster of the previous release node by node under load, then rolls it back.
  */
-import assert from 'node:assert/strict';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
@@ -13,18 +12,10 @@ import { localTopology } from '../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { integerParser } from '../../src/bin/arguments.js';
 import { messageOf } from '../../src/core/errors.js';
-import { supportsFeature } from '../../src/core/wire-version.js';
-import type { Client } from '../../src/index.js';
 import { LargeValues } from './large-values.js';
-import { buildRelease, CURRENT, Release, terminate } from './release.js';
+import { buildRelease, CURRENT, PREVIOUS_RELEASE, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
-import { checkOldReleaseWithZones } from './zones-and-old-release.js';
-import {
-  checkComputedWrites,
-  checkEnabling,
-  checkEnablingRefused,
-  checkSharedTransactions,
-} from './transactions-and-old-release.js';
+import { checkComputedWrites, checkSharedTransactions } from './upgrade-transactions.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
@@ -69,12 +60,6 @@ function progress(text: string): void {
   process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${text}\n`);
 }
 
-/** The scans of the 0.1.0 SDK do not wait for a reconnect, so docs/operations/upgrade.md tells the operator to wait. */
-async function waitForReconnect(client: Client): Promise<void> {
-  if (!(await waitUntil(() => client.metrics().nodes.every(({ connected }) => connected), READY_TIMEOUT_MS)))
-    throw new Error('The SDK did not reconnect to every node.');
-}
-
 async function upgradeAndRollBack(old: Release, folder: string, operations: number): Promise<Record<string, number>> {
   const ports = await randomFreePorts(2 * IDS.length);
   const topology = localTopology({ name: 'upgrade', ports: { grpc: ports, http: ports.slice(IDS.length) } });
@@ -91,14 +76,10 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   const phases = { upgrading: CURRENT, holding: held, 'rolling back': old };
   const steps = Object.entries(phases).flatMap(([verb, release]) => IDS.map((id) => ({ id, verb, release })));
   const large = new LargeValues(topology.nodes.map(({ folder: own }) => resolve(folder, own)));
-  const hasTransactions = /^\s+transactions /m.test((await old.run('--help')).stdout);
   const advance = async (step: number): Promise<void> => {
     await load.advance(operations);
-    if (!hasTransactions) return;
     await checkSharedTransactions([oldClient, newClient], step);
-    const isSupported = (step > 0 && step < 2 * IDS.length) || supportsFeature('computedWrites', oldWireVersion);
-    await waitForReconnect(newClient);
-    await checkComputedWrites(oldClient, newClient, isSupported);
+    await checkComputedWrites(oldClient, newClient);
   };
   try {
     await load.start();
@@ -107,26 +88,10 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
     for (const [index, { id, verb, release }] of steps.entries()) {
       progress(`${index + 1}/${steps.length} ${verb} ${id}`);
       await cluster.restart([id], release);
-      await waitForReconnect(oldClient);
       await advance(index + 1);
       if (index === IDS.length - 1) await large.writeToValueFiles(newClient);
       await large.check(oldClient);
     }
-    if (hasTransactions) {
-      await load.finish();
-      return load.counts;
-    }
-    progress('upgrading again, and enabling transactions');
-    for (const id of IDS) {
-      await checkEnablingRefused(file, newClient, id);
-      await cluster.restart([id], CURRENT);
-      await waitForReconnect(oldClient);
-    }
-    await checkEnabling(file, oldClient, newClient);
-    await load.advance(operations);
-    progress('starting an old node on a folder with transactions');
-    await assert.rejects(cluster.restart(['n3'], old), /n3 exited.*(seats|format)/s);
-    await cluster.restart(['n3'], CURRENT);
     await load.finish();
     return load.counts;
   } finally {
@@ -134,23 +99,15 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   }
 }
 
-const RELEASE_COMMITS: Readonly<Record<string, string>> = {
-  '0.1.0': 'fd80d53',
-  '0.2.0': 'c7384bfd',
-  '0.3.0': '815b046d',
-  '0.4.0': 'ed35415b',
-  '0.5.0': '85eda73a',
-};
-
 const { from, operations, json } = new Command('npm run test:upgrade --')
   .description(
-    'Upgrade three nodes of an earlier release one at a time, then roll them back, while the old and the new SDK ' +
-      'write, read, scan, watch and lock. If that release lacks transactions, upgrade again and enable them. Exits with 1 if any call fails or returns a wrong result.',
+    'Upgrade three nodes of the previous release one at a time, then roll them back, while the old and the new SDK ' +
+      'write, read, scan, watch, lock and commit. Exits with 1 if any call fails or returns a wrong result.',
   )
-  .option('--from <release>', 'a version or commit to build from git history, or a built folder', '0.1.0')
+  .option('--from <release>', 'a commit to build from git history, or a built folder', PREVIOUS_RELEASE)
   .option('--operations <number>', 'minimum operations of each kind after each restart', integerParser(1, 100), 3)
   .option('--json', 'print the result as JSON', false)
-  .addHelpText('after', '\nExample:\n  $ npm run test:upgrade -- --from ../fulcrum-0.1.0 --json')
+  .addHelpText('after', '\nExample:\n  $ npm run test:upgrade -- --from ../fulcrum-0.6.0 --json')
   .parse()
   .opts<{ readonly from: string; readonly operations: number; readonly json: boolean }>();
 
@@ -162,9 +119,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 try {
   progress(existsSync(from) ? `using ${from}` : `installing and building ${from}`);
-  const old = existsSync(from) ? new Release(from) : await buildRelease(RELEASE_COMMITS[from] ?? from, scratch);
+  const old = existsSync(from) ? new Release(from) : await buildRelease(from, scratch);
   const counts = await upgradeAndRollBack(old, join(scratch, 'data'), operations);
-  await checkOldReleaseWithZones(old, progress);
   const lines = Object.entries(counts).map(([name, count]) => `${String(count).padStart(8)} ${name}`);
   const summary = [`The upgrade from ${from} and the rollback passed.`, ...lines].join('\n');
   process.stdout.write(`${json ? JSON.stringify({ ok: true, from, counts }) : summary}\n`);

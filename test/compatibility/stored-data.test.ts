@@ -45,9 +45,7 @@ for (const release of readdirSync(RECORDINGS)) {
     await cp(join(recording, 'folders'), folder, { recursive: true });
     await using cluster = await startCluster({ folder });
     const client = await cluster.connect(OPTIONS);
-    if (expected.commits === undefined)
-      await t.throwsAsync(client.snapshot(['a']), { message: /fulcrum transactions --enable/ });
-    else t.is((await client.get(PAIR[0])).value, expected.commits);
+    t.is((await client.snapshot(PAIR))[0].value, expected.commits);
     t.is((await client.get('last-write')).value, true);
     for (const key of expected.idempotentKeys ?? []) t.is((await client.get(key)).value, key);
     await assertComplete(t, cluster, expected);

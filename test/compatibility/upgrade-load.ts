@@ -124,8 +124,6 @@ export class UpgradeLoad {
     } finally {
       await lease.release();
     }
-    // Pause between acquisitions: an older SDK does not queue for the lock, and can take it only while it is free.
-    await sleep(10 * PAUSE_MS);
   }
 
   /** The watch ends when its client closes. */

@@ -61,7 +61,7 @@ export const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
 export function list(store: Store, range: Partial<KeyRange> = {}, limit = 1000): Promise<KeyPage> {
   return new Promise((resolve, reject) => {
     store.headers({ ...EVERYTHING, ...range }, { limit }, (error, page) => {
-      if (error === null) resolve(keyPageOf(page));
+      if (error === null) resolve(keyPageOf(page, 0));
       else reject(error);
     });
   });

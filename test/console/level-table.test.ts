@@ -96,26 +96,15 @@ test('there is no estimate from fewer than ten samples', (t) => {
   t.like(nextTable().sides[0]!.levels[0], { readLatency: estimate, writeLatency: estimate, stale: estimate });
 });
 
-/** Removes the count that nodes before release 0.4 do not send. */
-function asOlderNode(sample: LiveSample): LiveSample {
-  const text = JSON.stringify(sample, (name, value: unknown) => (name === 'mayDiverge' ? undefined : value));
-  return JSON.parse(text) as LiveSample;
-}
-
-for (const [nodes, sent] of [
-  ['current', undefined],
-  ['older', asOlderNode],
-] as const) {
-  test(`receipts that may diverge are not counted as linearizable, with ${nodes} nodes`, (t) => {
-    const { cluster, nextTable } = watchedCluster('PA/EC', sent);
-    cluster.written('n2', 'key', 'value');
-    t.is(nextTable().sides[0]!.levels[1]!.linearizable.text, '100 %');
-    cluster.network.isolate('n1');
-    nextTable();
-    t.is(cluster.value(cluster.get('n2', 'key')).receipt.guarantee, 'linearizable');
-    t.like(nextTable().sides[0]!.levels[1]!.linearizable, { text: '0 %', remark: '100 % may diverge' });
-  });
-}
+test('receipts that may diverge are not counted as linearizable', (t) => {
+  const { cluster, nextTable } = watchedCluster('PA/EC');
+  cluster.written('n2', 'key', 'value');
+  t.is(nextTable().sides[0]!.levels[1]!.linearizable.text, '100 %');
+  cluster.network.isolate('n1');
+  nextTable();
+  t.is(cluster.value(cluster.get('n2', 'key')).receipt.guarantee, 'linearizable');
+  t.like(nextTable().sides[0]!.levels[1]!.linearizable, { text: '0 %', remark: '100 % may diverge' });
+});
 
 test('the majority side counts as linearizable under PC, until the other side switches to PA', (t) => {
   const { cluster, nextTable } = watchedCluster();

@@ -6,7 +6,6 @@ import { replicationCodec } from '../../src/adapters/wire/replication-codec.js';
 import { readNodeMetadata } from '../../src/bin/node-process/node-store.js';
 import type { Client } from '../../src/client/client.js';
 import { INITIAL_MEMBERSHIP_CONFIG, initialConfigOf } from '../../src/core/members/membership-config.js';
-import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import { openWalStore } from '../../src/node/log/wal-recovery.js';
 import type { WalStore } from '../../src/node/log/wal-store.js';
 import { Node } from '../../src/node/node.js';
@@ -128,7 +127,6 @@ export class CountedCluster {
       nodes: NODES.map((id) => ({ id, address: `${id}:7401` })),
       membersEpoch: node.epochs.config,
       clock: node.now(),
-      wireVersion: WIRE_VERSION_MAX,
     });
     return { node, store, hello };
   }

@@ -9,7 +9,6 @@ import {
   encodeReplies,
   encodeRequests,
 } from '../../src/adapters/wire/pipe-frames.js';
-import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import type { Node } from '../../src/node/node.js';
 import type { Clock } from '../../src/ports/clock.js';
 import { NO_LOAD, type Caller } from '../../src/ports/kv.js';
@@ -31,10 +30,10 @@ export function countedPeerNetwork(scheduler: Scheduler, counts: Counts): SimNet
   const observer: Observer = {
     ...NULL_OBSERVER,
     requested: (_from, _to, request) => {
-      if (request.kind !== 'heartbeat') count(encodeRequestFrame(request, 0, WIRE_VERSION_MAX));
+      if (request.kind !== 'heartbeat') count(encodeRequestFrame(request, 0));
     },
     replied: (_from, _to, request, reply) => {
-      if (request.kind !== 'heartbeat') count(encodeReplyFrame(reply, 0, WIRE_VERSION_MAX));
+      if (request.kind !== 'heartbeat') count(encodeReplyFrame(reply, 0));
     },
   };
   const reliable = { drop: 0, duplicate: 0, lostWithLink: 0, ordered: true, byKey: false };
@@ -70,7 +69,7 @@ export class CountedPipe implements Pipe {
 
   send(batch: readonly PipeRequest[]): void {
     for (const part of splitIntoFrameBatches(batch, ({ request }) => requestBytes(request)))
-      this.#transmit(encodeRequests(part, WIRE_VERSION_MAX), (bytes) => {
+      this.#transmit(encodeRequests(part), (bytes) => {
         const frame = decodeClientFrame(bytes);
         if ('requests' in frame) for (const request of frame.requests) this.#execute(request);
       });
@@ -97,7 +96,7 @@ export class CountedPipe implements Pipe {
 
   #flushReplies(): void {
     for (const part of splitIntoFrameBatches(this.#replies.splice(0), ({ reply }) => replyBytes(reply)))
-      this.#sendToClient(encodeReplies(part, this.deps.node.now(), WIRE_VERSION_MAX));
+      this.#sendToClient(encodeReplies(part, this.deps.node.now()));
   }
 
   #sendToClient(encoded: Buffer): void {

@@ -1,5 +1,3 @@
-import { downgradeReplyFrame, downgradeRequestFrame } from '../../src/adapters/wire/frame-downgrade.js';
-import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import type {
   Heartbeat,
@@ -95,16 +93,13 @@ export class FakeNetwork {
     return this.log.filter(({ frame }) => frame.kind !== 'heartbeat');
   }
 
-  /** Like the codec, removes the fields that the link's wire version lacks. */
-  send(from: string, to: string, sent: RequestFrame | Heartbeat, wireVersion = WIRE_VERSION_MAX): void {
-    const frame = sent.kind === 'heartbeat' ? sent : downgradeRequestFrame(wireVersion, sent);
+  send(from: string, to: string, frame: RequestFrame | Heartbeat): void {
     const opening = this.#links.get(`${from} ${to}`);
     if (opening === undefined) return;
     const [requester, asked] = [this.#members.get(from)!, this.#members.get(to)!];
     const position = requester.receiver!.position();
     this.#deliver({ from, to, frame }, opening, `${from} ${to}`, () => {
-      asked.receiver!.asked(requester.process, position, frame, (answer) => {
-        const reply = downgradeReplyFrame(wireVersion, answer);
+      asked.receiver!.asked(requester.process, position, frame, (reply) => {
         const answered = asked.receiver!.position();
         this.#deliver({ from: to, to: from, frame: reply }, opening, `${from} ${to}`, () => {
           requester.receiver!.answered(asked.process, answered, reply);
@@ -130,7 +125,6 @@ export class FakeTransport implements PeerTransport {
   readonly resets: string[] = [];
   queued = 0;
   stopped = false;
-  version = WIRE_VERSION_MAX;
 
   constructor(
     private readonly network: FakeNetwork,
@@ -142,11 +136,7 @@ export class FakeTransport implements PeerTransport {
   }
 
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void {
-    for (const peer of to) this.network.send(this.node, peer, frame, this.version);
-  }
-
-  wireVersion(): number {
-    return this.version;
+    for (const peer of to) this.network.send(this.node, peer, frame);
   }
 
   setPeers(): void {
@@ -165,4 +155,11 @@ export class FakeTransport implements PeerTransport {
     this.stopped = true;
     return Promise.resolve();
   }
+}
+
+/** Ends each range stream without a record, so that the learner copies every key by itself. Passes the frame. */
+export function emptyStreams(frame: Sent['frame']): true {
+  for (const reply of frame.kind === 'repaired' ? frame.replies : [])
+    if (reply.kind === 'records') Object.assign(reply, { records: [], through: null });
+  return true;
 }

@@ -8,13 +8,13 @@ import { ENTRY_HEAD_BYTES } from '../../src/core/log/entry.js';
 import { INITIAL_MEMBERSHIP_CONFIG } from '../../src/core/members/membership-config.js';
 import { peerPositionViolation } from '../../src/core/members/wal-position.js';
 import { NO_BALLOT } from '../../src/core/register/ballot.js';
-import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import { WriteAheadLog } from '../../src/node/log/write-ahead-log.js';
 import { LocalMembership, type LocalMembershipDeps } from '../../src/node/members/local-membership.js';
 import { Replica } from '../../src/node/replica/replica.js';
 import type { WalDisk } from '../../src/ports/wal-disk.js';
 import { recordOf, textRecord } from '../conformance/records.js';
 import { FakeStore } from './fake-store.js';
+import { emptyStreams } from './fake-network.js';
 import { TestCluster } from './test-cluster.js';
 import { Timeline } from './timeline.js';
 
@@ -143,17 +143,17 @@ test('a configuration that is used before its write ends violates epoch-is-durab
   t.is(membership.now.epoch, 1);
 });
 
-for (const [how, version] of [
-  ['in a range stream', WIRE_VERSION_MAX],
-  ['key by key', 10],
+for (const [how, streams] of [
+  ['in a range stream', true],
+  ['key by key', false],
 ] as const)
   test(`a learner refuses a state without a ballot that is copied ${how}, and fetches the key again`, (t) => {
     const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4'] });
-    for (const { transport } of cluster.members.values()) transport.version = version;
     const key = cluster.key('n2', 'n3', 'n4');
     cluster.written('n2', key, 'value', 'ALL');
     let damaged = 0;
     cluster.network.passes = ({ frame }) => {
+      if (!streams) emptyStreams(frame);
       for (const reply of frame.kind === 'repaired' ? frame.replies : [])
         for (const record of reply.kind === 'records' ? reply.records : reply.kind === 'record' ? [reply] : [])
           if (damaged++ === 0) Object.assign(record, { accepted: NO_BALLOT });

@@ -2,7 +2,6 @@
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import { PROBATION_MAX_MS } from '../../src/core/defaults.js';
-import type { Sent } from './fake-network.js';
 import { TestCluster } from './test-cluster.js';
 
 const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -27,12 +26,6 @@ function stop(cluster: TestCluster, id: string): () => boolean {
   return () => isStopped;
 }
 
-/** Removes what heartbeats carry since wire version 13. */
-function asOlderRelease({ frame }: Sent): true {
-  for (const field of ['view', 'isStopping']) Reflect.deleteProperty(frame, field);
-  return true;
-}
-
 for (const [from, to] of [
   ['n1', 'n5'],
   ['n5', 'n1'],
@@ -49,19 +42,17 @@ for (const [from, to] of [
     t.true(node.reaches('n5') && cluster.of('n5').node.reaches('n1'));
   });
 
-for (const release of ['this', 'an older'])
-  test(`a started node is not ready while a peer of ${release} release has its link on probation`, async (t) => {
-    const cluster = new TestCluster();
-    if (release !== 'this') cluster.network.passes = asOlderRelease;
-    for (let failures = 0; failures < 5; failures += 1) {
-      cluster.network.close('n3', 'n1');
-      cluster.network.connect('n3', 'n1');
-    }
-    cluster.timeline.advance(PROBATION_MAX_MS / 2);
-    t.false(cluster.of('n3').node.reaches('n1'));
-    await timeUntil(cluster, () => cluster.of('n1').node.ready(), PROBATION_MAX_MS);
-    t.true(cluster.of('n3').node.reaches('n1'));
-  });
+test('a started node is not ready while a peer has its link on probation', async (t) => {
+  const cluster = new TestCluster();
+  for (let failures = 0; failures < 5; failures += 1) {
+    cluster.network.close('n3', 'n1');
+    cluster.network.connect('n3', 'n1');
+  }
+  cluster.timeline.advance(PROBATION_MAX_MS / 2);
+  t.false(cluster.of('n3').node.reaches('n1'));
+  await timeUntil(cluster, () => cluster.of('n1').node.ready(), PROBATION_MAX_MS);
+  t.true(cluster.of('n3').node.reaches('n1'));
+});
 
 test('a started node becomes ready although a peer is down', async (t) => {
   const cluster = new TestCluster();
@@ -107,7 +98,6 @@ test('peers forward nothing to a node that has announced its stop, but still cou
 test('a forwarded request that a stopping node refuses goes to the next replica', (t) => {
   const cluster = new TestCluster({ nodes: FIVE });
   const key = cluster.key('n1', 'n2', 'n3');
-  cluster.network.passes = asOlderRelease;
   stop(cluster, 'n1');
   t.is(cluster.written('n5', key, 'v').receipt.coordinator, 'n2');
   t.is(cluster.value(cluster.get('n4', key)).receipt.coordinator, 'n2');
@@ -116,7 +106,6 @@ test('a forwarded request that a stopping node refuses goes to the next replica'
 test('the refusal reaches the client if every replica is stopping', (t) => {
   const cluster = new TestCluster({ nodes: FIVE });
   const key = cluster.key('n1', 'n2', 'n3');
-  cluster.network.passes = asOlderRelease;
   for (const id of ['n1', 'n2', 'n3']) stop(cluster, id);
   t.like(cluster.error(cluster.put('n5', key, 'v')), { reason: 'stopping', definite: true });
 });

@@ -45,7 +45,7 @@ export interface ClusterOptions {
   readonly transferLimits?: NodeOptions['transferLimits'];
   /** False makes each replica coordinate the writes that it receives. */
   readonly forwardsWrites?: boolean;
-  /** True makes the nodes ignore each other's clocks, as older releases do for ballots. */
+  /** True makes the nodes ignore each other's clocks for ballots. */
   readonly trustsOwnClock?: boolean;
   /** False leaves it to the test to start the nodes. */
   readonly startsNodes?: boolean;

@@ -5,7 +5,6 @@ import { INTERNAL, type Client } from '../../src/client/client.js';
 import type { Collection } from '../../src/client/collections/collection.js';
 import type { Session } from '../../src/client/session/session.js';
 import { FulcrumError } from '../../src/core/errors.js';
-import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import { WatchedCluster } from './watch/watched-cluster.js';
 
 /** `fresh` is an unused prefix. */
@@ -80,24 +79,24 @@ function summarize(outcome: unknown): unknown {
   return names.map((name) => summarize(Reflect.get(outcome, name)));
 }
 
-async function setUp(wireVersion: number | undefined, options: ClientOptions = {}) {
+async function setUp(isCassandra = false, options: ClientOptions = {}) {
   const cluster = new WatchedCluster(1);
-  cluster.wireVersion = wireVersion;
+  cluster.isCassandra = isCassandra;
   const other = await cluster.connect();
   await cluster.settle(other.putMany(STORED));
   const connect = (): Promise<Client> => cluster.connect(undefined, { nearCache: { maxAgeMs: 1_000 }, ...options });
   return { cluster, other, connect };
 }
 
-for (const [title, wireVersion, options] of [
-  ['', WIRE_VERSION_MAX, {}],
-  [' under a throttle', WIRE_VERSION_MAX, { throttle: { ratePerSecond: 50, burst: 2 } }],
-  [' with the fallbacks for older nodes', undefined, {}],
+for (const [title, isCassandra, options] of [
+  ['', false, {}],
+  [' under a throttle', false, { throttle: { ratePerSecond: 50, burst: 2 } }],
+  [' on a back end that coordinates no scans', true, {}],
 ] as const)
   test(`every call that started before close() finishes as it would have${title}`, async (t) => {
-    const { cluster, other, connect } = await setUp(wireVersion, options);
+    const { cluster, other, connect } = await setUp(isCassandra, options);
     const isSupported = ([name]: (typeof CALLS)[number]): boolean =>
-      wireVersion !== undefined || !/transaction|atomic|snapshot/i.test(name);
+      !isCassandra || !/transaction|atomic|snapshot/i.test(name);
     for (const [name, call] of CALLS.filter(isSupported)) {
       const run = async (fresh: string, closeAfterMs?: number): Promise<unknown> => {
         const db = await connect();
@@ -118,7 +117,7 @@ for (const [title, wireVersion, options] of [
   });
 
 test('every call that starts after close() is refused, even while an earlier one runs', async (t) => {
-  const { cluster, connect } = await setUp(WIRE_VERSION_MAX);
+  const { cluster, connect } = await setUp();
   const db = await connect();
   const [running, closed] = [db.count(RANGE), db.close()];
   const outcomes = CALLS.map(([, call]) => call(db, 'late/').catch((error: unknown) => error));
@@ -146,7 +145,7 @@ test('the tests of close() cover every method that sends requests', async (t) =>
 });
 
 test('callers that never pause do not keep close() waiting', async (t) => {
-  const { cluster, connect } = await setUp(WIRE_VERSION_MAX);
+  const { cluster, connect } = await setUp();
   const db = await connect();
   const loops = [KEY_CALLS['put']!, STORE_CALLS['update']!].flatMap((call, index) =>
     [db, checked(db)].map(async (target) => {
@@ -159,7 +158,7 @@ test('callers that never pause do not keep close() waiting', async (t) => {
 });
 
 test('an onProgress callback may await close()', async (t) => {
-  const { cluster, connect } = await setUp(WIRE_VERSION_MAX);
+  const { cluster, connect } = await setUp();
   const [counter, deleter] = [await connect(), await connect()];
   t.is(await cluster.settle(counter.count({ ...RANGE, onProgress: () => counter.close() })), STORED.length);
   const deletion = deleter.deletePrefix(RANGE.prefix, { onProgress: () => deleter.close() });
@@ -168,7 +167,7 @@ test('an onProgress callback may await close()', async (t) => {
 });
 
 test('close() aborts a lease at once, but holds its lock until the running calls have finished', async (t) => {
-  const { cluster, other, connect } = await setUp(WIRE_VERSION_MAX);
+  const { cluster, other, connect } = await setUp();
   const db = await connect();
   const lease = await cluster.settle(db.lock('job', { ttlMs: 1_000 }));
   let resume!: () => void;

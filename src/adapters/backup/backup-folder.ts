@@ -49,7 +49,7 @@ async function commit(folder: string, manifest: BackupFile, parts: ReadonlySet<s
   // The part files must be durable before the manifest that lists them.
   await syncFolder(folder);
   const names = await readdir(folder);
-  // The lock does not exclude releases before 0.6.0, and some file systems do not enforce it.
+  // Some file systems do not enforce the lock.
   if (names.filter((name) => parts.has(name)).length < parts.size) {
     const cause = `Another process, probably a second backup, deleted files of this backup from ${folder}`;
     throw retryableRefusal('UNAVAILABLE', `${cause}. This backup was not completed. Run it again.`);

@@ -14,7 +14,7 @@ import { hashOfManifest, type Manifest } from './manifest.js';
 import { sha256, type BackupEntry } from './part-files.js';
 import type { RecordReader } from './record-reader.js';
 
-/** Resolves to undefined if the cluster has no identity and gets none, as on a release before 0.6.0. */
+/** Resolves to undefined if the cluster has no identity and may not get one. */
 export async function readIdentity(reader: RecordReader, mayCreate: boolean): Promise<ClusterIdentity | undefined> {
   let [entry] = await reader.read([IDENTITY_KEY]);
   if (entry === undefined && mayCreate) [entry] = await reader.read([IDENTITY_KEY], { createsIdentity: true });

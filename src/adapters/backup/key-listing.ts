@@ -7,10 +7,7 @@ const TIMEOUT_MS = 2 * BALLOTS_GRACE_MS;
 
 interface BallotPagesDeps {
   readonly nodes: ReadyNodes;
-  /**
-   * The fallback: lists keys through the SDK, without ballots. The SDK also works with older nodes, and retries or
-   * explains a failure.
-   */
+  /** The fallback: lists keys through the SDK, without ballots. The SDK retries or explains a failure. */
   readonly listKeys: (from: string) => AsyncIterable<readonly string[]>;
   readonly onMissing: (node: string) => void;
 }
@@ -25,8 +22,7 @@ export async function* ballotPages({ nodes, listKeys, onMissing }: BallotPagesDe
     const ids = [...nodes.ready.keys()].sort().reverse();
     const coordinator = nodes.ready.get(ids[failures % ids.length] ?? '');
     try {
-      if (coordinator !== undefined && nodes.supports('ballotLists'))
-        return await coordinator.ballots(from, TIMEOUT_MS);
+      if (coordinator !== undefined) return await coordinator.ballots(from, TIMEOUT_MS);
     } catch (error) {
       failures += 1;
       await nodes.recoverFrom(error as Error);

@@ -2,7 +2,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessDenied, type FulcrumError } from '../../core/errors.js';
 import { Ring } from '../../core/placement/ring.js';
-import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
 
 /** A connection and the status of the node that it reached. */
@@ -27,7 +26,6 @@ export class ReadyNodes {
 
   #ring = new Ring({ nodes: [], replicas: 0 });
   #readyReplicas = new Map<readonly string[], readonly string[]>();
-  #wireVersion = WIRE_VERSION_MIN;
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
   /** A node's rejection of the credentials during the current refresh. */
@@ -52,11 +50,6 @@ export class ReadyNodes {
   /** Returns the key's ready replicas, in ring order. Until the next refresh, equal lists are the same object. */
   replicasOf(key: string): readonly string[] {
     return this.ready.size === 0 ? [] : this.#readyReplicas.get(this.#ring.replicasOf(key))!;
-  }
-
-  /** Whether every node that answered the last refresh has the feature. */
-  supports(feature: WireFeature): boolean {
-    return supportsFeature(feature, this.#wireVersion);
   }
 
   /** Looks for the nodes, unless some are known. */
@@ -85,7 +78,6 @@ export class ReadyNodes {
     if (known === undefined && denial !== undefined) throw denial;
     if (known === undefined) return;
     this.addresses = known.nodes.map(({ address }) => address);
-    this.#wireVersion = Math.min(...reached.map(({ report }) => report.wireVersion));
     this.#ring = new Ring({
       ...known.members,
       nodes: known.nodes.map(({ id }) => id),

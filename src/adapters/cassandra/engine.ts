@@ -63,7 +63,8 @@ export class Keyspace {
   /** Executes a request. Failures resolve as error replies. */
   answer(request: Request): Promise<Reply> {
     if (request.kind === 'list') return this.#keyIndex.page(request).catch(failureReply);
-    if (request.kind === 'scan') return Promise.resolve(refusals.scanUnsupported());
+    if (request.kind === 'scan')
+      return Promise.resolve(refusals.invalid('Cassandra lists keys, but coordinates no scan'));
     const mutation = request.kind === 'mutate' ? request.operation.mutation : undefined;
     if (mutation !== undefined && (isTransactional(mutation) || isTentative(mutation)))
       return Promise.resolve(noTransactionsReply());
@@ -98,6 +99,7 @@ export class Keyspace {
       move: null,
       membersEpoch: 1,
       clock: this.time.now(),
+      isCassandra: true,
     };
   }
 }

@@ -99,7 +99,7 @@ export class KeyIndex {
         const rest = remainingRange(range, subrange.range);
         if (keys.length > 0 || rest === undefined) {
           const end = through ?? (rest === undefined ? null : keys.at(-1)!);
-          return { kind: 'keys', keys, deleted: [], through: end, doubtful: true };
+          return { kind: 'keys', keys, deleted: [], through: end };
         }
         range = rest;
       }

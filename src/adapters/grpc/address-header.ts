@@ -1,4 +1,4 @@
-/** The header in which a node announces its addresses when it opens a link. Releases before 0.5.0 ignore it. */
+/** The header in which a node announces its addresses when it opens a link. */
 import { parseAddress } from '../../core/cluster-file/address.js';
 import type { MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { DuplexFrameStream } from './frame-stream.js';

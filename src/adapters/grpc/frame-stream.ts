@@ -3,8 +3,6 @@
  * protobuf definitions, because loading them would slow client startup.
  */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
-import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
-import { CodecError } from '../wire/codec-error.js';
 
 /** High-water marks of the send queue. Above either one, a server stops sending replies and reading requests. */
 const STREAM_QUEUE_BYTES_HIGH = 1024 * 1024;
@@ -83,19 +81,13 @@ export interface CallMessageIo {
 export const PIPE_PATH = '/fulcrum.v1.Kv/Pipe';
 export const LINK_PATH = '/fulcrum.v1.Peer/Link';
 
-/**
- * The gRPC header that carries the caller's highest wire protocol version. A caller that omits it supports only the
- * minimum version.
- */
+/** The gRPC header that carries the caller's highest wire protocol version. */
 export const WIRE_VERSION_HEADER = 'fulcrum-wire-version';
 
-/** Negotiates the wire version of an inbound stream. Throws a CodecError if there is no common version. */
+/** Returns the highest wire version that both sides of an inbound stream support, or 0 if the caller names none. */
 export function negotiateWireVersion({ metadata }: Pick<DuplexFrameStream, 'metadata'>, own: number): number {
-  const theirs = Number(metadata.get(WIRE_VERSION_HEADER)[0] ?? WIRE_VERSION_MIN);
-  if (Number.isInteger(theirs) && theirs >= WIRE_VERSION_MIN) return Math.min(theirs, own);
-  throw new CodecError(
-    `the caller supports wire versions up to ${theirs}, but this node requires at least ${WIRE_VERSION_MIN}. Upgrade the caller`,
-  );
+  const theirs = Number(metadata.get(WIRE_VERSION_HEADER)[0]);
+  return Number.isInteger(theirs) ? Math.min(theirs, own) : 0;
 }
 
 /**

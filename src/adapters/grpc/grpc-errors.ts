@@ -15,7 +15,6 @@ import {
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { CodecError } from '../wire/codec-error.js';
-import { parseCause } from '../wire/legacy-errors.js';
 import type { GrpcStatusError } from './client-session.js';
 import { OversizedMessage } from './message-framing.js';
 import { tlsProblem } from '../../core/cluster-file/tls-problem.js';
@@ -93,13 +92,10 @@ export function failure(error: ErrorDetails): CallStatus {
   return result;
 }
 
-/**
- * Returns the cause in a status's message. A status has no wire version, so one without the trailer may come from an
- * older node.
- */
+/** Returns the cause in a status's message, if the status marks one. */
 function statusCause({ details = '', trailers }: Partial<GrpcStatusError>): string | undefined {
   const length = Number(trailers?.[CAUSE_LENGTH_TRAILER]);
-  return length > 0 ? details.slice(0, length) : parseCause(details);
+  return length > 0 ? details.slice(0, length) : undefined;
 }
 
 /** Returns the gRPC status for rejecting a call or closing a stream, marked as having changed no data. */

@@ -29,8 +29,6 @@ interface GrpcLinksOptions {
   readonly epochs: () => Epochs;
   /** Returns this node's current view of the membership. */
   readonly members: () => Membership;
-  /** Returns whether transactions are enabled, which excludes older nodes. */
-  readonly hasTransactions: () => boolean;
   /** Called for each link that is refused because its caller is no member. */
   readonly onNonMember: (caller: NonMember) => void;
   readonly addresses: PeerAddresses;
@@ -77,9 +75,7 @@ export class GrpcLinks implements PeerTransport {
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void {
     const links = to.map((peer) => this.#outbound.get(peer)).filter((link) => link?.isUp === true);
     if (links.length === 0) return;
-    // The peers share one encoding, so it must suit the oldest of them.
-    const wireVersion = Math.min(...links.map((link) => link!.software.wireVersion));
-    const bytes = encodeRequestFrame(frame, this.#receiver!.position(), wireVersion);
+    const bytes = encodeRequestFrame(frame, this.#receiver!.position());
     if (bytes.length > FRAME_BYTES_LIMIT) {
       // Discard an oversized frame. The peer would respond by closing the connection, losing all other frames in
       // flight.
@@ -115,10 +111,6 @@ export class GrpcLinks implements PeerTransport {
     }
   }
 
-  wireVersion(peer: string): number {
-    return this.#outbound.get(peer)?.software.wireVersion ?? WIRE_VERSION_MIN;
-  }
-
   /** Returns why this node could not link to a node that joins at this address. A registered address is not checked. */
   async linkProblem(node: string, at: MemberAddress): Promise<string | undefined> {
     const { cluster, process, addresses, tls } = this.#options;
@@ -133,19 +125,16 @@ export class GrpcLinks implements PeerTransport {
     return new Map(refused.filter((one): one is [string, string] => one[1] !== undefined));
   }
 
-  /**
-   * Reports the wire version that all nodes support, which gates features during a rolling upgrade. A peer that has not
-   * responded counts as the minimum version.
-   */
+  /** A peer that has not responded counts as the minimum wire version. */
   get versions(): ClusterVersions {
     const { software } = this.#options;
     const peers = [...this.#outbound].map(([peer, link]) => [peer, link.software] as const);
-    const wireVersions = peers.map(([, { wireVersion }]) => wireVersion);
+    const wireVersions = peers.map(([, peer]) => peer?.wireVersion ?? WIRE_VERSION_MIN);
     return {
       ...software,
       commonWireVersion:
         this.#receiver === undefined ? WIRE_VERSION_MIN : Math.min(software.wireVersion, ...wireVersions),
-      peerReleases: Object.fromEntries(peers.map(([peer, { release }]) => [peer, release])),
+      peerReleases: Object.fromEntries(peers.map(([id, peer]) => [id, peer?.release ?? ''])),
     };
   }
 
@@ -190,7 +179,7 @@ export class GrpcLinks implements PeerTransport {
   }
 
   #open(peer: string, receiver: LinkReceiver): void {
-    const { cluster, process, epochs, members, hasTransactions, tls, clock, random, log } = this.#options;
+    const { cluster, process, epochs, members, tls, clock, random, log } = this.#options;
     const secret = tls === undefined ? this.#options.secret : undefined;
     const identity = (): LinkIdentity => ({
       cluster,
@@ -207,7 +196,7 @@ export class GrpcLinks implements PeerTransport {
       dialer: this.#dialer,
       wireVersion: this.#options.software.wireVersion,
     };
-    const link = new OutboundLink({ ...about, secret, identity, hasTransactions, receiver, clock, random, log });
+    const link = new OutboundLink({ ...about, secret, identity, receiver, clock, random, log });
     this.#outbound.set(peer, link);
     link.start();
   }

@@ -4,7 +4,6 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { isLargeRequest } from '../../core/requests/request.js';
-import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
 import type { Credentials } from '../../ports/tls.js';
 import { requiredLookup } from '../system/host-lookup.js';
@@ -50,7 +49,6 @@ class GrpcPipe implements Pipe {
   readonly #events: PipeEvents;
   readonly #streams: ClientStreams;
   #isOpen = false;
-  #wireVersion = WIRE_VERSION_MIN;
 
   constructor({ address, dialer, client, pipe, events }: PipeOptions) {
     this.#events = events;
@@ -104,7 +102,7 @@ class GrpcPipe implements Pipe {
 
   #sendFrames(batch: readonly PipeRequest[], bulk: boolean): void {
     for (const part of splitIntoFrameBatches(batch, ({ request }) => requestBytes(request))) {
-      this.#streams.send(encodeRequests(part, this.#wireVersion), bulk, this.#onUploaded);
+      this.#streams.send(encodeRequests(part), bulk, this.#onUploaded);
     }
   }
 
@@ -128,7 +126,6 @@ class GrpcPipe implements Pipe {
   #onHandshake(hello: Hello): void {
     if (this.#isOpen) return this.#events.changed(hello);
     this.#isOpen = true;
-    this.#wireVersion = hello.wireVersion!;
     this.#events.opened(hello);
   }
 }

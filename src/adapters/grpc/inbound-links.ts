@@ -2,7 +2,7 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
 import type { Membership } from '../../core/placement/ring.js';
-import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
+import { oldNodeProblem, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Epochs, Heartbeat, LinkReceiver, NonMember, ReplyFrame, RequestFrame } from '../../ports/peers.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -13,7 +13,6 @@ import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link
 import { encodeReplyFrame, splitReplyFrame, UPLOAD_PROGRESS } from '../wire/link-replies.js';
 import { ServerProof, wrongSecretMessage } from './peer-auth.js';
 import { ServerStream } from './server-stream.js';
-import { usesZones } from '../../core/members/rebalance-plan.js';
 
 /** The size limit of a frame until the caller has proved that it knows the cluster secret. */
 const PROOF_FRAME_BYTES_MAX = 1_024;
@@ -23,7 +22,6 @@ interface InboundLinksOptions {
   readonly process: ProcessId;
   readonly epochs: () => Epochs;
   readonly members: () => Membership;
-  readonly hasTransactions: () => boolean;
   readonly software: SoftwareVersion;
   readonly isPeer: (node: string) => boolean;
   readonly onNonMember: (caller: NonMember) => void;
@@ -111,7 +109,7 @@ export class InboundLinks {
       );
       return undefined;
     }
-    const link = this.#getOrCreateLink(hello, this.#receiver, wireVersion);
+    const link = this.#getOrCreateLink(hello, this.#receiver);
     link.attach(call, hello.bulk);
     const { cluster, process, epochs, members } = this.options;
     const identity = { cluster, process, epochs: epochs(), members: members(), log: this.#receiver.log };
@@ -140,10 +138,8 @@ export class InboundLinks {
       return `this is node ${process.node}, but the caller expected node ${hello.to} at this address`;
     if (!isPeer(from))
       this.options.onNonMember({ node: from, epoch: hello.epochs.config, members: hello.members.nodes });
-    if (usesZones(members) && !supportsFeature('zones', wireVersion))
-      return `cluster ${cluster} has zones, which the release of node ${from} does not support: upgrade that node`;
-    if (this.options.hasTransactions() && !supportsFeature('transactions', wireVersion))
-      return `cluster ${cluster} has transactions, which the release of node ${from} does not support: upgrade that node`;
+    const tooOld = oldNodeProblem(from, wireVersion);
+    if (tooOld !== undefined) return tooOld;
     const withCaller = { nodes: [...members.nodes, from], replicas: members.replicas, zones: hello.members.zones };
     if (!isPeer(from) && sameMembership(withCaller, hello.members))
       return `node ${from} is not a member of cluster ${cluster} yet: add it with \`fulcrum add\` or \`fulcrum node --join\``;
@@ -154,11 +150,11 @@ export class InboundLinks {
     return isPeer(from) ? undefined : `node ${from} is not one of the other nodes of cluster ${cluster}`;
   }
 
-  #getOrCreateLink(hello: LinkHello, receiver: LinkReceiver, wireVersion: number): InboundLink {
+  #getOrCreateLink(hello: LinkHello, receiver: LinkReceiver): InboundLink {
     const name = `${hello.process.node}/${hello.process.incarnation}/${hello.link}`;
     let link = this.#links.get(name);
     if (link === undefined) {
-      link = new InboundLink(hello.process, receiver, wireVersion, () => this.#links.delete(name));
+      link = new InboundLink(hello.process, receiver, () => this.#links.delete(name));
       this.#links.set(name, link);
     }
     return link;
@@ -182,16 +178,14 @@ function memberMismatchMessage(node: string, members: Membership, from: string, 
 class InboundLink {
   readonly #peer: ProcessId;
   readonly #receiver: LinkReceiver;
-  readonly #wireVersion: number;
   readonly #unregister: () => void;
   #smallValueStream: ServerStream | undefined;
   #largeValueStream: ServerStream | undefined;
   #isClosed = false;
 
-  constructor(peer: ProcessId, receiver: LinkReceiver, wireVersion: number, forget: () => void) {
+  constructor(peer: ProcessId, receiver: LinkReceiver, forget: () => void) {
     this.#peer = peer;
     this.#receiver = receiver;
-    this.#wireVersion = wireVersion;
     this.#unregister = forget;
   }
 
@@ -239,7 +233,6 @@ class InboundLink {
     const call = isBulk
       ? (this.#largeValueStream ?? this.#smallValueStream)
       : (this.#smallValueStream ?? this.#largeValueStream);
-    for (const part of splitReplyFrame(frame))
-      call?.send(encodeReplyFrame(part, this.#receiver.position(), this.#wireVersion));
+    for (const part of splitReplyFrame(frame)) call?.send(encodeReplyFrame(part, this.#receiver.position()));
   };
 }

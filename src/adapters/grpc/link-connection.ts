@@ -2,7 +2,7 @@
 import { hostOf } from '../../core/cluster-file/address.js';
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import { messageOf, type FulcrumError } from '../../core/errors.js';
-import { supportsFeature, UNKNOWN_SOFTWARE_VERSION } from '../../core/wire-version.js';
+import { oldNodeProblem } from '../../core/wire-version.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { LinkReceiver } from '../../ports/peers.js';
 import { requiredLookup } from '../system/host-lookup.js';
@@ -26,7 +26,6 @@ export interface LinkConnectionOptions {
   /** The highest wire version that this node supports. */
   readonly wireVersion: number;
   readonly identity: () => LinkIdentity;
-  readonly hasTransactions: () => boolean;
   readonly receiver: LinkReceiver;
   readonly clock: Clock;
 }
@@ -100,7 +99,7 @@ export class LinkConnection {
       headers,
       secret,
       wireVersion,
-      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, software: UNKNOWN_SOFTWARE_VERSION }),
+      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk }),
       received: (frame) => this.#onFrame(frame),
       progressed: () => this.#reportProgress(),
       draining: () => {
@@ -149,10 +148,8 @@ export class LinkConnection {
     const { cluster } = this.#options.identity();
     if (hello.cluster !== cluster)
       throw new CodecError(`the peer belongs to cluster ${hello.cluster}, but this node belongs to ${cluster}`);
-    if (this.#options.hasTransactions() && !supportsFeature('transactions', hello.software.wireVersion))
-      throw new CodecError(
-        `the release of node ${hello.process.node} does not support transactions: upgrade that node`,
-      );
+    const tooOld = oldNodeProblem(hello.process.node, hello.software?.wireVersion ?? 0);
+    if (tooOld !== undefined) throw new CodecError(tooOld);
     if (hello.process.node !== this.#options.peer) {
       throw new CodecError(`node ${hello.process.node} answers at the address of ${this.#options.peer}`);
     }

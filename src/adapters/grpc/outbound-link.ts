@@ -8,7 +8,7 @@ import type { Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import type { FulcrumError } from '../../core/errors.js';
-import { UNKNOWN_SOFTWARE_VERSION } from '../../core/wire-version.js';
+import type { SoftwareVersion } from '../../core/wire-version.js';
 import { describeGrpcError } from './grpc-errors.js';
 import type { LinkHello } from '../wire/link-frames.js';
 import { LinkConnection, type LinkConnectionEvents, type LinkConnectionOptions } from './link-connection.js';
@@ -49,7 +49,7 @@ export class OutboundLink {
   /** The last process of the peer that connected to this node. */
   #lastPeerIncarnation: string | undefined;
   /** The peer's release and the negotiated wire version, from the last handshake. */
-  software = UNKNOWN_SOFTWARE_VERSION;
+  software: SoftwareVersion | undefined;
 
   constructor(options: OutboundLinkOptions) {
     this.#options = options;

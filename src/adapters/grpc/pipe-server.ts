@@ -2,10 +2,10 @@
  * Serves the SDK's bidirectional gRPC streams (the Kv.Pipe method): executes requests, batches replies per event loop
  * iteration and applies backpressure.
  */
-import { definiteError, explain, type ErrorDetails } from '../../core/errors.js';
+import { definiteError, type ErrorDetails } from '../../core/errors.js';
 import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/requests/request.js';
-import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
+import { oldSdkProblem, type SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Identity } from '../../ports/access.js';
 import { NO_LOAD, type Caller, type Kv, type LoadReport } from '../../ports/kv.js';
@@ -22,7 +22,6 @@ import {
   encodeEchoReply,
   encodeLoadReport,
   encodeNodeHello,
-  hasZones,
   PROGRESS_ECHO_ID,
   type ClientHello,
   type Echo,
@@ -55,13 +54,13 @@ export class PipeServer {
     let session: PipeSession | undefined;
     const { log, turns, guard, uploads } = this.options;
     const who = guard.identify(call);
+    const wireVersion = negotiateWireVersion(call, this.options.versions().wireVersion);
     const events: ServerStreamEvents = {
       received: (bytes, sinceMs) => {
         const frame = decodeClientFrame(bytes);
         if ((frame.kind === 'hello') !== (session === undefined))
           throw new CodecError('the handshake must come first on a stream, and only once');
-        if (frame.kind === 'hello')
-          session = this.#attachToSession(frame.hello, served, who as Identity, this.#wireVersionFor(call));
+        if (frame.kind === 'hello') session = this.#attachToSession(frame.hello, served, who as Identity, wireVersion);
         else if (frame.kind === 'echo') session?.echo(frame.echoes, served);
         else session?.ask(frame.requests, sinceMs);
       },
@@ -80,6 +79,11 @@ export class PipeServer {
     turns.countCall(served.remote);
     this.#calls.add(served);
     if ('details' in who) return served.refuse(who);
+    const tooOld = oldSdkProblem(wireVersion);
+    if (tooOld !== undefined) {
+      log.warn(served.remote, {}, 'Refused a client whose SDK is too old');
+      return served.refuse(refusal('INVALID_ARGUMENT', tooOld));
+    }
     guard.watch(call, () => {
       if (who.grants === undefined) served.refuse(refusal('UNAUTHENTICATED', ACCESS_REVOKED_MESSAGE));
     });
@@ -97,10 +101,6 @@ export class PipeServer {
 
   shutDown(): void {
     for (const call of [...this.#calls]) call.shutDown();
-  }
-
-  #wireVersionFor(call: DuplexFrameStream): number {
-    return negotiateWireVersion(call, this.options.versions().wireVersion);
   }
 
   /**
@@ -151,16 +151,10 @@ class PipeSession {
   /** Set while the queued requests wait for a scheduled time slice. */
   #isAwaitingTimeSlice = false;
   #isClosed = false;
-  /**
-   * Set if the client's SDK cannot read the placement table. Its requests are then refused one by one: if its stream
-   * were closed instead, it would assume an outage, and its watches would stay silent.
-   */
-  #isSdkTooOld = false;
 
   constructor(options: PipeServerOptions, caller: Caller, wireVersion: number, forget: () => void) {
     this.#options = options;
-    const holdsBacklog = supportsFeature('clientBacklog', wireVersion);
-    this.#caller = { ...caller, holdsBacklog, onLoad: (report) => this.#reportWithOwnDelay(report) };
+    this.#caller = { ...caller, onLoad: (report) => this.#reportWithOwnDelay(report) };
     this.#wireVersion = wireVersion;
     this.#unregister = forget;
   }
@@ -168,7 +162,7 @@ class PipeSession {
   attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#largeReplyQueue : this.#smallReplyQueue) !== undefined)
       throw new CodecError('the client opened a duplicate stream on one connection');
-    const queue = new ReplyQueue(call, this.#options, this.#wireVersion, () => {
+    const queue = new ReplyQueue(call, this.#options, () => {
       if (this.#queuedRequests.length > 0 || this.#isPaused) this.#waitForTurn();
     });
     if (bulk) this.#largeReplyQueue = queue;
@@ -203,11 +197,7 @@ class PipeSession {
   }
 
   sendHello(call: ServerStream): void {
-    const hello = this.#options.hello();
-    this.#isSdkTooOld = hasZones(hello) && !supportsFeature('zones', this.#wireVersion);
-    if (this.#isSdkTooOld)
-      this.#options.log.warn(call.remote, {}, 'A client needs a newer SDK, because the cluster has zones');
-    call.send(encodeNodeHello(hello, this.#wireVersion));
+    call.send(encodeNodeHello(this.#options.hello(), this.#wireVersion));
   }
 
   /** Resumes work after the client has read some replies. */
@@ -270,7 +260,7 @@ class PipeSession {
   }
 
   #execute(id: number, request: Request): void {
-    const problem = this.#isSdkTooOld ? SDK_TOO_OLD : requestProblem(request);
+    const problem = requestProblem(request);
     if (problem !== undefined)
       return this.#reply(id, { kind: 'error', error: definiteError('INVALID_ARGUMENT', problem, false) });
     if (request.timeoutMs <= 0) return this.#reply(id, { kind: 'error', error: QUEUE_TIMEOUT_ERROR });
@@ -304,12 +294,6 @@ class PipeSession {
     this.#largeReplyQueue?.call.pauseReading();
   }
 }
-
-const SDK_TOO_OLD = explain(
-  'This cluster places keys by zone, which this SDK does not support',
-  'Nothing was done',
-  'Upgrade fulcrum-kv or fulcrum-client to 0.2.0 or later.',
-);
 
 const QUEUE_TIMEOUT_CAUSE = 'The request timed out before the node started it';
 const QUEUE_TIMEOUT_ERROR: ErrorDetails = {

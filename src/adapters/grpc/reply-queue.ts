@@ -23,16 +23,14 @@ export interface ReplyQueueDeps {
 export class ReplyQueue {
   readonly call: ServerStream;
   readonly #deps: ReplyQueueDeps;
-  readonly #wireVersion: number;
   readonly #onFlushed: () => void;
   #queuedReplies: PipeReply[] = [];
   #waitingBytes = 0;
   #isScheduled = false;
 
-  constructor(call: ServerStream, deps: ReplyQueueDeps, wireVersion: number, onFlushed: () => void) {
+  constructor(call: ServerStream, deps: ReplyQueueDeps, onFlushed: () => void) {
     this.call = call;
     this.#deps = deps;
-    this.#wireVersion = wireVersion;
     this.#onFlushed = onFlushed;
   }
 
@@ -87,7 +85,7 @@ export class ReplyQueue {
     const part =
       from === 0 && to === this.#queuedReplies.length ? this.#queuedReplies : this.#queuedReplies.slice(from, to);
     this.#adjustQueuedBytes(-(isAll ? this.#waitingBytes : part.reduce((sum, item) => sum + itemBytes(item), 0)));
-    this.call.send(encodeReplies(part, this.#deps.now(), this.#wireVersion));
+    this.call.send(encodeReplies(part, this.#deps.now()));
     return to;
   }
 

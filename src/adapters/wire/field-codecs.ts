@@ -26,10 +26,7 @@ type Schema<M extends { readonly kind: string }> = {
   readonly [K in M['kind']]: Fields<Extract<M, { readonly kind: K }>>;
 };
 
-/**
- * A field that a later wire version added at the end of a message or group. It is omitted unless it is set, so that
- * older releases can read the rest.
- */
+/** A field at the end of a message or group that is omitted unless it is set. */
 export function optionalTrailing<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
   return {
     pack: (value) => (value === undefined ? undefined : field.pack(value)),

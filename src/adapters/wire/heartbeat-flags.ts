@@ -1,6 +1,5 @@
 /** Encodes the optional fields at the end of a heartbeat and of a heartbeat reply. */
 import { SLOW_CAUSES } from '../../core/peers/slow-node.js';
-import { supportsFeature } from '../../core/wire-version.js';
 import type { Heartbeat, HeartbeatReply } from '../../ports/peers.js';
 import { readNodeName } from './columns/ballot-column.js';
 import { readEnum, writeEnum } from './columns/reply-fields.js';
@@ -15,11 +14,11 @@ const VOTES = 1;
 const REACHES_CALLER = 2;
 const HAS_RELEASED_CALLER = 4;
 
-export function writeHeartbeatFlags(writer: FrameWriter, heartbeat: Heartbeat, wireVersion: number): void {
-  const suspect = supportsFeature('slowNodes', wireVersion) ? heartbeat.suspect : undefined;
+export function writeHeartbeatFlags(writer: FrameWriter, heartbeat: Heartbeat): void {
+  const { suspect } = heartbeat;
   const flags =
     (heartbeat.isStopping ? IS_STOPPING : 0) | (heartbeat.isFull ? IS_FULL : 0) | (suspect ? HAS_SUSPECT : 0);
-  if (flags !== 0 && supportsFeature('heartbeatFlags', wireVersion)) writer.number(flags);
+  if (flags !== 0) writer.number(flags);
   if (suspect === undefined) return;
   writer.text(suspect.node);
   writeEnum(writer, SLOW_CAUSES, suspect.cause);
@@ -36,13 +35,13 @@ export function readHeartbeatFlags(reader: FrameReader): Pick<Heartbeat, 'isStop
   };
 }
 
-export function writePeerView(writer: FrameWriter, { view, load }: HeartbeatReply, wireVersion: number): void {
-  if (view === undefined || !supportsFeature('heartbeatFlags', wireVersion)) return;
+export function writePeerView(writer: FrameWriter, { view, load }: HeartbeatReply): void {
+  if (view === undefined) return;
   const { votes, reachesCaller, hasReleasedCaller } = view;
   writer.number(
     (votes ? VOTES : 0) | (reachesCaller ? REACHES_CALLER : 0) | (hasReleasedCaller ? HAS_RELEASED_CALLER : 0),
   );
-  if (load === undefined || !supportsFeature('slowNodes', wireVersion)) return;
+  if (load === undefined) return;
   for (const value of [load.lagMs, load.syncMs, load.utilization, load.callsPerSecond]) writer.number(value);
 }
 

@@ -5,7 +5,7 @@ import type { WalPosition } from '../../core/members/wal-position.js';
 import type { Membership } from '../../core/placement/ring.js';
 import type { PeerMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import { requestProblem, type Request } from '../../core/requests/request.js';
-import { supportsFeature, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
+import type { SoftwareVersion } from '../../core/wire-version.js';
 import type { PackedOwnerWrites } from '../../ports/codecs.js';
 import type { Epochs, Heartbeat, RequestFrame } from '../../ports/peers.js';
 import {
@@ -30,11 +30,10 @@ import { replicationCodec, readMutations, toMutateRequest } from './replication-
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { readHeartbeatFlags, writeHeartbeatFlags } from './heartbeat-flags.js';
-import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, readWireVersion } from './pipe-frames.js';
+import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, OPENING_HELLO_VERSION, readWireVersion } from './pipe-frames.js';
 import { peerMessageCodec, readMessages, repairRequestCodec, writeMessages } from './message-codec.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
-import { downgradeRequestFrame } from './frame-downgrade.js';
 
 const HELLO = 1;
 const HEARTBEAT = 2;
@@ -81,11 +80,8 @@ export interface LinkHello {
   readonly bulk: boolean;
   /** The ID and position of the sender's write-ahead log. */
   readonly log: WalPosition;
-  /**
-   * The accepting node's release and the negotiated wire protocol version. The connecting node always puts the minimum
-   * version here.
-   */
-  readonly software: SoftwareVersion;
+  /** The accepting node's release and the negotiated wire version. The connecting node sends none. */
+  readonly software?: SoftwareVersion | undefined;
 }
 
 type LinkRequest =
@@ -101,26 +97,22 @@ export interface FrameWithWalPosition<F> {
 
 const writer = new FrameWriter();
 
-/** Encodes a request frame. The same buffer can be sent to all peers that support `wireVersion`. */
-export function encodeRequestFrame(
-  frame: RequestFrame | Heartbeat,
-  position: number,
-  wireVersion = WIRE_VERSION_MIN,
-): Buffer {
+/** Encodes a request frame. The same buffer can be sent to all peers. */
+export function encodeRequestFrame(frame: RequestFrame | Heartbeat, position: number): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
     writer.number(HEARTBEAT);
     writer.number(frame.sentMs);
-    writeHeartbeatFlags(writer, frame, wireVersion);
+    writeHeartbeatFlags(writer, frame);
     return writer.finish();
   }
-  const kind = kindNumberOf(frame, wireVersion);
+  const kind = kindNumberOf(frame);
   writer.number(kind);
   writer.number(frame.id);
   writer.bool(frame.bulk);
   writeEpochs(writer, frame.epochs);
   writer.number(frame.messages.length);
-  writeColumns(downgradeRequestFrame(wireVersion, frame), kind);
+  writeColumns(frame, kind);
   return writer.finish();
 }
 
@@ -138,8 +130,8 @@ export function decodeLinkRequest(message: Buffer): LinkRequest {
 }
 
 function writeLinkHello(to: FrameWriter, hello: LinkHello): void {
-  const { wireVersion, release } = hello.software;
-  to.number(wireVersion);
+  const { software } = hello;
+  to.number(software?.wireVersion ?? OPENING_HELLO_VERSION);
   to.text(hello.cluster);
   writeProcess(to, hello.process);
   writeEpochs(to, hello.epochs);
@@ -149,8 +141,7 @@ function writeLinkHello(to: FrameWriter, hello: LinkHello): void {
   to.bool(hello.bulk);
   to.text(hello.log.log);
   to.number(hello.log.position);
-  if (supportsFeature('release', wireVersion)) to.text(release);
-  // An older node rejects the extra field, which keeps it out of a cluster with zones.
+  if (software !== undefined) to.text(software.release);
   const { nodes, replicas, zones } = hello.members;
   if (zones !== undefined) writeZonedMembership(to, { nodes, replicas, zones });
 }
@@ -166,7 +157,7 @@ export function readLinkHello(reader: FrameReader): LinkHello {
     link: reader.uint(FRAME_ID_MAX),
     bulk: reader.bool(),
     log: { log: readIncarnationText(reader), position: reader.uint(Number.MAX_SAFE_INTEGER) },
-    software: { wireVersion, release: supportsFeature('release', wireVersion) ? reader.text(RELEASE_BYTES_MAX) : '' },
+    ...(wireVersion > OPENING_HELLO_VERSION && { software: { wireVersion, release: reader.text(RELEASE_BYTES_MAX) } }),
   };
   return reader.isAtEnd ? hello : { ...hello, members: readZonedMembership(reader) };
 }
@@ -183,11 +174,9 @@ function readMembership(reader: FrameReader): Membership {
   return { replicas, nodes: Array.from({ length: count }, () => readNodeName(reader)) };
 }
 
-function kindNumberOf(frame: RequestFrame, wireVersion: number): number {
-  if (supportsFeature('consensusColumns', wireVersion)) {
-    if (frame.kind === 'prepare' && frame.messages.every(fitsColumns)) return PREPARE_COLUMNS;
-    if (frame.kind === 'accept' && frame.messages.every(fitsColumns)) return ACCEPT_COLUMNS;
-  }
+function kindNumberOf(frame: RequestFrame): number {
+  if (frame.kind === 'prepare' && frame.messages.every(fitsColumns)) return PREPARE_COLUMNS;
+  if (frame.kind === 'accept' && frame.messages.every(fitsColumns)) return ACCEPT_COLUMNS;
   return KIND_NUMBERS[frame.kind];
 }
 

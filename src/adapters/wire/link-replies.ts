@@ -2,7 +2,6 @@
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
-import { supportsFeature, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 import { CodecError } from './codec-error.js';
 import { splitIntoFrameBatches, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-splitting.js';
@@ -14,7 +13,6 @@ import { areSamePromise } from './columns/consensus-columns.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { peerReplyCodec, readMessages, repairReplyCodec, writeMessages } from './message-codec.js';
-import { downgradeReplyFrame } from './frame-downgrade.js';
 
 const KIND_HELLO = 1;
 const KIND_HEARTBEAT = 2;
@@ -24,10 +22,7 @@ const KIND_FORWARDED = 5;
 const KIND_REPAIRED = 6;
 const KIND_AGREED = 7;
 
-/**
- * A reply that reports that a slow request frame is still arriving. It answers frame ID 0, which no request uses, so an
- * older node treats it only as a sign that the peer is alive.
- */
+/** A reply that reports that a slow request frame is still arriving. It answers frame ID 0, which no request uses. */
 export const UPLOAD_PROGRESS = { kind: 'uniform', to: 0, bulk: false, indexes: null, reply: 'same' } as const;
 /** One reply that answers all the listed requests. */
 const KIND_REPEATED = 8;
@@ -48,19 +43,17 @@ type LinkReply = FrameWithWalPosition<ReplyFrame> | { readonly kind: 'hello'; re
 const writer = new FrameWriter();
 
 /** Encodes a reply to another node. `position` is how far this node's write-ahead log is synced to disk. */
-export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersion = WIRE_VERSION_MIN): Buffer {
-  const frame = downgradeReplyFrame(wireVersion, reply);
+export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
     writer.number(KIND_HEARTBEAT);
     writer.number(frame.sentMs);
     writer.number(frame.clock);
     writer.number(frame.users);
-    writePeerView(writer, frame, wireVersion);
+    writePeerView(writer, frame);
     return writer.finish();
   }
-  const isRepeated =
-    frame.kind === 'replies' && supportsFeature('consensusColumns', wireVersion) && areSamePromise(frame.replies);
+  const isRepeated = frame.kind === 'replies' && areSamePromise(frame.replies);
   writer.number(isRepeated ? KIND_REPEATED : KIND_NUMBERS[frame.kind]);
   writer.number(frame.to);
   writer.bool(frame.bulk);
@@ -73,7 +66,7 @@ export function encodeReplyFrame(reply: ReplyFrame, position: number, wireVersio
   else if (frame.kind === 'replies')
     writeMessages(writer, peerReplyCodec, isRepeated ? frame.replies.slice(0, 1) : frame.replies);
   else if (frame.kind === 'repaired') writeMessages(writer, repairReplyCodec, frame.replies);
-  else writeReplies(writer, frame.replies, wireVersion);
+  else writeReplies(writer, frame.replies);
   return writer.finish();
 }
 

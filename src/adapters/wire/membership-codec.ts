@@ -1,4 +1,4 @@
-/** Encodes the membership configuration. Without zones and transactions, it is the same in every wire version. */
+/** Encodes the membership configuration. */
 import type { MembershipConfig, VoterId } from '../../core/members/membership-config.js';
 import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
 import { HASH_BUCKET_COUNT, type ReplicaSet } from '../../core/placement/placement-table.js';

@@ -5,7 +5,7 @@
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
 import type { RebalanceStep } from '../../core/placement/ring.js';
-import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
+import { oldNodeProblem } from '../../core/wire-version.js';
 import type { LoadReport } from '../../ports/kv.js';
 import { PING, type Hello, type NodeAddress, type PipeReply, type PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';
@@ -18,11 +18,13 @@ import { readEnum, writeEnum } from './columns/reply-fields.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 import { readZonedMembership, writeZonedMembership } from './membership-codec.js';
-import { downgradeRequest } from './frame-downgrade.js';
 
 const HELLO = 1;
 const BATCH = 2;
 const ECHO = 3;
+
+/** The version field of a caller's handshake is fixed. The caller's real version is in the stream's header. */
+export const OPENING_HELLO_VERSION = 8;
 
 export const HELLO_NODES_MAX = 1_024;
 export const CLUSTER_NAME_BYTES_MAX = 256;
@@ -37,13 +39,10 @@ export interface ClientHello {
   readonly bulk: boolean;
 }
 
-/**
- * The ID of the unrequested echo with which a node reports that a slow frame is still arriving. An SDK that does not
- * know the ID takes the echo for a heartbeat reply.
- */
+/** The ID of the unrequested echo with which a node reports that a slow frame is still arriving. */
 export const PROGRESS_ECHO_ID = 2 ** 31 - 1;
 
-/** The first ID of the unrequested echo that carries a load report. Older SDKs take it for a heartbeat reply too. */
+/** The first ID of the unrequested echo that carries a load report. */
 const LOAD_ECHO_ID = 2 ** 31 - 2;
 const NO_BYTES = new Uint8Array(0);
 
@@ -68,17 +67,17 @@ const writer = new FrameWriter();
 
 export function encodeClientHello(hello: ClientHello): Buffer {
   beginFrame(HELLO);
-  writer.number(WIRE_VERSION_MIN);
+  writer.number(OPENING_HELLO_VERSION);
   writeProcess(writer, hello.client);
   writer.number(hello.pipe);
   writer.bool(hello.bulk);
   return writer.finish();
 }
 
-export function encodeRequests(batch: readonly PipeRequest[], wireVersion = WIRE_VERSION_MIN): Buffer {
+export function encodeRequests(batch: readonly PipeRequest[]): Buffer {
   beginFrame(BATCH);
   writeIds(batch);
-  const requests = batch.map((item) => downgradeRequest(wireVersion, item.request));
+  const requests = batch.map((item) => item.request);
   writeRequests(writer, requests);
   return writer.finish();
 }
@@ -93,14 +92,14 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
   return writer.finish();
 }
 
-/** Encodes the answer to an echo request. A ping's answer has the time and the lag as further IDs, which older SDKs ignore. */
+/** Encodes the answer to an echo request. A ping's answer has the time and the lag as further IDs. */
 export function encodeEchoReply(batch: readonly Echo[], now: () => Micros, lagMs?: () => number): Buffer {
   if (batch[0]?.id !== PING.id) return encodeEcho(batch);
   const ids = [PING.id, now(), ...(lagMs ? [Math.ceil(lagMs())] : [])];
   return encodeEcho(ids.map((id) => ({ ...PING, id })));
 }
 
-/** Encodes a load report as an echo whose IDs are its fields, so that it needs no new wire version. */
+/** Encodes a load report as an echo whose IDs are its fields. */
 export function encodeLoadReport({ queuedMs, isWriting }: LoadReport, lastReceivedId: number): Buffer {
   const fields = [LOAD_ECHO_ID, queuedMs, Number(isWriting), lastReceivedId];
   return encodeEcho(fields.map((id) => ({ id, key: '', value: NO_BYTES })));
@@ -125,18 +124,18 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   writeRebalanceStep(hello.move);
   writer.number(hello.membersEpoch);
   writer.number(hello.clock);
-  if (supportsFeature('slowNodes', wireVersion)) writer.text(hello.slowNode ?? '');
-  if (hasZones(hello) && supportsFeature('zones', wireVersion)) writeZones(hello);
-  else if (hello.lost?.length && supportsFeature('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
+  writer.text(hello.slowNode ?? '');
+  if (hasZones(hello)) writeZones(hello);
+  else if (hello.lost?.length) writeNodeNames(hello.lost);
   return writer.finish();
 }
 
-export function encodeReplies(batch: readonly PipeReply[], clock: Micros, wireVersion = WIRE_VERSION_MIN): Buffer {
+export function encodeReplies(batch: readonly PipeReply[], clock: Micros): Buffer {
   beginFrame(BATCH);
   writer.number(clock);
   writeIds(batch);
   const replies = batch.map((item) => item.reply);
-  writeReplies(writer, replies, wireVersion);
+  writeReplies(writer, replies);
   return writer.finish();
 }
 
@@ -197,6 +196,8 @@ function readNodeHello(reader: FrameReader): Hello {
   const wireVersion = readWireVersion(reader);
   const cluster = reader.text(CLUSTER_NAME_BYTES_MAX);
   const process = readProcess(reader);
+  const problem = oldNodeProblem(process.node, wireVersion);
+  if (problem !== undefined) throw new CodecError(problem);
   const policy = readEnum(reader, POLICIES);
   const policyEpoch = reader.uint(Number.MAX_SAFE_INTEGER);
   const replicas = reader.uint(HELLO_NODES_MAX);
@@ -210,8 +211,8 @@ function readNodeHello(reader: FrameReader): Hello {
     membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER),
   };
   const clock = reader.uint(BALLOT_TIME_MAX);
-  const slow = supportsFeature('slowNodes', wireVersion) && !reader.emptyText() && { slowNode: readNodeName(reader) };
-  const hello = { cluster, process, policy, policyEpoch, ...members, clock, ...slow, wireVersion };
+  const slow = !reader.emptyText() && { slowNode: readNodeName(reader) };
+  const hello = { cluster, process, policy, policyEpoch, ...members, clock, ...slow };
   return reader.isAtEnd ? hello : withOptionalFields(reader, hello);
 }
 
@@ -223,7 +224,7 @@ function withOptionalFields(reader: FrameReader, hello: Hello): Hello {
 }
 
 /** Whether a client needs a placement table to find the replicas of a key, now or after the current step. */
-export function hasZones({ zones, move }: Hello): boolean {
+function hasZones({ zones, move }: Hello): boolean {
   return (zones ?? move?.to.zones) !== undefined;
 }
 
@@ -257,11 +258,7 @@ function readNodeNames(reader: FrameReader): string[] {
 }
 
 export function readWireVersion(reader: FrameReader): number {
-  const version = reader.uint(0xffff);
-  if (version >= WIRE_VERSION_MIN && version <= WIRE_VERSION_MAX) return version;
-  throw new CodecError(
-    `the other side uses wire version ${version}, but this side supports ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade the older side (see docs/operations/upgrade.md)`,
-  );
+  return reader.uint(0xffff);
 }
 
 function writeIds(batch: readonly { readonly id: number }[]): void {

@@ -2,8 +2,8 @@
  * Encodes a batch of writes for replication and the write-ahead log: the shared timestamp and settings, the operations,
  * and for each one the ballot of the state that it applies to.
  *
- * Changes to retained outcomes use two request fields that older releases ignore here, so that they can apply and replay
- * every batch. `timeoutMs` is 1 if the owner retains outcomes, and `idempotencyKey` is, unless all parts are empty:
+ * Changes to retained outcomes use two request fields that have no other meaning here.
+ * `timeoutMs` is 1 if the owner retains outcomes, and `idempotencyKey` is, unless all parts are empty:
  *
  *   dropped indexes, separated by commas | ";" | [recorder, idempotency key]
  */

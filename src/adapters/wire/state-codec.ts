@@ -27,7 +27,7 @@ import { intentBytes, readIntent, writeIntent } from './transaction-codec.js';
 import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 
 const FORMAT = 2;
-/** The format of a state with retained outcomes. Releases before 0.4.0 refuse it. */
+/** The format of a state with retained outcomes. */
 const FORMAT_WITH_RETAINED = 3;
 
 const HAS_VALUE = 1;

@@ -36,7 +36,7 @@ type Write = Pick<PendingWrite, 'value' | 'encoding'> | Addition | null;
 
 const MUTATION_KINDS = ['transaction', 'lock', 'release'] as const;
 const STORED_WRITE_KINDS = ['none', 'delete', 'bytes', 'msgpack'] as const;
-/** All kinds of write in a request. The last three need wire version 13, and are never stored (rule 26c). */
+/** All kinds of write in a request. The last three are never stored (rule 26c). */
 const WRITE_KINDS = [...STORED_WRITE_KINDS, 'bytes, kept expiry', 'msgpack, kept expiry', 'increment'] as const;
 const CHECK_NONE = 0;
 const CHECK_ABSENT = 1;

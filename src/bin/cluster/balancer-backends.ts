@@ -7,26 +7,18 @@ import type { L4Backend } from '../../edge/balancer/l4-node.js';
 import type { NodeReadiness } from '../../edge/status/readiness.js';
 import { MemberTracker, type MembershipReply } from './member-tracker.js';
 
-/**
- * Returns a function that lists the current backends and never rejects. It uses the cluster file until a node answers,
- * and while only nodes before 0.5.0 do, because they report no members.
- */
+/** Returns a function that lists the current backends and never rejects. It uses the cluster file until a node answers. */
 export function followBackends(cluster: ClusterFile): () => Promise<L4Backend[]> {
   let { topology } = cluster;
-  const replies = { running: 0, withMembers: 0 };
   const ask = async (http: string): Promise<MembershipReply | undefined> => {
     const reply = await readinessAt<NodeReadiness>(http);
-    if (reply?.cluster !== topology.name || 'startup' in reply) return undefined;
-    replies.running += 1;
-    if (reply.members === undefined) return undefined;
-    replies.withMembers += 1;
+    if (reply?.cluster !== topology.name || reply.members === undefined) return undefined;
     return { ...reply, members: reply.members };
   };
   const tracker = new MemberTracker(ask, ({ http }) => [http]);
   return async () => {
     topology = reloadTopology({ file: cluster.file, topology });
     const listed = topology.nodes.map((node) => ({ id: node.id, ...memberAddress(node) }));
-    replies.running = replies.withMembers = 0;
     const found = await tracker.refresh(
       listed.map(({ http }) => http),
       topology.name,
@@ -37,9 +29,8 @@ export function followBackends(cluster: ClusterFile): () => Promise<L4Backend[]>
         ? member
         : { ...member, ...listed.find(({ http }) => http === member.route), id: member.id },
     );
-    const usesFile = reported === undefined || (replies.running > 0 && replies.withMembers === 0);
     // Forward to the direct addresses, because the client addresses may point at this balancer.
-    return (usesFile ? listed : reported).map(({ id, address, clients, http }) => ({
+    return (reported ?? listed).map(({ id, address, clients, http }) => ({
       name: id,
       address: parseAddress(address)!,
       http: parseAddress(http)!,

@@ -3,14 +3,13 @@ import { readinessAt } from '../../../cluster/processes/readiness.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { NodeReadiness } from '../../edge/status/readiness.js';
-import type { NodesOptions } from '../arguments.js';
 import { MemberTracker } from './member-tracker.js';
 import { nodeStatus, type ProcessStatus } from './node-status.js';
 import type { ClusterStatus } from './remote-status.js';
 
 type MembershipReadiness = NodeReadiness & { readonly members: object };
 
-export async function statusOfMembers(cluster: ClusterFile, options: NodesOptions): Promise<ClusterStatus> {
+export async function statusOfMembers(cluster: ClusterFile): Promise<ClusterStatus> {
   const { name, nodes } = cluster.topology;
   const replies = new Map<string, Promise<NodeReadiness | undefined>>();
   const readOnce = (http: string): Promise<NodeReadiness | undefined> => {
@@ -27,10 +26,10 @@ export async function statusOfMembers(cluster: ClusterFile, options: NodesOption
   };
   const found = await new MemberTracker(ask, ({ http }) => [http]).refresh(nodes.map(({ http }) => http));
   const listed = await Promise.all(nodes.map((node) => nodeStatus(cluster, node, readOnce)));
-  const members = found?.newest.members ?? (await membershipOfOlderNodes(listed, options));
+  const members = found?.newest.members;
   if (members === undefined) return { name, members, reports: listed };
   const reports = Object.entries(members.addresses).map(async ([id, at]) => {
-    const current = found?.members.find((member) => member.id === id) ?? at;
+    const current = found!.members.find((member) => member.id === id) ?? at;
     const answered = listed.find((node) => node.id === id && node.state !== 'down' && node.state !== 'silent');
     return answered === undefined ? statusAt(id, current) : { ...answered, address: current.clients };
   });
@@ -48,16 +47,6 @@ export function missingLinksOf(nodes: readonly ProcessStatus[]): { readonly from
   return nodes
     .flatMap(({ id: from, peers }) => peers.filter(({ reachable }) => !reachable).map(({ id: to }) => ({ from, to })))
     .filter(({ from, to }) => !notReady.has(from) && !notReady.has(to));
-}
-
-/** Before 0.5.0 only the Admin service lists the members. Without access to it, a dead one shows as missing links. */
-async function membershipOfOlderNodes(
-  nodes: readonly ProcessStatus[],
-  options: NodesOptions,
-): Promise<NodeReadiness['members']> {
-  if (nodes.every(({ state }) => state !== 'up')) return undefined;
-  const { remoteStatus } = await import('./remote-status.js');
-  return (await remoteStatus(options).catch(() => undefined))?.members;
 }
 
 function peersReached({ state, peers }: ProcessStatus): number {

@@ -100,7 +100,7 @@ async function changeDisk(node: TargetNode, fault: DiskFault, credentials?: Cred
     if (before?.full === true) await awaitDiskLevel(node, false);
   } else if (state.full !== true || !(await awaitDiskLevel(node, true))) {
     await setDisk(node.address, before ?? parseDisk('healthy'), credentials);
-    const message = `${node.id} did not report a full disk, so the fault was undone. The node must run release 0.4.0 or later, on a file system that reports its size.`;
+    const message = `${node.id} did not report a full disk, so the fault was undone. The node must run on a file system that reports its size.`;
     throw permanentRefusal('UNAVAILABLE', message);
   }
   return state;

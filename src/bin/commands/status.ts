@@ -125,7 +125,7 @@ async function clusterStatus(
     output.warning(
       'With a cluster file, status reads /readyz and needs no certificate. Add --nodes to use the TLS flags.',
     );
-  return statusOfMembers(cluster, options);
+  return statusOfMembers(cluster);
 }
 
 /** Warns of zones in the cluster file that are not in effect. */

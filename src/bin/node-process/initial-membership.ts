@@ -13,7 +13,6 @@ import {
   type MembershipConfig,
 } from '../../core/members/membership-config.js';
 import type { Store } from '../../ports/store.js';
-import { localNodeSupports } from './node-version.js';
 import type { Log } from '../../ports/log.js';
 import { readNodeMetadata } from './node-store.js';
 
@@ -60,7 +59,7 @@ export async function loadStartupMetadata(
   const { zone } = nodeNamed(topology, self.node);
   if (zone !== undefined && zone !== (config.layout?.goal ?? config.layout)?.zones?.[self.node])
     log.warn({ zone }, 'The zone in the cluster file is not in effect; apply it with "fulcrum zones --apply"');
-  return { ...memory, membershipConfig: config, isNewCluster: await startsAsNewCluster(memory, store) };
+  return { ...memory, membershipConfig: config };
 }
 
 /**
@@ -76,13 +75,6 @@ async function startingConfig(
   if (isStored || zonesIn(topology) === undefined) return membershipConfig;
   // Store format 2 has records but no membership configuration.
   return (await isEmpty(store)) ? membershipConfigFromFile(topology) : membershipConfig;
-}
-
-/** Whether the node may assume that its cluster is new, until a peer says otherwise (docs/protocol.md rule T13). */
-async function startsAsNewCluster({ isNewCluster, log }: PersistentMetadata, store: Store): Promise<boolean> {
-  if (!isNewCluster || !localNodeSupports('transactions')) return false;
-  // Store format 2 has records but no WAL id.
-  return log !== undefined || isEmpty(store);
 }
 
 function isEmpty(store: Store): Promise<boolean> {

@@ -53,13 +53,12 @@ import type { LoggedStore, Store } from '../../ports/store.js';
 import type { Tls } from '../../ports/tls.js';
 import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { createFrameReplay } from '../../node/replica/owner-path.js';
-import { checkWireVersionFor, localNodeVersion, storeFormatAt } from './node-version.js';
+import { localNodeVersion } from './node-version.js';
 import { MemberDirectory } from './member-directory.js';
 import { NodeDisk } from './node-disk.js';
 import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import type { SecondClusterGuard } from './second-cluster-guard.js';
 import { StartupReporter } from './startup-reporter.js';
-import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import { clusterOf, buildClientHello, loadStartupMetadata, type Cluster } from './initial-membership.js';
 import { wrapListenErrors, wrapDataFolderErrors } from '../cluster/start-failure.js';
 import { packageVersion } from '../package-version.js';
@@ -129,8 +128,6 @@ export class NodeAssembly {
   readonly #memoryScale = memoryScale();
   readonly #abortWaiting = new AbortController();
   #stopping = false;
-  /** Cleared at shutdown, because stopped links list no peers and so report this node's own wire version. */
-  #runningLinks: GrpcLinks | undefined;
   #stamper: FolderStamper | undefined;
   #isWalIntact = false;
   #lossEvidence: string | undefined;
@@ -175,7 +172,6 @@ export class NodeAssembly {
   /** Stops accepting requests, finishes those in flight and closes all components. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    this.#runningLinks = undefined;
     await this.#disk.stop();
     for (let step = this.#cleanupSteps.pop(); step !== undefined; step = this.#cleanupSteps.pop()) await step();
   }
@@ -193,7 +189,6 @@ export class NodeAssembly {
     const store = await this.#openStore();
     this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await wrapDataFolderErrors(this.#loadMetadata(store));
-    checkWireVersionFor(memory.membershipConfig);
     const cluster = clusterOf(this.#directory.withSavedMembers(topology), memory, folder);
     const links: GrpcLinks = this.#createLinks(() => node);
     this.#getPeerRefusals = () => links.refusals;
@@ -208,7 +203,7 @@ export class NodeAssembly {
     const pipes = (this.pipes = new InProcessTransport({
       kv,
       access: users,
-      hello: () => ({ ...hello(), wireVersion: WIRE_VERSION_MAX }),
+      hello,
       now: node.now,
       clock,
     }));
@@ -228,7 +223,6 @@ export class NodeAssembly {
     );
     node.start(users);
     this.#disk.startPruning(node.checkRedundancy);
-    this.#runningLinks = links;
     users.start();
     this.#cleanupSteps.push(() => Promise.resolve(users.stop()));
     // The node stops before the servers do, so that in-flight requests can still be answered.
@@ -247,8 +241,13 @@ export class NodeAssembly {
     const dataFolder = await this.#onDisk(() => this.#disk.withSpace(() => openDataFolder(owner)));
     const { onWait, signal } = this.#outageOptions;
     await this.#onDisk(() => this.#options.secondCluster.check(onWait, signal));
-    const format = storeFormatAt(() => this.#runningLinks?.versions.commonWireVersion);
-    const system = { clock: systemClock, random: systemRandom, ...format, ...this.#storeOptions() };
+    const system = {
+      clock: systemClock,
+      random: systemRandom,
+      valueFiles: () => true,
+      recordHeaders: () => true,
+      ...this.#storeOptions(),
+    };
     const directory = this.#directory;
     await directory.load();
     const { replicas, nodes } = directory.layout;
@@ -359,7 +358,6 @@ export class NodeAssembly {
       software: localNodeVersion(),
       epochs: () => node().epochs,
       members: () => node().layout,
-      hasTransactions: () => node().transactionStatus === 'enabled',
       onNonMember: (caller) =>
         node().checkNonMember(caller, () => {
           this.#options.secondCluster.record(caller);
@@ -387,7 +385,6 @@ export class NodeAssembly {
       cacheBytesMax: defaultCacheBytes(),
       memoryScale: this.#memoryScale,
       transport: links,
-      wireVersion: links.versions.wireVersion,
       log,
       isWalIntact: this.#isWalIntact,
       onVote: () => {

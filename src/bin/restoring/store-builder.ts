@@ -11,7 +11,6 @@ import { PRIVATE_FOLDER, syncFile, syncFolder } from '../../adapters/disk/privat
 import { BloomFilter } from '../../core/log/bloom-filter.js';
 import { addToFilter } from '../../node/log/key-filter.js';
 import type { MetadataChange, Store, StoreBatch, StoreChange } from '../../ports/store.js';
-import { localNodeVersion, storeFormatAt } from '../node-process/node-version.js';
 import { LeafIndexSpool } from './leaf-index-spool.js';
 
 /** Each write is synced, so small buckets of the leaf index are written together. */
@@ -32,8 +31,10 @@ export class StoreBuilder {
 
   /** The store gets the format that a cluster of this release would use. */
   static async open(folder: string): Promise<StoreBuilder> {
-    const { wireVersion } = localNodeVersion();
-    return new StoreBuilder(folder, await openLevelStore({ folder, ...storeFormatAt(() => wireVersion) }));
+    return new StoreBuilder(
+      folder,
+      await openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true }),
+    );
   }
 
   /** Resolves once the next call may follow. If the write fails, a later call rejects. */

@@ -13,15 +13,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../../ports/admin.js';
 import type { NodeAddress } from '../../ports/pipe.js';
 import { runMemberChange, type MemberChangeDeps, type MembershipStatus } from './member-change.js';
-import {
-  checkAcceptLossSupported,
-  checkReplaceable,
-  checkTransactionsSupported,
-  latestReport,
-  buildMembersView,
-  type Members,
-  type NodeStatus,
-} from './members.js';
+import { checkReplaceable, latestReport, buildMembersView, type Members, type NodeStatus } from './members.js';
 import type { SeedNode } from '../nodes/node-pool.js';
 import { runPolicyChange } from './policy-change.js';
 import { runScrub, type NodeScrub, type ScrubOptions } from './scrub.js';
@@ -178,16 +170,8 @@ export class Admin {
     return runMemberChange(cluster, change, timeoutMs, onProgress);
   }
 
-  /**
-   * Enables transactions in a cluster that was upgraded from a release without them. This cannot be undone, and older
-   * releases can no longer run the cluster's nodes. Older SDKs keep working. Repeating the call has no effect.
-   *
-   * @throws INVALID_ARGUMENT if a member is down or runs an older release.
-   */
+  /** Enables transactions now, which the first commit or snapshot otherwise does. Repeating the call has no effect. */
   async enableTransactions(): Promise<void> {
-    const { members, latest } = await this.#fetchMembers();
-    if (latest.transactions === 'enabled') return;
-    checkTransactionsSupported(members);
     await this.#sendToAnyNode((node) => node.changeMembers({ kind: 'enable-transactions' }, CHANGE_MEMBERS_TIMEOUT_MS));
   }
 
@@ -299,7 +283,6 @@ export class Admin {
   }
 
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {
-    checkAcceptLossSupported(await this.members(), change.lost);
     await (await this.#findReadyNode(change.lost)).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
     return this.members();
   }

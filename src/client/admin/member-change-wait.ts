@@ -2,10 +2,10 @@
 import { REMOVAL_WAIT_MS } from '../../core/defaults.js';
 import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
 import type { Membership } from '../../core/placement/ring.js';
-import { nodesWithout, type Member } from './members.js';
+import type { Member } from './members.js';
 
 export function describeWait(
-  nodes: readonly Pick<Member, 'id' | 'state' | 'reason' | 'wireVersion'>[],
+  nodes: readonly Pick<Member, 'id' | 'state' | 'reason'>[],
   current: Membership & { readonly lost: readonly string[] },
   wanted: Membership,
 ): string {
@@ -29,8 +29,5 @@ export function describeWait(
   // A single dead node does not delay its own removal.
   if (staying.length === 0 && awaited.length <= 1)
     return 'Waiting for the nodes to copy and compare the keys that move.';
-  const older = nodesWithout('revokedVotes', nodes).filter(({ state }) => state !== 'down');
-  if (older.length > 0)
-    return `Waiting for ${(staying.length > 0 ? staying : awaited).join(', ')} (down). Start each node, or upgrade ${older.map(({ id }) => id).join(', ')} to release 0.3.0 or later so that the removal can continue.`;
   return `Waiting up to ${REMOVAL_WAIT_MS / 1_000} s for ${awaited.join(', ')} (down), and then for the other nodes to copy the keys.`;
 }

@@ -3,7 +3,7 @@ import { FulcrumError, quoteCause, quoteThrown, type ErrorCode } from '../../cor
 import type { LayoutChange } from '../../core/members/rebalance-plan.js';
 import type { MemberReport } from '../../ports/admin.js';
 import type { Clock } from '../../ports/clock.js';
-import { checkZonesSupported, latestReport, type Members, type NodeStatus } from './members.js';
+import { latestReport, type Members, type NodeStatus } from './members.js';
 import { describeWait } from './member-change-wait.js';
 import { sameZones } from '../../core/placement/zones.js';
 
@@ -43,7 +43,7 @@ export async function runMemberChange(
 ): Promise<Members> {
   const { clock } = cluster;
   const beganMs = clock.monotonicMs();
-  const before = await submitChange(cluster, change, beganMs + Math.min(timeoutMs, SUBMIT_TIMEOUT_MS));
+  const before = await submitChange(cluster, beganMs + Math.min(timeoutMs, SUBMIT_TIMEOUT_MS));
   for (let [max, looks] = [0, 0]; ; looks += 1) {
     // Tolerate failed polls, because nodes may be briefly unreachable.
     let failure: unknown;
@@ -65,11 +65,10 @@ export async function runMemberChange(
 }
 
 /** Retries the change, which is idempotent, until a node accepts it. Returns the previous membership configuration. */
-async function submitChange(cluster: MemberChangeDeps, change: LayoutChange, endMs: number): Promise<MemberReport> {
+async function submitChange(cluster: MemberChangeDeps, endMs: number): Promise<MemberReport> {
   const { clock, status, ask } = cluster;
   // Fail immediately if no node responds at the start: the addresses are wrong or the cluster is not running.
   let nodes = await status();
-  checkZonesSupported(change, nodes);
   let failure: FulcrumError | undefined;
   for (let asks = 0; ; asks += 1) {
     try {

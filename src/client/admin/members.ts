@@ -1,12 +1,12 @@
 /** Combines the status reports of all nodes into one view of the cluster's membership. */
-import type { Layout, LayoutChange } from '../../core/members/rebalance-plan.js';
+import type { Layout } from '../../core/members/rebalance-plan.js';
 import { Ring, type Membership } from '../../core/placement/ring.js';
 import { workLeft } from '../../core/members/rebalance-progress.js';
 import type { MemberReport, NodeReport } from '../../ports/admin.js';
 import type { NodeAddress } from '../../ports/pipe.js';
 import type { FulcrumError } from '../../core/errors.js';
-import { invalidArgument, retryableRefusal } from '../../core/errors.js';
-import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
+import { retryableRefusal } from '../../core/errors.js';
+import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import { zoneStatuses, type ZoneStatus } from '../../core/members/zone-survival.js';
 import { zoneOf } from '../../core/placement/zones.js';
 
@@ -42,7 +42,7 @@ export interface Member {
   readonly learnt: number;
   /** The fraction of all keys that the node stores, from 0 to 1. */
   readonly share: number;
-  /** The node's Fulcrum release, such as 0.1.0, or its last known release if it is down. Empty if unknown. */
+  /** The node's Fulcrum release, such as 0.7.0, or its last known release if it is down. Empty if unknown. */
   readonly release: string;
   /** The highest wire version that the node supports, or 0 if it is down. */
   readonly wireVersion: number;
@@ -86,53 +86,13 @@ export function buildMembersView(nodes: readonly NodeStatus[], latest: MemberRep
       learnt: report?.members.learnt ?? 0,
       share: ring.shareOf(id),
       release: report?.release ?? lastKnownRelease(id, nodes),
-      wireVersion: report === undefined ? 0 : report.wireVersion || WIRE_VERSION_MIN,
+      wireVersion: report?.wireVersion ?? 0,
     })),
     ...(zones && { zones: zoneStatuses(latest, voters) }),
     wanted: goal ?? latest.next,
     left: workLeft(layoutOf(latest), rebalanceStepProgress(nodes, latest)),
-    wireVersion: Math.min(...reports.map((report) => report.commonWireVersion || WIRE_VERSION_MIN)),
+    wireVersion: Math.min(...reports.map((report) => Math.max(report.commonWireVersion, WIRE_VERSION_MIN))),
   };
-}
-
-/** Returns the members that lack the feature. These include the members that are down, whose version is unknown. */
-export function nodesWithout<M extends Pick<Member, 'wireVersion'>>(feature: WireFeature, nodes: readonly M[]): M[] {
-  return nodes.filter(({ wireVersion }) => !supportsFeature(feature, wireVersion));
-}
-
-/**
- * Throws INVALID_ARGUMENT if any node may run a release that does not support `accept-loss`. Nodes that are down and
- * listed in `lost` are not checked, because their version may be impossible to find out.
- */
-export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: readonly string[]): void {
-  if (supportsFeature('acceptedLoss', wireVersion)) return;
-  for (const node of nodesWithout('acceptedLoss', nodes)) {
-    if (node.state !== 'down')
-      throw invalidArgument(`Upgrade ${node.id} to this release before accepting a data loss. Nothing was changed.`);
-    if (!lost.includes(node.id))
-      throw invalidArgument(`${node.id} does not answer: wait for it, or declare it lost too. Nothing was changed.`);
-  }
-}
-
-/** Throws INVALID_ARGUMENT if a member is too old for transactions, or is down and may return with any release. */
-export function checkTransactionsSupported({ nodes }: Members): void {
-  const problems = nodesWithout('transactions', nodes).map(({ id, state, wireVersion }) =>
-    state === 'down' ? `${id} does not answer` : `${id} uses wire version ${wireVersion}`,
-  );
-  if (problems.length === 0) return;
-  throw invalidArgument(
-    `Transactions need release 0.3.0 or later on every node, but ${problems.join(', ')}. Nothing was changed. ` +
-      'Start or upgrade each such node, without FULCRUM_WIRE_VERSION.',
-  );
-}
-
-/** Throws INVALID_ARGUMENT if the change names a zone and a node is too old for zones. It would ignore the name. */
-export function checkZonesSupported(change: LayoutChange, nodes: readonly NodeStatus[]): void {
-  if (change.kind !== 'zones' && (change.kind !== 'add' || change.zone === undefined)) return;
-  const older = nodes.filter(({ report }) => report !== undefined && !supportsFeature('zones', report.wireVersion));
-  if (older.length === 0) return;
-  const names = older.map(({ id }) => id).join(', ');
-  throw invalidArgument(`Upgrade ${names} to this release before using zones. Nothing was changed.`);
 }
 
 /**

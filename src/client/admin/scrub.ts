@@ -20,7 +20,7 @@ export interface NodeScrub {
   readonly id: string;
   /** The node's last report, if any. The node is intact if its `phase` is `done` and `left` is 0. */
   readonly step: ScrubStep | undefined;
-  /** Why the node sent no final report, for example because it is down or runs an older release. */
+  /** Why the node sent no final report, for example because it is down. */
   readonly problem: FulcrumError | undefined;
 }
 

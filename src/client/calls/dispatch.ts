@@ -148,9 +148,9 @@ export class Dispatch {
     this.engine.start(new ReservationCall(key, this.now() + 2 * RESERVATION_MS, reservation, onReply));
   }
 
-  /** Whether any node keeps reservations. */
+  /** Whether the back end keeps reservations. */
   get canReserve(): boolean {
-    return this.engine.nodes.members.some(({ pipe }) => pipe?.supports('reservations') === true);
+    return !this.engine.nodes.isCassandra;
   }
 
   /** Sends one request that looks up the outcome of an earlier write. */

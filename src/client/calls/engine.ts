@@ -244,7 +244,6 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (!this.#slowStart.admits(call, now))
       return this.#startBackoff(call, call.failure ?? failures.queueTimeoutError(call), now + NODE_POLL_MS);
     call.tries += 1;
-    if (!call.isSupportedBy(channel)) return this.#reject(call, failures.unsupported(call));
     this.#send(call, channel, now);
   }
 
@@ -305,7 +304,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
     if (!isSkewed && !isRestartRefusal(call, error)) return isCutOff ? 'cutOff' : 'refused';
     call.tries -= 1;
     if (isSkewed) return 'notReady';
-    if (this.nodes.hasHealthyNode(call, this.now())) return 'cutOff';
+    if (this.nodes.hasHealthyNode(this.now())) return 'cutOff';
     this.#slowStart.restart(this.now());
     return 'notReady';
   }
@@ -432,9 +431,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   /** Returns another replica that can take the call without waiting for a rate limit. */
   #hedgeChannel(call: Call, now: number): AttemptChannel | undefined {
     const channel = this.nodes.routeHedge(call, now);
-    return channel === undefined || !call.isSupportedBy(channel) || this.pacing.limits(channel, now)
-      ? undefined
-      : channel;
+    return channel === undefined || this.pacing.limits(channel, now) ? undefined : channel;
   }
 
   #sendHedge(call: Call, channel: AttemptChannel, now: number): void {

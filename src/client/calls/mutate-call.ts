@@ -8,7 +8,6 @@ import { readsState, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { Reply, Request } from '../../core/requests/request.js';
-import type { WireFeature } from '../../core/wire-version.js';
 import { Call, type CallClass, type Waiter } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { toMutateResult, type MutateResult } from '../results.js';
@@ -51,10 +50,6 @@ export class MutateCall extends Call {
 
   get level(): Level {
     return this.write.level;
-  }
-
-  protected override get requiredFeature(): WireFeature | undefined {
-    return this.write.mutation.kind === 'increment' ? 'increments' : undefined;
   }
 
   /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */

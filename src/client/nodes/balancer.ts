@@ -79,19 +79,6 @@ export class Balancer {
     nowMs: number,
   ): NodeChannel | undefined {
     if (call.mutates) this.#recentWrites.add(call.key, nowMs);
-    const picked = this.#pickUsable(call, replicas, all, nowMs);
-    if (picked === undefined || !call.mutates || call.isSupportedBy(picked)) return picked;
-    // During a rolling upgrade, another node may understand the write.
-    const supports = (node: NodeChannel): boolean => call.isSupportedBy(node);
-    return this.#pickUsable(call, replicas.filter(supports), all.filter(supports), nowMs) ?? picked;
-  }
-
-  #pickUsable(
-    call: Call,
-    replicas: readonly NodeChannel[],
-    all: readonly NodeChannel[],
-    nowMs: number,
-  ): NodeChannel | undefined {
     const replica = this.pickReplica(call, replicas, nowMs);
     if (replica !== undefined) return replica;
     let asked: NodeChannel | undefined;

@@ -7,7 +7,6 @@ import {
   SUSPECT_AFTER_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
-import { supportsFeature, WIRE_VERSION_MIN, type WireFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
 import type { LoadReport } from '../../ports/kv.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
@@ -53,9 +52,6 @@ export interface NodeChannelOwner {
   readonly measuresLinks: boolean;
   measuredLink(pipe: NodeChannel, roundTripMs: number): void;
 }
-
-/** A back end that is not a Fulcrum node applies operations in this process, with this release's code. */
-const BACK_END_FEATURES: readonly WireFeature[] = ['increments', 'transactions', 'computedWrites'];
 
 export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /** The node's ID. Undefined for a bare address until the first connection succeeds. */
@@ -107,8 +103,6 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   /** Whether the node has completed a call or has restarted since its breaker last opened. */
   hasRecovered = false;
   #incarnation: string | undefined;
-  /** Undefined for a back end that is not a Fulcrum node. */
-  #wireVersion: number | undefined = WIRE_VERSION_MIN;
 
   constructor(place: NodeEndpoint, deps: NodeChannelDeps, owner: NodeChannelOwner) {
     this.id = place.id;
@@ -171,13 +165,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     return this.#isConnected || (!isAuthFailure(this.problem) && nowMs - this.#disconnectedAtMs < TOTAL_TIMEOUT_MS);
   }
 
-  supports(feature: WireFeature): boolean {
-    const wireVersion = this.#wireVersion;
-    return wireVersion === undefined ? BACK_END_FEATURES.includes(feature) : supportsFeature(feature, wireVersion);
-  }
-
   beat(awakeMs: number): void {
-    this.#connection?.beat(awakeMs, this.#owner.measuresLinks && this.supports('slowNodes'));
+    this.#connection?.beat(awakeMs, this.#owner.measuresLinks);
     for (const connection of this.#drainingConnections) connection.beat(awakeMs);
   }
 
@@ -274,7 +263,6 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     this.tried = true;
     this.problem = undefined;
     this.activity = new NodeActivity();
-    this.#wireVersion = hello.wireVersion;
     this.reportedSlowNode = hello.slowNode;
     this.#isConnected = true;
     this.#connectFailureCount = 0;

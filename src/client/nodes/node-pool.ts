@@ -8,7 +8,6 @@ import type { Policy } from '../../core/policy.js';
 import type { Hello } from '../../ports/pipe.js';
 import type { CallAttempt, Call, AttemptChannel } from '../call.js';
 import type { ClockRoundTrip } from '../../core/peers/clock-offset.js';
-import type { WireFeature } from '../../core/wire-version.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import type { NodeMetrics } from '../metrics.js';
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
@@ -122,11 +121,8 @@ export class NodePool implements NodeChannelOwner {
     return this.#requireClusterInfo().nodes.map(({ id }) => ({ id, pipe: this.#channelsByNodeId.get(id) }));
   }
 
-  /** Whether every connected node has the feature. If none is connected, whether any had it when last connected. */
-  supports(feature: WireFeature): boolean {
-    const open = this.#channels.filter((pipe) => pipe.open);
-    const hasFeature = (pipe: NodeChannel): boolean => pipe.supports(feature);
-    return open.length > 0 ? open.every(hasFeature) : this.#channels.some(hasFeature);
+  get isCassandra(): boolean {
+    return this.#clusterInfo?.isCassandra === true;
   }
 
   /** The hash ring that maps keys to replicas. */
@@ -177,8 +173,8 @@ export class NodePool implements NodeChannelOwner {
     return target === null && this.#channels.some((pipe) => pipe.mayRecoverSoon(nowMs));
   }
 
-  hasHealthyNode(call: Call, nowMs: number): boolean {
-    return this.#channels.some((pipe) => isHealthy(pipe, nowMs) && call.isSupportedBy(pipe));
+  hasHealthyNode(nowMs: number): boolean {
+    return this.#channels.some((pipe) => isHealthy(pipe, nowMs));
   }
 
   /** The state of each node's circuit breaker. */
@@ -205,7 +201,7 @@ export class NodePool implements NodeChannelOwner {
    * another replica is available, so that the call can be retried immediately.
    */
   recordCutOff({ call, channel }: CallAttempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
-    // Older nodes (wire version 8) omit the count of responding replicas while shutting down. Treat that as 0.
+    // A node that is unavailable without counting any replica has reached none.
     const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
     const needed = majority(this.#ring.replicasOf(call.key).length);
     if (failures.isFinalErrorCode(code) || received === undefined || received >= needed) return false;
@@ -265,7 +261,7 @@ export class NodePool implements NodeChannelOwner {
   }
 
   get measuresLinks(): boolean {
-    return this.#slowChannels.measuresLinks;
+    return !this.isCassandra && this.#slowChannels.measuresLinks;
   }
 
   measuredLink(pipe: NodeChannel, roundTripMs: number): void {

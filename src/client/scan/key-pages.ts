@@ -1,14 +1,22 @@
 /** Lists every key that may have a value, without reading values. Backups, watch snapshots and Redis SCAN use it. */
 import { LIST_BATCH_MAX, LIST_GRACE_MS } from '../../core/defaults.js';
 import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
-import type { ScanMergeOptions } from '../../core/scan/scan-merge.js';
 import { checkTimeout, refuse } from '../calls/settings.js';
-import { KeyListing, type ListingDeps, type StragglerOptions } from './key-listing.js';
+import type { Engine } from '../calls/engine.js';
+import { listIndexedKeys } from './list-call.js';
 import { requestPage } from './request-page.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
 import { lockQueuesAmong } from '../../core/requests/lock-queue.js';
 import type { PageDeps } from './page-plan.js';
 import { createRawValueReader } from './raw-value-reader.js';
+
+/** Options for callers that also want keys stored on only a minority of their replicas. */
+interface StragglerOptions {
+  /** How long to wait for a slow node after enough others have replied, in milliseconds. Default: 100. */
+  readonly graceMs?: number | undefined;
+  /** Called for each failed or slow node that is skipped while keys are listed, possibly more than once per node. */
+  readonly onMissing?: ((node: string) => void) | undefined;
+}
 
 export interface ListKeysOptions extends RangeOptions, StragglerOptions {
   /** The timeout for fetching one page, including retries, in milliseconds. */
@@ -50,34 +58,24 @@ export class KeyPages {
   isDone = false;
   /** The last key that was returned or skipped, or undefined at the start. */
   through: string | undefined;
-  /** The client-side key listing, used as a fallback if the cluster cannot coordinate scans. */
-  #listing: KeyListing | undefined;
 
   constructor(
-    private readonly deps: ListingDeps,
+    private readonly deps: { readonly engine: Engine },
     private readonly range: KeyRange,
-    private readonly options: ScanMergeOptions & StragglerOptions,
+    private readonly options: StragglerOptions & { readonly deleted?: boolean },
   ) {}
 
   /** Returns the next keys, which may be none. Throws UNAVAILABLE if a key could be missed. */
   async next(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<readonly string[]> {
     const { deleted = false, graceMs = LIST_GRACE_MS, onMissing } = this.options;
     const rest = this.through === undefined ? this.range : rangeAfterKey(this.range, this.through);
-    if (this.#listing === undefined) {
-      const query = { ...rest, level: 'QUORUM', limit, returns: deleted ? 'records' : 'candidates', graceMs } as const;
-      const reply = await requestPage(this.deps.engine, query, { anchor: this.range.from, deadlineMs, signal });
-      if (reply !== undefined) {
-        for (const node of reply.missing) onMissing?.(node);
-        this.isDone = reply.through === null;
-        this.through = reply.through ?? this.through;
-        return reply.keys;
-      }
-    }
-    const listing = (this.#listing ??= new KeyListing(this.deps, rest, 'QUORUM', this.options));
-    await listing.feed(limit, deadlineMs, signal);
-    const keys = listing.take(Infinity).map(({ key }) => key);
-    this.isDone = listing.isDone;
-    this.through = listing.through ?? this.through;
-    return keys;
+    const { engine } = this.deps;
+    const query = { ...rest, level: 'QUORUM', limit, returns: deleted ? 'records' : 'candidates', graceMs } as const;
+    const options = { anchor: this.range.from, deadlineMs, signal };
+    const page = await (engine.nodes.isCassandra ? listIndexedKeys : requestPage)(engine, query, options);
+    if ('missing' in page) for (const node of page.missing) onMissing?.(node);
+    this.isDone = page.through === null;
+    this.through = page.through ?? this.through;
+    return page.keys;
   }
 }

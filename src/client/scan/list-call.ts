@@ -2,24 +2,34 @@ import type { FulcrumError } from '../../core/errors.js';
 import type { KeyPage, KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import type { Reply, Request } from '../../core/requests/request.js';
-import { Call, type AttemptChannel, type Waiter } from '../call.js';
+import { Call, type Waiter } from '../call.js';
+import type { Engine } from '../calls/engine.js';
 
-/** Requests one page of the keys that one node stores. */
-export class ListCall extends Call {
+interface ListQuery extends KeyRange {
+  readonly level: Level;
+  readonly limit: number;
+}
+
+/** Returns one page of the keys in Cassandra's index, which may have no value. */
+export function listIndexedKeys(
+  engine: Engine,
+  query: ListQuery,
+  { deadlineMs, signal }: { readonly deadlineMs: number; readonly signal: AbortSignal | undefined },
+): Promise<KeyPage> {
+  return new Promise((resolve, reject) => engine.start(new ListCall(deadlineMs, query, { resolve, reject }), signal));
+}
+
+class ListCall extends Call {
   readonly mutates = false;
   readonly operation = 'list';
   readonly level = null;
 
   constructor(
     deadlineMs: number,
-    target: AttemptChannel,
-    private readonly range: KeyRange,
-    private readonly limit: number,
-    /** The membership epoch and consistency level of the scan that this page belongs to. */
-    private readonly consistency: { readonly members: number; readonly level: Level },
+    private readonly query: ListQuery,
     private readonly waiter: Waiter<KeyPage>,
   ) {
-    super('', deadlineMs, 0, target, 'list');
+    super('', deadlineMs, 0, null, 'list');
     this.traffic = 'scan';
   }
 
@@ -28,8 +38,8 @@ export class ListCall extends Call {
   }
 
   request(timeoutMs: number): Request {
-    const { from, to, reverse } = this.range;
-    return { kind: 'list', from, to, reverse, limit: this.limit, ...this.consistency, timeoutMs };
+    const { from, to, reverse, level, limit } = this.query;
+    return { kind: 'list', from, to, reverse, level, limit, timeoutMs };
   }
 
   answer(reply: Reply): boolean {

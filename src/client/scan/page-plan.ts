@@ -1,17 +1,17 @@
-/**
- * The input and result types for reading one scan page, either through a coordinating node or by the client-side
- * fallback.
- */
+/** The input and result types for reading one scan page. */
 import type { Level } from '../../core/level.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { toGetResult, type GetResult } from '../results.js';
-import type { ListingDeps } from './key-listing.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Engine } from '../calls/engine.js';
 import type { PageRequestOptions } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 
-export interface PageDeps extends ListingDeps {
+export interface PageDeps {
+  readonly engine: Engine;
+  readonly clock: Clock;
   readonly codec: ValueCodec;
 }
 

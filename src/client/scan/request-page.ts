@@ -1,5 +1,4 @@
 /** Sends one request for a page to a node that coordinates the scan. */
-import { refusalReason, type FulcrumError } from '../../core/errors.js';
 import type { PageReply } from '../../core/requests/request.js';
 import { ScanCall, type ScanQuery } from './scan-call.js';
 import type { Call } from '../call.js';
@@ -15,16 +14,12 @@ export interface PageRequestOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Resolves with undefined if the cluster cannot coordinate scans, so that the client must merge key lists itself. */
 export function requestPage(
   engine: Engine,
   query: ScanQuery,
   { anchor, deadlineMs, isExtendable, signal }: PageRequestOptions,
-): Promise<PageReply | undefined> {
-  if (!engine.nodes.supports('rangeReads')) return Promise.resolve(undefined);
-  return new Promise((resolve, fail) => {
-    const reject = (error: FulcrumError): void =>
-      refusalReason(error) === 'scan-unsupported' ? resolve(undefined) : fail(error);
+): Promise<PageReply> {
+  return new Promise((resolve, reject) => {
     startPageCall(engine, new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal, isExtendable);
   });
 }

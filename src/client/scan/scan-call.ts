@@ -2,7 +2,6 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { pageWorkCost } from '../../core/limits/work-cost.js';
 import type { PageReply, Reply, Request, ScanRequest } from '../../core/requests/request.js';
-import type { WireFeature } from '../../core/wire-version.js';
 import { Call, type PageUsage, type Waiter } from '../call.js';
 import { newestTimeOf } from '../calls/reply-timestamp.js';
 
@@ -38,10 +37,6 @@ export class ScanCall extends Call {
 
   override get title(): string {
     return 'listing of keys';
-  }
-
-  protected override get requiredFeature(): WireFeature {
-    return 'rangeReads';
   }
 
   request(timeoutMs: number): Request {

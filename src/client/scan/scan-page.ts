@@ -3,7 +3,7 @@ import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
 import type { PageReply, ValueReply } from '../../core/requests/request.js';
 import { rangeAfterKey } from '../../core/scan/key-range.js';
-import { readFallbackPage } from './fallback-page-reader.js';
+import { readIndexedPage } from './indexed-page.js';
 import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { requestPage } from './request-page.js';
 import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
@@ -11,6 +11,7 @@ import { createRawValueReader } from './raw-value-reader.js';
 
 export async function readPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
   const { engine } = deps;
+  if (engine.nodes.isCassandra) return readIndexedPage(deps, plan);
   const { level } = plan;
   const page = new PageBuilder();
   let { range, skip } = plan;
@@ -23,7 +24,6 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<PageResu
       { from, to, reverse, level, limit, returns: isSkipping ? 'keys' : plan.returns },
       plan,
     );
-    if (reply === undefined) return page.count > 0 ? page : readFallbackPage(deps, { ...plan, range, skip });
     if (isSkipping) skip -= (await visibleKeys(deps, plan, reply.keys)).length;
     else if (plan.returns === 'keys') page.keys.push(...(await visibleKeys(deps, plan, reply.keys)));
     else if (!page.add(reply)) return page;

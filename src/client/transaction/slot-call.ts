@@ -2,8 +2,7 @@ import { WRITE_RESTARTS_MAX } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { majority } from '../../core/level.js';
 import type { WorkKind } from '../../core/limits/work-cost.js';
-import { computedWritesUnsupported, transactionsUnsupported } from '../../core/requests/refusals.js';
-import { hasComputedWrite, makeOperation, type Operation } from '../../core/register/operation.js';
+import { makeOperation, type Operation } from '../../core/register/operation.js';
 import type { TransactionItem } from '../../core/register/transaction.js';
 import type { ErrorReply, Reply, Request } from '../../core/requests/request.js';
 import { slotKey } from '../../core/transaction/slot.js';
@@ -14,7 +13,6 @@ import { Call } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import type { TransactionRequest, TransactionWaiter } from '../calls/dispatch.js';
 import type { Micros } from '../../core/register/ballot.js';
-import type { WireFeature } from '../../core/wire-version.js';
 import { newestTimeOf } from '../calls/reply-timestamp.js';
 
 /** Sends a commit, a snapshot or a look-up to a replica of its slot. */
@@ -72,14 +70,6 @@ export class SlotCall extends Call {
 
   override get resolveCall(): string {
     return 'client.resolveTransaction(error.operation)';
-  }
-
-  protected override get requiredFeature(): WireFeature {
-    return hasComputedWrite(this.asked.transaction) ? 'computedWrites' : 'transactions';
-  }
-
-  override unsupported(): ErrorReply {
-    return hasComputedWrite(this.asked.transaction) ? computedWritesUnsupported() : transactionsUnsupported();
   }
 
   override failedKey(reply: ErrorReply): string | undefined {

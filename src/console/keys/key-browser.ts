@@ -50,7 +50,7 @@ export async function answerKeyRequest(store: KeyStore, request: KeyRequest): Pr
 
 /**
  * Prefers the copy that a majority holds, because a compare-and-set is checked against a majority. Falls back to a read
- * at ONE, which older nodes support too.
+ * at ONE.
  */
 async function readForEditing(store: KeyStore, key: string): Promise<StoredValue | undefined> {
   const inspected = await store.inspect(key).catch(() => undefined);

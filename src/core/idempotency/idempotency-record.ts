@@ -40,8 +40,8 @@ export interface IdempotencyRecord {
   /** The operation id that every attempt with this idempotency key uses. */
   readonly operation: Ballot;
   /**
-   * True if attempts that are not listed in `attempts` may also run the operation, as in releases before 0.3.0. The id
-   * in `operation` can then no longer be replaced.
+   * True if attempts that are not listed in `attempts` may also run the operation. The id in
+   * `operation` can then no longer be replaced.
    */
   readonly shared: boolean;
   /** The attempts that may have applied `operation`, or may still apply it. Default: the record's creator. */

@@ -23,7 +23,7 @@ import {
 } from './live-sample.js';
 import { mergedSlowNode } from './slow-node-report.js';
 import { sumCounts } from './sum-counts.js';
-import { reachesAllPeers, trafficPerLevel, omitUnknownStaleRates } from './unverified-reads.js';
+import { reachesAllPeers, omitUnknownStaleRates } from './unverified-reads.js';
 
 export interface ClusterLive {
   /** The cluster name; empty until a node has reported. */
@@ -92,7 +92,7 @@ export function buildClusterStats(watched: readonly WatchedNode[]): ClusterLive 
     policy: furthest?.policy,
     nodes: watched.map(buildNodeStatus),
     slowNode: mergedSlowNode(samples.map(({ node, slowNode }) => [node, slowNode])),
-    levels: mergedLevels(samples.map(trafficPerLevel)),
+    levels: mergedLevels(samples.map(({ levels }) => levels)),
     transactions: mergedTransactions(samples),
     ...omitUnknownStaleRates(sampled, samples.every(reachesAllPeers)),
     links: samples.flatMap(({ node, links }) => links.map((link) => ({ node, ...link }))),

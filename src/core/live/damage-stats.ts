@@ -26,8 +26,8 @@ export interface ScrubStats {
 }
 
 export const FULL_RECOVERY_ADVICE =
-  'The node stops serving, and copies its data from the others once they are ready; restart it if it is older than ' +
-  '0.5.0. With fewer than three replicas, or several such nodes, see docs/operations/recovery.md.';
+  'The node stops serving, and copies its data from the others once they are ready. ' +
+  'With fewer than three replicas, or several such nodes, see docs/operations/recovery.md.';
 
 export interface ScrubCounts {
   /** The number of files checked so far. A scrub checks the files before it reads the records. */

@@ -91,10 +91,7 @@ export interface Traffic {
   readonly degraded: number;
   /** Receipts by guarantee. Nodes of release 0.1 do not count them. */
   readonly guarantees?: Readonly<Partial<Record<Guarantee, number>>> | undefined;
-  /**
-   * Receipts that say `linearizable` but have `mayDiverge`. They are part of `guarantees`. Nodes before release 0.4
-   * omit this field and the next.
-   */
+  /** Receipts that say `linearizable` but have `mayDiverge`. They are part of `guarantees`. */
   readonly mayDiverge?: number | undefined;
   /** Receipts with `afterLatencyWrite`. */
   readonly afterLatencyWrites?: number | undefined;

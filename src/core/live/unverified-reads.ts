@@ -2,9 +2,8 @@
  * A replica that does not reply to a sampled read may hold a newer write. Such a read can still be proven stale, but
  * never fresh, so the share of stale reads is unknown.
  */
-import { servesWithoutMajority } from '../policy.js';
 import type { ReadObservation } from './counterfactual-read.js';
-import type { Counterfactual, CounterfactualReads, LevelSample, LiveSample, Traffic } from './live-sample.js';
+import type { Counterfactual, CounterfactualReads, LiveSample } from './live-sample.js';
 
 export type Freshness = 'fresh' | 'stale' | 'unverified';
 
@@ -49,21 +48,4 @@ export function omitUnknownStaleRates(
     },
     staleness: staleness.map(({ level }) => ({ level, reads: 0 })),
   };
-}
-
-/**
- * Returns a sample's traffic per level, with the counts that an older node lacks. While such a node cannot reach a
- * peer, its fresh reads are treated as unverified and, under a PA policy, its receipts as having `mayDiverge`.
- */
-export function trafficPerLevel(sample: LiveSample): readonly LevelSample[] {
-  if (reachesAllPeers(sample)) return sample.levels;
-  const withMayDiverge = <T extends Traffic>(traffic: T): T =>
-    traffic.mayDiverge === undefined && servesWithoutMajority(sample.policy.policy)
-      ? { ...traffic, mayDiverge: traffic.guarantees?.linearizable ?? 0 }
-      : traffic;
-  return sample.levels.map((one) => {
-    const { checked, stale, unverified } = one.reads;
-    const reads = unverified === undefined ? { ...one.reads, checked: stale, unverified: checked - stale } : one.reads;
-    return { ...one, reads: withMayDiverge(reads), writes: withMayDiverge(one.writes) };
-  });
 }

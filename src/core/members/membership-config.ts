@@ -38,16 +38,13 @@ export interface MembershipConfig {
   /** In a cluster without zones, null until the first change to the nodes or the replication factor. */
   readonly layout: Layout | null;
   /**
-   * Set once transactions are enabled, which excludes older releases (rule T13). Every transition keeps it
+   * Set before the first transaction, so that a backup knows whether to track them (rule T13). Every transition keeps it
    * (`transactions-stay-enabled`).
    */
   readonly transactions?: true | undefined;
 }
 
-/**
- * Whether the cluster accepts transactions. `automatic`: the cluster is new, so the first transaction enables the
- * feature. `disabled`: an operator must enable the feature.
- */
+/** `automatic`: the first transaction enables them. Only a node of release 0.6.0 reports `disabled`. */
 export type TransactionStatus = 'enabled' | 'automatic' | 'disabled';
 
 export function withTransactions(config: MembershipConfig): MembershipConfig {

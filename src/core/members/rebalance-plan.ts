@@ -35,7 +35,7 @@ export type MemberChange = LayoutChange | AcceptedLoss;
 /** Any change to the membership configuration that an operator can request. */
 export type ConfigChange = MemberChange | { readonly kind: 'enable-transactions' };
 
-/** Whether the cluster has zones or has been asked to adopt them. Older releases cannot use such a layout. */
+/** Whether the cluster has zones or has been asked to adopt them. */
 export function usesZones(layout: (Membership & Partial<Pick<Layout, 'goal'>>) | null): boolean {
   return (layout?.zones ?? layout?.goal?.zones) !== undefined;
 }

@@ -14,8 +14,7 @@
  * The empty window is zero bytes long.
  *
  * The result of an increment is stored in a second entry, directly after the increment's own and with the same opTime
- * and version (rule 26). An older release takes it for a failed operation of an unknown process, and keeps it like any
- * other. A result entry has no flags, and uses two fields differently:
+ * and version (rule 26). A result entry has no flags, and uses two fields differently:
  *
  *   incarnation: marker 4 | tag 1 | high bits of the magnitude 3
  *   fingerprint: low 32 bits of the magnitude

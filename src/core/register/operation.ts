@@ -25,8 +25,6 @@ export type Mutation =
   | {
       readonly kind: 'delete';
       readonly expect: Expectation | null;
-      /** Replaces the computed fingerprint, for a no-op that stands for an increment (rule 26d). */
-      readonly fingerprint?: number;
     }
   | Increment
   | Transaction
@@ -130,6 +128,6 @@ export function fingerprintOf(mutation: Mutation): number {
     return hashText(`${mutation.by} ${mutation.min} ${mutation.max} ${mutation.ttlMs}`, 2) >>> 0;
   const { expect } = mutation;
   const condition = expect === null ? 0 : hashText(expect === 'absent' ? expect : formatVersion(expect), 1);
-  if (mutation.kind === 'delete') return mutation.fingerprint ?? (condition ^ 0x2d) >>> 0;
+  if (mutation.kind === 'delete') return (condition ^ 0x2d) >>> 0;
   return hashBytes(mutation.value, condition ^ mutation.ttlMs ^ (mutation.encoding === 'bytes' ? 0x17 : 0x71));
 }

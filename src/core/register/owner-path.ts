@@ -53,8 +53,6 @@ export const NOTHING_DROPPED: readonly number[] = [];
 export const CHECKED_BY_OWNER: OutcomeLookup = { floor: 0, find: () => undefined };
 
 export interface RetentionPolicy {
-  /** Whether a key without retained outcomes should start to retain them, which takes a full state (rule 20i). */
-  readonly mayStart: boolean;
   /** Returns the ascending indexes of the outcomes that their idempotency records no longer need. */
   droppable(key: string, retained: RetainedOutcomes): readonly number[];
 }
@@ -74,8 +72,6 @@ export interface OwnerWriteOptions {
   /** Whether a new value needs a recent ballot (rule 24a). */
   readonly ordersByTime?: boolean;
   readonly retention?: RetentionPolicy;
-  /** Whether the replicas can follow a write that only the key's history allows (rule 14b). */
-  readonly mayUseHistory?: () => boolean;
 }
 
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */

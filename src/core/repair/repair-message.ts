@@ -68,7 +68,7 @@ export type RepairRequest =
       readonly kind: 'membership';
       readonly config: MembershipConfig;
       readonly votes: boolean;
-      /** Set if the sender knows of no node that ran an older release (rule T13). Needs wire version 12. */
+      /** Always set and never read. Without it, a node of release 0.6.0 refuses transactions (rule T13b). */
       readonly isNewCluster?: true | undefined;
     }
   /** Make this node a learner or, if `hasSynced`, promote it to voter (rule 18). */
@@ -127,7 +127,7 @@ export type RepairReply =
       readonly config: MembershipConfig;
       readonly votes: boolean;
       readonly lossEvidence: string;
-      /** Set only if the request had it too. */
+      /** As in the request. */
       readonly isNewCluster?: true | undefined;
     }
   /** Rebalance progress, from 0 to 1000. */

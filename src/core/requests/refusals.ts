@@ -114,7 +114,7 @@ export function levelNotMet(
   );
 }
 
-/** Explains an unknown outcome. Released nodes and SDKs find the end of the cause by the words that follow it. */
+/** Explains an unknown outcome. */
 export function mayHaveBeenApplied(cause: string, remedy: string): Explanation {
   return { message: `${cause}: the write may have been applied, now or later. ${remedy}`, causeText: cause };
 }
@@ -184,7 +184,6 @@ export function opMismatch(): ErrorReply {
   );
 }
 
-/** Below wire version 14 the refusal is recognized by this text, so it must not change. */
 const OP_OF_OTHER_KEY = explain(
   'this operation id was used with another key or kind of call',
   NOTHING_CHANGED,
@@ -297,7 +296,6 @@ export function aboveClientLimit(cost: number, burst: number): ErrorReply {
   );
 }
 
-/** Released clients compare this text exactly, so it must not change. */
 const STOPPING = explain('this node is stopping', NOTHING_DONE, 'ask another node');
 
 /** Refuses a request during shutdown. `received: 0` makes the client fail over immediately. */
@@ -305,16 +303,13 @@ export function stopping(): ErrorReply {
   return retryableReply('UNAVAILABLE', STOPPING, { received: 0, reason: 'stopping' });
 }
 
-/** Clients recognize this start of a message, so it must not change. */
-export const STARTING_PREFIX = 'this node cannot serve requests yet: ';
-
 /**
  * Refuses a request while the node is starting. `received: 0` makes the client fail over immediately.
  * @param missing - the unavailable peers without which the node cannot start. A client does not wait for such a node.
  */
 export function starting(why: string, missing?: readonly string[]): ErrorReply {
   const remedy = missing?.length ? `start or reconnect ${missing.join(', ')}, or ask another node` : 'ask another node';
-  const text = explain(`${STARTING_PREFIX}${why}`, NOTHING_DONE, remedy);
+  const text = explain(`this node cannot serve requests yet: ${why}`, NOTHING_DONE, remedy);
   return retryableReply('UNAVAILABLE', text, { received: 0, ...(missing ? { missing } : { reason: 'starting' }) });
 }
 
@@ -330,17 +325,6 @@ export function reservedKey(): ErrorReply {
   return invalid('keys that begin with the character U+0000 are reserved for cluster metadata');
 }
 
-/**
- * Refuses to list keys for a client with a different view of the membership, because keys may have moved to other
- * nodes.
- */
-export function membershipMismatch(): ErrorReply {
-  return nonRetryableReply(
-    'CONDITION_FAILED',
-    explain('the client and this node have different membership configurations', 'Nothing was read'),
-  );
-}
-
 /** Refuses a scan because too few of the replicas `replicas` can be read, so that their keys could be missing. */
 export function scanIncomplete(replicas: readonly string[], shortfall: ReplicaShortfall): ErrorReply {
   return retryableReply(
@@ -353,21 +337,6 @@ export function scanIncomplete(replicas: readonly string[], shortfall: ReplicaSh
     ),
     shortfallDetails(shortfall),
   );
-}
-
-/** Below wire version 14 the refusal is recognized by this text, so it must not change. */
-const SCAN_UNSUPPORTED = explain(
-  'a node of the cluster runs a release that cannot serve a cluster-wide scan',
-  'Nothing was read',
-  'finish the upgrade',
-);
-
-/**
- * Refuses to coordinate a scan during a rolling upgrade. The SDK then merges the nodes' key lists itself. Released SDKs
- * and unary gRPC callers know the refusal by its code.
- */
-export function scanUnsupported(): ErrorReply {
-  return nonRetryableReply('CONDITION_FAILED', SCAN_UNSUPPORTED, { reason: 'scan-unsupported' });
 }
 
 const COUNTER_PROBLEMS: Readonly<Record<CounterFailure, readonly [ErrorCode, Explanation]>> = {
@@ -404,51 +373,6 @@ export function callerError({ error, counter, existed, failedItem }: ErrorReply,
   if (absentKey === undefined || error.code !== 'CONDITION_FAILED' || existed !== true) return error;
   const cause = `the key ${JSON.stringify(absentKey)} already exists`;
   return { ...error, ...explain(cause, NOTHING_CHANGED, 'use another key, or update this one') };
-}
-
-/** Below wire version 14 the refusal is recognized by this text, so it must not change. */
-const INCREMENT_UNSUPPORTED = explain(
-  'no reachable replica of this key runs a release that supports increments',
-  NOTHING_DONE,
-  'finish the upgrade, or use compare-and-set',
-);
-
-/** Refuses an increment during a rolling upgrade. The SDK then falls back to compare-and-set. */
-export function incrementUnsupported(): ErrorReply {
-  return nonRetryableReply('UNAVAILABLE', INCREMENT_UNSUPPORTED, { reason: 'increment-unsupported' });
-}
-
-export function computedWritesUnsupported(): ErrorReply {
-  return nonRetryableReply(
-    'UNAVAILABLE',
-    explain(
-      'increment and keepExpiry in a transaction need nodes of release 0.4.0 or later, and no such replica is reachable',
-      NOTHING_DONE,
-      'finish the upgrade, or read the key and put it',
-    ),
-  );
-}
-
-export function transactionsUnsupported(): ErrorReply {
-  return nonRetryableReply(
-    'UNAVAILABLE',
-    explain(
-      'this node runs a release without transactions',
-      NOTHING_DONE,
-      'upgrade every node, then run "fulcrum transactions --enable"',
-    ),
-  );
-}
-
-export function transactionsDisabled(): ErrorReply {
-  return nonRetryableReply(
-    'UNAVAILABLE',
-    explain(
-      'transactions are not enabled on this cluster, because it has run an older release',
-      NOTHING_DONE,
-      'upgrade every node, then run "fulcrum transactions --enable", which ends rollback',
-    ),
-  );
 }
 
 /** `received: 0` makes the client fail over immediately. */

@@ -65,10 +65,10 @@ export interface MutateRequest extends RequestBase {
   readonly hasFirstReads?: true | undefined;
 }
 
-/** Lists one node's keys in order. A client that cannot use {@link ScanRequest} merges the listings of all nodes. */
+/** Lists one node's keys in order, or on Cassandra the keys in its index. */
 export interface ListRequest extends RequestBase, KeyRange {
   readonly kind: 'list';
-  /** The caller's membership epoch, used to detect that keys have moved. Undefined skips the check. */
+  /** Part of wire version 15, and unused. */
   readonly members?: number | undefined;
   /** The maximum number of records to examine, including those without a value. */
   readonly limit: number;

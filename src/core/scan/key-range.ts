@@ -20,13 +20,11 @@ export interface DeletedKey {
 
 /** One page of a replica's keys, in scan order. */
 export interface KeyPage {
-  /** Keys that have a value. */
+  /** Keys that have a value. Cassandra's index also lists deleted keys here. */
   readonly keys: readonly string[];
   readonly deleted: readonly DeletedKey[];
   /** The last key examined, with or without a value; null at the end of the range. */
   readonly through: string | null;
-  /** Set if some of `keys` may have no value, so that the caller must read them to find out. */
-  readonly doubtful?: true | undefined;
 }
 
 export const NO_KEYS: KeyPage = { keys: [], deleted: [], through: null };

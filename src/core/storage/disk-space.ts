@@ -70,7 +70,7 @@ export function isFull(level: DiskLevel): boolean {
 }
 
 /**
- * A full disk is the only cause of an OVERLOADED error that is not retryable. Older SDKs know no other fitting code.
+ * A full disk is the only cause of an OVERLOADED error that is not retryable.
  */
 export function isDiskFullError({ code, retryable }: Pick<ErrorDetails, 'code' | 'retryable'>): boolean {
   return code === 'OVERLOADED' && !retryable;

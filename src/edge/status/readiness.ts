@@ -18,16 +18,15 @@ export interface NodeReadiness extends NodeIdentity {
   readonly joining: boolean;
   /** The cluster's zones, judged by the nodes that this one reaches. Absent in a cluster without zones. */
   readonly zones?: readonly ZoneStatus[] | undefined;
-  /** Absent on nodes before 0.3.0. */
   readonly transactions?: NodeState['members']['transactions'];
   readonly stand: NodeState['policyState'];
   readonly repair: RepairReadiness;
-  /** Absent on nodes before 0.4.0, and if the file system reports no size. */
+  /** Absent if the file system reports no size. */
   readonly disk?: SpaceStats | undefined;
-  /** Statistics about damaged records. Releases before 0.4.0 report neither this field nor `scrub`. */
+  /** Statistics about damaged records. */
   readonly damage?: NodeStats['damage'];
   readonly scrub?: NodeStats['scrub'];
-  /** The membership as this node knows it, with joining and leaving nodes. Absent on nodes before 0.5.0. */
+  /** The membership as this node knows it, with joining and leaving nodes. */
   readonly members?: (Pick<Layout, 'replicas' | 'addresses'> & { readonly epoch: number }) | undefined;
   readonly certificateExpiresAtMs?: NodeStats['certificateExpiresAtMs'];
   /** The node that a majority finds slow. It does not affect `ready`. */

@@ -182,7 +182,7 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     this.#endWait(item, nowMs);
     const refusal = item.isLate(nowMs) ? 'late' : item.flow.refusalOf(item, nowMs);
     // Property 2: only the queue that holds the backlog refuses early. Otherwise the client refills this one at once.
-    if (refusal === 'late' || (refusal === 'overloaded' && item.source.holdsBacklog !== true)) {
+    if (refusal === 'late' || (refusal === 'overloaded' && item.source.onLoad === undefined)) {
       this.#refuse(item, refusals.queuedTooLong(item.waitedMs));
       return false;
     }

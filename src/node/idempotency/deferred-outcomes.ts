@@ -24,7 +24,7 @@ export class DeferredOutcomes implements TickListener {
 
   /** Whether the reply may be sent before its outcome is stored. */
   allows(request: MutateRequest, reply: Reply): boolean {
-    const { shapes, ring, links } = this.context;
+    const { shapes } = this.context;
     if (!('isRetained' in reply) || this.#isStopped || this.#unstoredCount >= DEFERRED_OUTCOMES_MAX) return false;
     // An LWW write would erase the retained outcome.
     if (shapes.ordersByTime || reply.receipt?.guarantee !== 'linearizable') return false;
@@ -32,8 +32,7 @@ export class DeferredOutcomes implements TickListener {
     // does not match the delayed write that the look-up must prevent.
     if (isOutcomeLookup(request.operation.mutation)) return false;
     // The request stays in memory, but admission control stops counting it.
-    if (sizeOf(request) > LARGE_VALUE_BYTES) return false;
-    return ring.nodes.every((id) => links.supports(id, 'retainedOutcomes'));
+    return sizeOf(request) <= LARGE_VALUE_BYTES;
   }
 
   /** Schedules `store`, which must lead to one call of {@link ended}. */

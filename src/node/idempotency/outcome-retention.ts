@@ -1,6 +1,4 @@
-/**
- * Decides when a key starts to retain outcomes, and which of them a write drops (docs/protocol.md rules 20h and 20i).
- */
+/** Decides which of a key's retained outcomes a write drops (docs/protocol.md rule 20h). */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { NOTHING_DROPPED } from '../../core/register/owner-path.js';
 import { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
@@ -21,8 +19,6 @@ export class OutcomeRetention {
   #recorderId: string;
   /** Counts, by operation time, this recorder's executions whose outcome is not known to be in its record. */
   #unrecorded = new Map<Micros, number>();
-  /** Whether a key with retained outcomes was seen, which shows that all members have supported them. */
-  #hasSeenRetainedOutcomes = false;
 
   constructor(
     private readonly context: () => IdempotencyContext,
@@ -31,22 +27,6 @@ export class OutcomeRetention {
   ) {
     this.#recovery = new OutcomeRecovery(context, execute);
     this.#recorderId = incarnation;
-  }
-
-  get #isSupported(): boolean {
-    const { links, self } = this.context();
-    return links.supports(self.node, 'retainedOutcomes');
-  }
-
-  /**
-   * Whether keys may start to retain outcomes. Every member must be upgraded first, so that an unfinished upgrade can
-   * be rolled back without converting data.
-   */
-  get mayStart(): boolean {
-    const { ring, links } = this.context();
-    const isUpgraded = (id: string): boolean =>
-      links.supports(id, 'retainedOutcomes') || (this.#hasSeenRetainedOutcomes && !links.isUp(id));
-    return this.#isSupported && ring.nodes.every(isUpgraded);
   }
 
   begin(opTime: Micros): OutcomeRecording {
@@ -69,12 +49,11 @@ export class OutcomeRetention {
     return retained.recordedIndexes(this.#recorderId, this.#unrecorded, this.#recovery.recoveredOf(key));
   }
 
-  carriedOver(key: string, base: State): RetainedOutcomes | null {
+  carriedOver(key: string, base: State): RetainedOutcomes {
     const { retained } = base;
     // Any operation that the state includes may have had an idempotency key.
-    if (retained === null) return this.mayStart ? new RetainedOutcomes(base.opTimeMax) : null;
-    this.#hasSeenRetainedOutcomes = true;
-    return this.#isSupported ? retained.without(this.droppable(key, retained)) : null;
+    if (retained === null) return new RetainedOutcomes(base.opTimeMax);
+    return retained.without(this.droppable(key, retained));
   }
 
   storeAll(...args: Parameters<OutcomeRecovery['storeAll']>): void {

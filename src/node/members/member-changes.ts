@@ -5,7 +5,7 @@
 import type { ErrorDetails } from '../../core/errors.js';
 import type { OnFatal } from '../../core/invariants.js';
 import { assertConfigChange } from '../../core/members/config-invariants.js';
-import { usesZones, type Layout, type ConfigChange } from '../../core/members/rebalance-plan.js';
+import type { Layout, ConfigChange } from '../../core/members/rebalance-plan.js';
 import { hasMajoritiesWithout } from '../../core/members/data-loss-estimate.js';
 import {
   withLossAccepted,
@@ -17,7 +17,6 @@ import type { RefusedChange } from '../../ports/admin.js';
 import type { MembershipContext } from './context.js';
 import type { MemberLifecycle } from './member-lifecycle.js';
 import type { MembershipRegister } from './membership-register.js';
-import type { WireFeature } from '../../core/wire-version.js';
 
 interface MemberChangesDeps {
   /** The cluster's initial layout. */
@@ -52,12 +51,6 @@ export class MemberChanges {
     const { members, register, context } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.memberStatus.reason });
-    const feature = this.#featureAddedBy(change);
-    const older = feature === undefined ? [] : this.#nodesWithout(feature);
-    if (older.length > 0) {
-      const reason = `${feature} need this release on every node: start or upgrade ${older.join(', ')}`;
-      return done({ code: 'INVALID_ARGUMENT', reason });
-    }
     let refused: RefusedChange | undefined;
     const isReachable = (node: string): boolean => node === context.self.node || context.links.reachable(node);
     // Unreachable nodes are removed before their keys are copied, which leaves fewer copies for a while. So that a
@@ -83,19 +76,6 @@ export class MemberChanges {
         );
       else members.adopt(config, () => done(undefined));
     });
-  }
-
-  #featureAddedBy({ kind }: ConfigChange): WireFeature | undefined {
-    if (kind === 'zones' && !usesZones(this.layout)) return 'zones';
-    return kind === 'enable-transactions' && !this.#deps.members.config.transactions ? 'transactions' : undefined;
-  }
-
-  #nodesWithout(feature: WireFeature): string[] {
-    const { self, links } = this.#deps.context;
-    if (!links.supports(self.node, feature)) return [self.node];
-    const peers = Object.keys(this.layout.addresses).filter((node) => node !== self.node);
-    // A node that is down may return with another release.
-    return peers.filter((node) => !links.isUp(node) || !links.supports(node, feature));
   }
 
   /**

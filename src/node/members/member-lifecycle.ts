@@ -23,7 +23,7 @@ import type { Timer } from '../../ports/clock.js';
 import { requestFromPeer } from '../requests/peer-request.js';
 import {
   dataLossEntry,
-  newClusterEntry,
+  NEW_CLUSTER_ENTRY,
   walIdEntry,
   membersEntry,
   type PersistentMetadata,
@@ -68,7 +68,6 @@ export class MemberLifecycle {
   readonly #syncedPeers = new Set<string>();
   readonly #membership: LocalMembership;
   #walId: string;
-  #isNewCluster: boolean;
   #phase: MemberPhase = 'asking';
   #lossEvidence = '';
   #isBusy = false;
@@ -87,7 +86,6 @@ export class MemberLifecycle {
     this.#membership = new LocalMembership(deps, memory.membershipConfig);
     this.#reports = new PeerWalReports(deps);
     this.#walId = memory.log ?? context.random.hex64();
-    this.#isNewCluster = memory.isNewCluster;
   }
 
   /** Starts the state machine. Calls `begin` once the node may open its peer links. */
@@ -96,7 +94,7 @@ export class MemberLifecycle {
     this.#reports.begin();
     // Persist a new WAL ID before any peer sees it, so that it survives a crash.
     if (memory.log === undefined) {
-      context.replica.writeMetadata(newClusterEntry(this.#isNewCluster));
+      context.replica.writeMetadata(NEW_CLUSTER_ENTRY);
       context.replica.writeMetadata(walIdEntry(this.#walId));
     }
     context.replica.whenWritten(() => {
@@ -144,21 +142,6 @@ export class MemberLifecycle {
     return this.#isDiskTrusted || silent.length === 0 ? undefined : silent;
   }
 
-  /** Whether no node of the cluster is known to have run a release without transactions (rule T13). */
-  get isNewCluster(): boolean {
-    return this.#isNewCluster;
-  }
-
-  /** Records that the cluster is not new, and has the other peers told. `reported` came in the same message. */
-  #markUpgraded(reported: MembershipConfig): void {
-    if (!this.#isNewCluster) return;
-    this.#isNewCluster = false;
-    const newest = reported.epoch > this.config.epoch ? reported : this.config;
-    if (!this.#needsWalCheck(newest)) this.#deps.context.replica.writeMetadata(newClusterEntry(false));
-    this.#reports.statusChanged();
-    if (this.votes) this.#poll();
-  }
-
   get learnt(): number {
     return this.#deps.learner.learnt;
   }
@@ -192,12 +175,7 @@ export class MemberLifecycle {
   }
 
   /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
-  onPeerStatus(
-    from: string,
-    { config, votes, isNewCluster }: RepairRequestOf<'membership'>,
-    done: ReplyCallback,
-  ): void {
-    if (!isNewCluster) this.#markUpgraded(config);
+  onPeerStatus(from: string, { config, votes }: RepairRequestOf<'membership'>, done: ReplyCallback): void {
     this.adopt(config, () => {
       const { links } = this.#deps.context;
       // A voter stays a voter until it restarts, so ignore `votes: false`: from a known voter it can only be a delayed
@@ -208,7 +186,7 @@ export class MemberLifecycle {
         config: this.config,
         votes: this.votes,
         lossEvidence: links.lossEvidence(from) ?? '',
-        ...(this.#isNewCluster && { isNewCluster: true }),
+        isNewCluster: true,
       });
     });
   }
@@ -259,11 +237,9 @@ export class MemberLifecycle {
 
   #exchangeStatus(peer: string): void {
     const [{ context }, { config, votes }] = [this.#deps, this];
-    const isNew = this.#isNewCluster && context.links.supports(peer, 'transactions');
-    const request = { kind: 'membership', config, votes, ...(isNew && { isNewCluster: isNew }) } as const;
+    const request = { kind: 'membership', config, votes, isNewCluster: true } as const;
     requestFromPeer(context, peer, request, 'membership', (reply) => {
       if (reply === undefined || this.#stopped) return;
-      if (!reply.isNewCluster) this.#markUpgraded(reply.config);
       this.adopt(reply.config, () => {
         // Ignore a reply from an older epoch. The next poll queries the peer again.
         if (reply.config.epoch !== this.config.epoch) return;
@@ -352,7 +328,6 @@ export class MemberLifecycle {
     this.#isBusy = true;
     context.replica.writeMetadata(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
     context.replica.writeMetadata(dataLossEntry(undefined));
-    if (!this.#isNewCluster) context.replica.writeMetadata(newClusterEntry(false));
     this.#membership.write();
     context.replica.whenWritten(() => {
       this.#isBusy = false;

@@ -230,9 +230,7 @@ export class Rebalancer {
     const down = this.#outage.poll(context, this.#epoch);
     if (ring.nodes.find((node) => this.#isReachable(node)) !== context.self.node) return;
     const epoch = this.#epoch;
-    const isSupported = (peer: string): boolean => down.includes(peer) || context.links.supports(peer, 'revokedVotes');
-    if (down.length > 0 && ring.othersThan(context.self.node).every(isSupported))
-      this.#change(epoch, (config) => withVotesRevoked(config, down));
+    if (down.length > 0) this.#change(epoch, (config) => withVotesRevoked(config, down));
     const nodes = this.#participants;
     if (!nodes.every((node) => this.#isReachable(node))) return this.#change(epoch, withVotesRestored);
     if (this.#isPollingProgress) return;

@@ -1,11 +1,7 @@
-/** Holds transactions back until the membership configuration enables them (docs/protocol.md rule T13). */
-import {
-  withTransactions,
-  type MembershipConfig,
-  type TransactionStatus,
-} from '../../core/members/membership-config.js';
+/** Holds the first transactions back until it has set their flag in the membership configuration (docs/protocol.md rule T13). */
+import { withTransactions, type TransactionStatus } from '../../core/members/membership-config.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { ErrorReply, Request } from '../../core/requests/request.js';
+import type { Request } from '../../core/requests/request.js';
 import { MEMBERSHIP_KEY } from '../../core/placement/ring.js';
 import type { TickListener } from '../requests/calls-in-progress.js';
 import { reachesMajority } from '../requests/key-replicas.js';
@@ -16,7 +12,7 @@ import type { MembershipRegister } from './membership-register.js';
 
 interface TransactionGateDeps {
   readonly context: MembershipContext;
-  readonly members: Pick<MemberLifecycle, 'config' | 'isNewCluster' | 'adopt'>;
+  readonly members: Pick<MemberLifecycle, 'config' | 'adopt'>;
   readonly register: MembershipRegister;
 }
 
@@ -28,9 +24,7 @@ export class TransactionGate implements TickListener {
   constructor(private readonly deps: TransactionGateDeps) {}
 
   get status(): TransactionStatus {
-    const { config, isNewCluster } = this.deps.members;
-    if (config.transactions) return 'enabled';
-    return isNewCluster ? 'automatic' : 'disabled';
+    return this.deps.members.config.transactions ? 'enabled' : 'automatic';
   }
 
   /** Whether the request could create an intent although this node has not stored that transactions are enabled. */
@@ -53,35 +47,21 @@ export class TransactionGate implements TickListener {
     if (this.status === 'enabled') return this.#startAll();
     const hasMajority = reachesMajority(context, context.ring.replicasOf(MEMBERSHIP_KEY));
     const failed = [...this.#waiting.keys()].filter(({ deadlineMs }) => !hasMajority || nowMs >= deadlineMs);
-    this.#refuse(failed, refusals.transactionsUnconfirmed());
+    for (const pending of failed) if (this.#waiting.delete(pending)) pending.answer(refusals.transactionsUnconfirmed());
     if (this.#waiting.size === 0) context.calls.ends(this);
-    else if (!this.#isBusy) this.#refresh();
+    else if (!this.#isBusy) this.#enable();
   }
 
-  /**
-   * Reads the latest membership configuration, and enables transactions if the cluster is new. An upgraded cluster
-   * needs the read too, because an operator may just have enabled transactions through another node.
-   */
-  #refresh(): void {
+  #enable(): void {
     const { members, register } = this.deps;
-    const earlier = [...this.#waiting.keys()];
-    const step = (config: MembershipConfig): MembershipConfig =>
-      members.isNewCluster && !this.#hasOlderPeer ? withTransactions(config) : config;
     this.#isBusy = true;
-    register.change(members.config, step, (config) => {
+    register.change(members.config, withTransactions, (config) => {
       if (config === undefined) return void (this.#isBusy = false);
       members.adopt(config, () => {
         this.#isBusy = false;
         if (this.status === 'enabled') this.#startAll();
-        else if (this.status === 'disabled') this.#refuse(earlier, refusals.transactionsDisabled());
       });
     });
-  }
-
-  /** Whether an older node has connected, and has yet to exchange its status with this one. */
-  get #hasOlderPeer(): boolean {
-    const { ring, links } = this.deps.context;
-    return links.hasOlderPeer(ring.members, 'transactions');
   }
 
   #startAll(): void {
@@ -93,9 +73,5 @@ export class TransactionGate implements TickListener {
       if (ring.isAt(pending.key, pending.replicas)) start();
       else pending.answer(refusals.notReplica());
     }
-  }
-
-  #refuse(requests: readonly PendingRequest[], reply: ErrorReply): void {
-    for (const pending of requests) if (this.#waiting.delete(pending)) pending.answer(reply);
   }
 }

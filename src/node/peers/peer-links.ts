@@ -13,7 +13,6 @@ import type { LinkStats } from '../../core/live/node-stats.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { BackgroundMessage } from '../../core/repair/repair-message.js';
 import type { Request } from '../../core/requests/request.js';
-import { supportsFeature, WIRE_VERSION_MAX, type WireFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
 import type {
   Epochs,
@@ -42,8 +41,6 @@ export type FrameFactory = (id: number, epochs: Epochs) => SingleReplyFrame;
 interface PeerLinksOptions extends PeerClocksOptions, SlowNodeDetectorOptions {
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
   readonly transport: PeerTransport;
-  /** The highest wire version that this node uses. Default: the newest. */
-  readonly wireVersion?: number | undefined;
   readonly heard: PeerWalPositions;
   /** Returns whether this node's disk is full, which heartbeats report. */
   readonly isFull?: () => boolean;
@@ -129,18 +126,6 @@ export class PeerLinks implements LinkReceiver {
   /** Whether the peer is connected, even if it does not vote. */
   isUp(id: string): boolean {
     return this.#peers.get(id)?.linkUp === true;
-  }
-
-  /** Whether the link to the peer uses a wire version that has the feature. `id` may also name this node. */
-  supports(id: string, feature: WireFeature): boolean {
-    const { self, transport, wireVersion = WIRE_VERSION_MAX } = this.#options;
-    return supportsFeature(feature, id === self ? wireVersion : transport.wireVersion(id));
-  }
-
-  /** Whether one of these nodes is a connected peer that lacks the feature. */
-  hasOlderPeer(ids: readonly string[], feature: WireFeature): boolean {
-    for (const id of ids) if (this.isUp(id) && !this.supports(id, feature)) return true;
-    return false;
   }
 
   /** Whether the peer is reachable and has reported a full disk. */
@@ -392,11 +377,9 @@ export class PeerLinks implements LinkReceiver {
     return hasChanged;
   }
 
-  /** No node is set aside while an older one is connected, because that one would choose another coordinator. */
   #countVotes(): void {
-    const ids = [...this.#peers.keys()];
     const votes = this.peers.filter(({ id }) => this.reachable(id)).map(({ suspect }) => suspect);
-    this.detector.count(this.hasOlderPeer(ids, 'slowNodes') ? undefined : votes);
+    this.detector.count(votes);
   }
 
   #queue(kind: FrameKind, targets: readonly string[], message: LinkMessage, sink: ReplySink, token: number): void {

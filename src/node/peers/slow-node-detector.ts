@@ -127,9 +127,9 @@ export class SlowNodeDetector {
   }
 
   /** Takes the votes of the reachable peers. Each node has one, so at most one node has a majority. */
-  count(peerVotes: readonly (SlowNode | undefined)[] | undefined): void {
+  count(peerVotes: readonly (SlowNode | undefined)[]): void {
     const { ring, log, onSlowNode } = this.options;
-    const votes = peerVotes === undefined || ring.replicas < SLOW_NODE_REPLICAS_MIN ? [] : [this.suspect, ...peerVotes];
+    const votes = ring.replicas < SLOW_NODE_REPLICAS_MIN ? [] : [this.suspect, ...peerVotes];
     const needed = majority(ring.survivingNodes.length);
     const before = this.slowNode?.node;
     this.slowNode = votes.find((one) => one && votes.filter((other) => other?.node === one.node).length >= needed);

@@ -4,12 +4,10 @@
  */
 import { LIST_BATCH_MAX, LISTED_BYTES_MAX, LISTED_KEY_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { Ballot, Micros } from '../../core/register/ballot.js';
+import type { Micros } from '../../core/register/ballot.js';
 import { NO_KEYS, publicRange, type DeletedKey, type KeyPage } from '../../core/scan/key-range.js';
 import type { ListRequest, Reply } from '../../core/requests/request.js';
-import type { Ring } from '../../core/placement/ring.js';
 import type { AdminService } from '../../ports/admin.js';
-import type { Epochs } from '../../ports/peers.js';
 import type { Done, HeaderEntry, RangePage, Store } from '../../ports/store.js';
 import type { Admission } from '../admission/load-shedding.js';
 import * as refusals from '../../core/requests/refusals.js';
@@ -21,14 +19,11 @@ import type { LocalCopy } from '../../ports/inspect.js';
 const OPERATOR_CONNECTION_ID = 'operators';
 
 interface ListDeps {
-  readonly self: Pick<Ballot, 'node' | 'incarnation'>;
-  readonly ring: Ring;
   readonly store: Store;
   readonly admission: Admission;
   readonly node: {
     /** Returns the current time for deciding whether a value has expired. */
     readonly now: () => Micros;
-    readonly epochs: Epochs;
   };
 }
 
@@ -39,9 +34,7 @@ export function listLocalKeys(
   connection: string,
   done: (reply: Reply) => void,
 ): void {
-  const { self, ring, store, admission, node } = deps;
-  if (request.members !== undefined && request.members !== node.epochs.config)
-    return done(refusals.membershipMismatch());
+  const { store, admission, node } = deps;
   const range = publicRange(request);
   if (range === undefined) return done({ kind: 'keys', ...NO_KEYS });
   const full = admission.take(LISTED_BYTES_MAX, connection);
@@ -52,26 +45,12 @@ export function listLocalKeys(
   };
   const limit = Math.min(Math.max(1, request.limit), LIST_BATCH_MAX);
   store.headers(range, { limit, selects: () => false, bytesMax: LISTED_BYTES_MAX }, (error, page) => {
-    const ballot = { time: 1, node: self.node, incarnation: self.incarnation, sub: 0 };
-    // A sole replica is a majority, so the SDK would trust any tombstone that it lists.
-    const ballotOf = (key: string): Ballot | undefined => (ring.replicasOf(key).length > 1 ? ballot : undefined);
-    answer(error, keyPageOf(page, { now: node.now(), ballotOf }));
+    answer(error, keyPageOf(page, node.now()));
   });
 }
 
-/**
- * How to list an expired value that has no tombstone yet, or a key with a pending write: as deleted, under a ballot
- * that no other replica lists. Every SDK release then reads the key instead of skipping or counting it
- * (docs/protocol.md rule 22c).
- */
-interface ExpiryListing {
-  readonly now: Micros;
-  /** Returns undefined to list the key as having a value. */
-  readonly ballotOf: (key: string) => Ballot | undefined;
-}
-
-/** Separates the keys that have a value from the deleted ones. */
-export function keyPageOf({ entries, through }: RangePage<HeaderEntry>, expiry?: ExpiryListing): KeyPage {
+/** Separates the keys that have a value from the deleted and expired ones. */
+export function keyPageOf({ entries, through }: RangePage<HeaderEntry>, now: Micros): KeyPage {
   const keys: string[] = [];
   const deleted: DeletedKey[] = [];
   let bytes = 0;
@@ -80,10 +59,8 @@ export function keyPageOf({ entries, through }: RangePage<HeaderEntry>, expiry?:
     bytes += key.length;
     const { accepted, state } = header;
     if (state === null) continue;
-    const needsRead = expiry !== undefined && (state.hasPendingWrite || state.isExpired(expiry.now));
-    const expiredAs = needsRead ? expiry.ballotOf(key) : undefined;
-    if ((state.hasValue || state.hasPendingWrite) && expiredAs === undefined) keys.push(key);
-    else deleted.push({ key, accepted: expiredAs ?? accepted });
+    if (state.hasValue && !state.isExpired(now)) keys.push(key);
+    else deleted.push({ key, accepted });
   }
   return { keys, deleted, through };
 }

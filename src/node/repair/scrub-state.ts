@@ -1,4 +1,4 @@
-/** The scrub's schedule and progress, stored as JSON in a metadata entry that older releases ignore. */
+/** The scrub's schedule and progress, stored as JSON in a metadata entry. */
 import type { MetadataChange, Store } from '../../ports/store.js';
 
 const SCRUB_ENTRY_NAME = 'scrub';

@@ -102,9 +102,7 @@ export class TreeComparison {
   }
 
   #list(group: string, leaves: readonly number[]): void {
-    const { context, peer } = this.#options;
-    const depths = context.links.supports(peer, 'recentChanges') ? LISTING_DEPTHS : [Infinity];
-    this.#repairLeaves(group, leaves, depths, (keys) => this.#perform(this.#comparison.onListed(keys)));
+    this.#repairLeaves(group, leaves, LISTING_DEPTHS, (keys) => this.#perform(this.#comparison.onListed(keys)));
   }
 
   /**

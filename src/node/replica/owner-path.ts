@@ -31,7 +31,7 @@ import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
 import type { RecordLoader } from './record-loader.js';
 import type { RecordStep } from './record-watcher.js';
 import type { HistoryTable } from './history-table.js';
-import { needsHistory, type OpHistory } from '../../core/register/op-history.js';
+import { needsHistory } from '../../core/register/op-history.js';
 import { recordedEntries, writesValue } from '../../core/register/mutation.js';
 
 interface OwnerPathDeps {
@@ -75,9 +75,10 @@ export class OwnerPath {
       return undefined;
     const { accepted: parent } = entry.record;
     const { retained } = entry.record.state!;
-    if (retained === null && terms.retention?.mayStart === true) return undefined;
+    // A key starts to retain outcomes with a full state (rule 20i).
+    if (retained === null && terms.retention !== undefined) return undefined;
     const dropped = retained === null ? undefined : terms.retention?.droppable(key, retained);
-    const history = this.#historyFor(key, entry.record, terms);
+    const history = isBeforeWindow(entry.record, terms.operation) ? this.deps.histories.at(key, parent) : undefined;
     const ownerWriteApplied = applyOwnerWrite(entry.record, terms.operation, context, dropped, history);
     if (ownerWriteApplied === undefined || !this.#hasSpace(key, entry.record, ownerWriteApplied.record))
       return undefined;
@@ -91,11 +92,6 @@ export class OwnerPath {
       dropped,
       change: this.#replace(key, entry.record, ownerWriteApplied, this.deps.self.node, terms.operation, context),
     };
-  }
-
-  #historyFor(key: string, record: ReplicaRecord, terms: OwnerWriteOptions): OpHistory | undefined {
-    const isUsed = isBeforeWindow(record, terms.operation) && terms.mayUseHistory?.() === true;
-    return isUsed ? this.deps.histories.at(key, record.accepted) : undefined;
   }
 
   /** Encodes the operations applied by {@link own} as one frame and adds it, with its changes, to the next commit. */
@@ -235,7 +231,7 @@ export class OwnerPath {
   }
 }
 
-/** An operation that an older release could not replay is logged as the resulting record (rules 14b and 26c). */
+/** An operation whose replay needs the key's history or value is logged as the resulting record (rules 14b and 26c). */
 function isLoggedInFrame(before: ReplicaRecord, operation: Operation): boolean {
   const { mutation } = operation;
   if (mutation.kind === 'increment' || hasComputedWrite(mutation)) return false;

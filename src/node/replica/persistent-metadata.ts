@@ -11,7 +11,6 @@ import { INITIAL_MEMBERSHIP_CONFIG, type MembershipConfig } from '../../core/mem
 import { isPolicy, type Policy, type PolicyState } from '../../core/policy.js';
 import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
 import type { MetadataEntry, MetadataChange } from '../../ports/store.js';
-import { usesZones } from '../../core/members/rebalance-plan.js';
 
 export interface PersistentMetadata {
   readonly floor: Ballot;
@@ -27,15 +26,9 @@ export interface PersistentMetadata {
   readonly lossEvidence?: string | undefined;
   /** The cluster's nodes and replication factor when this node last became a voter. Undefined if it never did. */
   readonly members?: Membership | undefined;
-  /** Whether this disk was created by a release with transactions, and has met only such disks (rule T13). */
-  readonly isNewCluster: boolean;
 }
 
-/**
- * A configuration with zones or transactions is wrapped, so that releases without them refuse to start on it. They
- * would otherwise delete the keys that their hash ring assigns to other nodes, or take a locked key for a damaged
- * record.
- */
+/** Releases up to 0.6.0 stored a configuration with zones or transactions inside a wrapper. */
 type StoredConfig = MembershipConfig | WrappedConfig;
 type WrappedConfig = Partial<Record<'zoned' | 'transactional', MembershipConfig>>;
 
@@ -50,7 +43,6 @@ const PEER_WAL_POSITIONS_ENTRY = 'heard';
 const MEMBERSHIP_CONFIG_ENTRY = 'seats';
 const LOSS_EVIDENCE_ENTRY = 'doubt';
 const MEMBERS_ENTRY = 'members';
-const NEW_CLUSTER_ENTRY = 'new';
 
 /** Decodes the entries of the `meta` space. `policy` is the default if none is stored. Throws on a corrupt entry. */
 export function decodeMetadata(metadata: readonly MetadataEntry[], policy: Policy): PersistentMetadata {
@@ -81,8 +73,6 @@ export function decodeMetadata(metadata: readonly MetadataEntry[], policy: Polic
       (lossEvidence) => typeof lossEvidence === 'string',
     ),
     members: found<Membership | undefined>(MEMBERS_ENTRY, undefined, (members) => Array.isArray(members?.nodes)),
-    isNewCluster:
-      decodeEntry(metadata, NEW_CLUSTER_ENTRY) === true || decodeEntry(metadata, WAL_ID_ENTRY) === undefined,
   };
 }
 
@@ -121,10 +111,7 @@ export function peerPositionsEntry(logs: {
 }
 
 export function membershipConfigEntry(membershipConfig: MembershipConfig): MetadataChange {
-  let stored: StoredConfig = membershipConfig;
-  if (membershipConfig.transactions) stored = { transactional: membershipConfig };
-  else if (usesZones(membershipConfig.layout)) stored = { zoned: membershipConfig };
-  return { space: 'meta', name: MEMBERSHIP_CONFIG_ENTRY, bytes: encodeJson(stored) };
+  return { space: 'meta', name: MEMBERSHIP_CONFIG_ENTRY, bytes: encodeJson(membershipConfig) };
 }
 
 function unwrapConfig(stored: StoredConfig): MembershipConfig {
@@ -132,9 +119,12 @@ function unwrapConfig(stored: StoredConfig): MembershipConfig {
   return transactional ?? zoned ?? (stored as MembershipConfig);
 }
 
-export function newClusterEntry(isNewCluster: boolean): MetadataChange {
-  return { space: 'meta', name: NEW_CLUSTER_ENTRY, bytes: isNewCluster ? encodeJson(true) : null };
-}
+/** After a rollback, release 0.6.0 enables transactions by itself only on disks that have this entry (rule T13b). */
+export const NEW_CLUSTER_ENTRY: MetadataChange = {
+  space: 'meta',
+  name: 'new',
+  bytes: new TextEncoder().encode('true'),
+};
 
 export function membersEntry(members: Membership): MetadataChange {
   return { space: 'meta', name: MEMBERS_ENTRY, bytes: encodeJson(members) };
@@ -157,7 +147,7 @@ function decodeEntry(metadata: readonly MetadataEntry[], name: string): unknown 
 const allocateBytes = slabAllocator(1_024);
 const utf8Encoder = new TextEncoder();
 
-function encodeJson(value: object | string | true): Uint8Array {
+function encodeJson(value: object | string): Uint8Array {
   const text = JSON.stringify(value);
   const bytes = allocateBytes(utf8Length(text));
   utf8Encoder.encodeInto(text, bytes);

@@ -5,7 +5,6 @@ import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { TickListener } from './calls-in-progress.js';
 import type { CoordinatorContext, PeerContext } from './coordinator-context.js';
-import { canForwardTo, unsupportedReply } from './increment-support.js';
 import { isTentative, isTransactional } from '../../core/register/operation.js';
 import { sameVersion } from '../../core/register/version.js';
 import { isInconclusive, Takeover } from './takeover.js';
@@ -33,7 +32,7 @@ export class ForwardCall implements ReplySink, TickListener {
   start(): void {
     const { links, calls } = this.#context;
     const { replicas, level, request } = this.#pending;
-    const isUsable = (id: string): boolean => links.reachable(id) && canForwardTo(this.#context, id, request);
+    const isUsable = (id: string): boolean => links.reachable(id);
     // A replica with a full disk may lack recent writes.
     const isPlainRead = request.kind === 'get' && request.reservation === undefined;
     const hasSpace = (id: string): boolean => isUsable(id) && !links.isFull(id);
@@ -46,8 +45,7 @@ export class ForwardCall implements ReplySink, TickListener {
       this.#isLastResort = best === undefined || links.ranking.isSetAside(target);
       calls.begins(this);
       links.forward(target, request, this, 0);
-    } else if (replicas.some((id) => links.reachable(id))) this.#pending.answer(unsupportedReply(request));
-    else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: replicas }));
+    } else this.#pending.answer(refusals.unavailable({ level, required: 1, received: 0, missing: replicas }));
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {

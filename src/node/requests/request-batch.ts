@@ -140,16 +140,12 @@ export abstract class RequestBatch<R extends BatchedRequest, Context extends Bat
     const forAll: string[] = [];
     for (const [peer, rows] of asked) {
       this.#requestsByPeer.set(peer, rows);
-      if (!isCurrent || !this.canSend(peer, rows)) this.#markPeerUnavailable(peer, rows);
+      if (!isCurrent || !this.context.links.canSend(peer)) this.#markPeerUnavailable(peer, rows);
       else if (rows.length === this.rows.length) forAll.push(peer);
       else links.ask([peer], frameOf(rows), this);
     }
     if (forAll.length > 0) links.ask(forAll, frameOf(this.rows), this);
     this.decide();
-  }
-
-  protected canSend(peer: string, _rows: readonly R[]): boolean {
-    return this.context.links.canSend(peer);
   }
 
   /** Groups requests by the peers that replicate their keys. */

@@ -25,7 +25,6 @@ export interface RequestSource {
   /** The client connection or peer ID whose in-flight limit the request counts against. */
   readonly connection: string;
   readonly keepsOperationIds?: boolean | undefined;
-  readonly holdsBacklog?: boolean | undefined;
   readonly onLoad?: Caller['onLoad'];
   /** Called when the request begins to wait for a transaction's lock, and so needs no capacity. */
   readonly onWait?: () => void;

@@ -71,8 +71,6 @@ export class RangeReader {
     if (context.clock.monotonicMs() >= deadlineMs)
       return done(refusals.timeout('the replicas did not return the range'));
     const usable = this.#usableNodes();
-    if (!usable.slice(1).every((peer) => context.links.supports(peer, 'rangeReads')))
-      return done(refusals.scanUnsupported());
     const choice = chooser.choose(usable, level, asksAll);
     if (choice.short !== undefined)
       return done(refusals.scanIncomplete(choice.short, this.#shortfall(choice.short, usable)));

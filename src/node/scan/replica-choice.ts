@@ -1,7 +1,6 @@
 /** Chooses the nodes that a range read asks: as few as cover every replica set at the requested level. */
-import { majority, type Level } from '../../core/level.js';
+import { majority, requiredReplicas, type Level } from '../../core/level.js';
 import type { Ring } from '../../core/placement/ring.js';
-import { findUncoveredReplicaSet } from '../../core/scan/scan-merge.js';
 
 /** Choices are cached per combination of usable nodes and level. The cache is cleared at this size. */
 const CHOICES_MAX = 64;
@@ -46,11 +45,10 @@ export class ReplicaChooser {
 
 function choiceOf(ring: Ring, usable: readonly string[], level: Level, asksAll: boolean): ReplicaChoice {
   const sets = ring.userReplicaSets;
-  const replicas = [...new Set(sets.flat())];
-  const findUncovered: ReplicaChoice['findUncovered'] = (nodes) =>
-    findUncoveredReplicaSet(sets, new Set(replicas.filter((node) => !nodes.includes(node))), level);
   const countIn = (replicas: readonly string[], nodes: readonly string[]): number =>
     replicas.filter((node) => nodes.includes(node)).length;
+  const findUncovered: ReplicaChoice['findUncovered'] = (nodes) =>
+    sets.find((replicas) => countIn(replicas, nodes) < requiredReplicas(level, replicas.length));
   let asked = usable;
   for (const node of asksAll ? [] : usable.slice(1).reverse()) {
     const others = asked.filter((other) => other !== node);

@@ -382,8 +382,7 @@ export abstract class TransactionCallBase {
 
   /**
    * Retries an attempt that was cancelled. This counts as a failed validation, so that later attempts lock their
-   * checked keys. Otherwise two attempts could keep cancelling each other, because validation reads always wait on
-   * replicas of an older release.
+   * checked keys. Two attempts then cannot keep cancelling each other.
    */
   #onCancelled(locked: LockedAttempt): void {
     this.#wasDelayed = true;

@@ -153,7 +153,7 @@ function combineVerdicts(verdicts: readonly Verdict[]): Verdict {
   return final ?? { kind: 'changed', blocked: verdicts.flatMap((one) => (one.kind === 'changed' ? one.blocked : [])) };
 }
 
-/** Whether the read followed rule 9. Under an EL policy, a replica below wire version 13 does not. */
+/** Whether the read followed rule 9. */
 export function isConsistent({ receipt: { guarantee, afterLatencyWrite } }: ValueReply): boolean {
   return guarantee === 'linearizable' || (guarantee === 'quorum' && afterLatencyWrite);
 }

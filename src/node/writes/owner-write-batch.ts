@@ -21,7 +21,6 @@ import type { OwnerWrites } from '../../ports/codecs.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
 import { MutationCall } from './mutation-call.js';
-import { canForwardTo, requiredWireFeature } from '../requests/increment-support.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
@@ -53,18 +52,14 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
 
   /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { links, replica, self, sampleWrite, uncommitted, retention } = this.context;
+    const { replica, self, sampleWrite, uncommitted, retention } = this.context;
     const { key, replicas, level, startedMs, request } = pending;
     const { operation, above, idempotencyKey } = request;
-    const feature = requiredWireFeature(request);
-    // An older replica cannot compute the write. The slow path sends it the resulting state instead (rule 26c).
-    if (feature !== undefined && links.hasOlderPeer(replicas, feature)) return false;
     // Replicas expire values by the time in the frame (rule 30b).
     if (!this.#isTimeSupported) return false;
     // Replicas count a TTL from the operation ID (rule 30g).
     if (operation.ttlStart !== undefined) return false;
     const ordersByTime = isOrderedByTime(this.context, key);
-    const mayUseHistory = (): boolean => !links.hasOlderPeer(replicas, 'histories');
     const terms = {
       self,
       operation,
@@ -72,7 +67,6 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
       uncommitted: uncommitted.oldestBallot(key),
       ordersByTime,
       retention,
-      mayUseHistory,
     };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
@@ -108,21 +102,9 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     const { window, windowFloor } = record.state;
     if (id.time > windowFloor || window.find(id) !== undefined) return false;
     const history = this.context.replica.histories.at(pending.key, record.accepted);
-    if (isCoveredBy(history, terms.operation) && terms.mayUseHistory!()) return false;
-    // This floor may not be chosen yet, and an older replica needs a chosen floor to refuse a placeholder id.
-    if (this.context.links.hasOlderPeer(pending.replicas, 'writeForwarding')) return false;
+    if (isCoveredBy(history, terms.operation)) return false;
     pending.answer(refusals.tooOld(floorForNewId(record.state, this.#context.now)));
     return true;
-  }
-
-  /** An older replica may have connected since the batch took its writes. */
-  protected override canSend(peer: string, rows: readonly BatchedOwnerWrite[]): boolean {
-    const { context } = this;
-    if (!super.canSend(peer, rows)) return false;
-    return (
-      context.links.supports(peer, 'computedWrites') ||
-      rows.every(({ pending }) => canForwardTo(context, peer, pending.request))
-    );
   }
 
   retry(key: string): void {

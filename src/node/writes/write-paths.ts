@@ -136,8 +136,7 @@ export class WritePaths {
     const { self, links, ring } = this.deps.context();
     if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL') return false;
     const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : links.ranking.primary(replicas) === self.node;
-    if (!shouldOwn || !ring.isAt(key, replicas)) return false;
-    return replicas.every((id) => links.supports(id, 'firstWrites'));
+    return shouldOwn && ring.isAt(key, replicas);
   }
 }
 

@@ -66,9 +66,9 @@ export class WriteRouter implements ForwardingNode {
   }
 
   coordinate(pending: PendingWrite): void {
-    const { operation } = pending.request;
+    const { operation, idempotencyKey } = pending.request;
     if (!hasPlaceholderId(operation)) this.execute(pending);
-    else if (hasUnassignedId(operation) && this.#mayAssignId(pending)) this.#assignId(pending, 0);
+    else if (hasUnassignedId(operation) && idempotencyKey === null) this.#assignId(pending, 0);
     else pending.answer(refusals.tooOld(operation.id.time));
   }
 
@@ -81,7 +81,7 @@ export class WriteRouter implements ForwardingNode {
     const reachable = replicas.length - countBits(unreachableMaskOf(context, replicas));
     if (reachable < quorumSize(pending)) return undefined;
     const target = context.links.ranking.coordinator(replicas, (id) => id === node || this.#isUsable(id, pending))!;
-    return target !== node && context.links.supports(target, 'writeForwarding') ? target : undefined;
+    return target === node ? undefined : target;
   }
 
   #isUsable(replica: string, { request }: PendingWrite): boolean {
@@ -89,15 +89,6 @@ export class WriteRouter implements ForwardingNode {
     const roundTripMs = links.clocks.baseRoundTripMs(replica);
     if (roundTripMs >= SKIP_ROUND_TRIP_MIN_MS && !canAnswerInTime(roundTripMs, request)) return false;
     return links.canSend(replica);
-  }
-
-  /**
-   * Whether this node may choose the write's operation ID. It may not if the write has an idempotency key, or comes
-   * from a node of an older release, which may forward the same request twice.
-   */
-  #mayAssignId({ source, request }: PendingWrite): boolean {
-    if (request.idempotencyKey !== null) return false;
-    return source.origin !== 'peer' || this.context.links.supports(source.connection, 'writeForwarding');
   }
 
   #assignId(pending: PendingWrite, floor: Micros): void {

@@ -26,11 +26,11 @@ function recordOf(key: string): Uint8Array {
 const pageFrom = (from: string): string[] => KEYS.filter((key) => key >= from).slice(0, 50);
 
 /** The `failing` node stays ready, but fails each call from the key k200 on. */
-async function backUp(wireVersion: number, failing?: string) {
+async function backUp(failing?: string) {
   const seen = { keys: [] as string[], plainListings: 0, withBallot: 0, aheadMax: 0, missing: new Set<string>() };
   let sent = 0;
   const open = (node: string): object => ({
-    status: async () => ({ node, nodes: NODES, replicas: 3, ready: true, wireVersion }),
+    status: async () => ({ node, nodes: NODES, replicas: 3, ready: true }),
     ballots: async (from: string) => {
       if (node === failing && from >= 'k200') throw new Error('gone');
       const keys = pageFrom(from);
@@ -56,19 +56,14 @@ async function backUp(wireVersion: number, failing?: string) {
 }
 
 test('a backup requests each key with its ballot, omits lock queues, and holds only a few replies', async (t) => {
-  const { aheadMax, ...seen } = await backUp(13);
+  const { aheadMax, ...seen } = await backUp();
   t.deepEqual(seen, { keys: EXPECTED, plainListings: 0, withBallot: KEYS.length, missing: new Set(['n4']) });
   t.true(aheadMax <= 3 * REPLY_KEYS);
 });
 
-test('a backup of older nodes has the same entries, without ballots', async (t) => {
-  const { keys, withBallot } = await backUp(12);
-  t.deepEqual([keys, withBallot], [EXPECTED, 0]);
-});
-
 test('a backup continues on another node if the one that lists or the one that reads fails', async (t) => {
   for (const failing of ['n1', 'n3']) {
-    const { keys, plainListings } = await backUp(13, failing);
+    const { keys, plainListings } = await backUp(failing);
     t.deepEqual([keys, plainListings], [EXPECTED, failing === 'n3' ? 1 : 0]);
   }
 });

@@ -67,7 +67,6 @@ export class LinkNode implements LinkReceiver {
   /** Whether the node claims that its earlier requests are still unanswered. */
   isAwaitingReplies = false;
   members = MEMBERS;
-  hasTransactions = false;
   software: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
   clock = systemClock;
@@ -99,7 +98,6 @@ export class LinkNode implements LinkReceiver {
       software: this.software,
       epochs: () => EPOCHS,
       members: () => this.members,
-      hasTransactions: () => this.hasTransactions,
       onNonMember: (caller) => this.nonMembers.push(caller),
       addresses: this.addresses,
       tls: this.tls,

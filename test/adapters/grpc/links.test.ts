@@ -3,7 +3,6 @@ import { status } from '@grpc/grpc-js';
 import { LINK_PATH } from '../../../src/adapters/grpc/frame-stream.js';
 import { encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { sameState } from '../../../src/core/register/state.js';
-import { UNKNOWN_SOFTWARE_VERSION } from '../../../src/core/wire-version.js';
 import type { RequestFrame } from '../../../src/ports/peers.js';
 import { stateOf } from '../../conformance/records.js';
 import { until } from '../../until.js';
@@ -183,7 +182,6 @@ test('a peer that sends a malformed frame is disconnected without affecting othe
       link: 99,
       bulk: false,
       log: LOG,
-      software: UNKNOWN_SOFTWARE_VERSION,
     });
     const raw = new RawClient(b.server.address);
     for (const frames of [
@@ -231,7 +229,6 @@ test('a node stops reading from a peer that does not read its replies', async (t
       link: 1,
       bulk: false,
       log: LOG,
-      software: UNKNOWN_SOFTWARE_VERSION,
     }),
   );
   const sent = 200;

@@ -17,7 +17,6 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { until } from '../../until.js';
 import { UnreadStream } from './unread-stream.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import { ending, get, HELLO, PROCESS, RawClient, startWire, TestPipe, type Wire } from '../transport-harness.js';
 
 const PIPE = '/fulcrum.v1.Kv/Pipe';
@@ -60,7 +59,7 @@ function valueOf(reply: Reply | undefined): Uint8Array | null | undefined {
 
 test("a new connection receives the node's cluster information", async (t) => {
   await withPipe(async (_, pipe) => {
-    t.deepEqual(pipe.hello, { ...HELLO, wireVersion: WIRE_VERSION_MAX });
+    t.deepEqual(pipe.hello, HELLO);
     t.is(pipe.reason, undefined);
   });
 });
@@ -353,7 +352,6 @@ test('small frames are read ahead of their turn, so their wait shortens their ti
   const timeoutsMs: number[] = [];
   const execute: Kv['execute'] = (request, _done, caller) => {
     nowMs += 5;
-    t.true(caller!.holdsBacklog);
     if (timeoutsMs.push(request.timeoutMs) === 100) caller!.onLoad!({ queuedMs: 7, isWriting: true });
   };
   const { server } = await startWire({ clock, kv: { execute } });

@@ -3,6 +3,7 @@
  * network.
  */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { VERSION_HEADER } from '../transport-harness.js';
 
 /** Unsent data counts against the session's memory limit, and the default of 10 MB is too small. */
 const SESSION_MEGABYTES = 1_000;
@@ -24,6 +25,7 @@ export class UnreadStream {
       [constants.HTTP2_HEADER_PATH]: path,
       [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
       [constants.HTTP2_HEADER_TE]: 'trailers',
+      ...VERSION_HEADER,
     });
     this.#stream.on('error', () => undefined);
   }

@@ -11,7 +11,7 @@ import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
 import { FakeClock } from '../../client/fake-clock.js';
 import { createRegistry, hash, known } from '../../node/users/user-registry-fixture.js';
 import { until } from '../../until.js';
-import { get, startWire, TestPipe } from '../transport-harness.js';
+import { get, startWire, TestPipe, VERSION_HEADER } from '../transport-harness.js';
 import { node, NOWHERE } from './link-node.js';
 
 const MEBIBYTE = 1024 * 1024;
@@ -39,7 +39,13 @@ function dial(t: ExecutionContext, address: string): ClientHttp2Session {
 
 /** Starts a call and sends `bytes`, without ending the request. */
 function start(session: ClientHttp2Session, path: string, bytes: Buffer, headers = {}) {
-  const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...headers });
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+    ...VERSION_HEADER,
+    ...headers,
+  });
   stream.on('error', () => undefined).resume();
   stream.write(bytes);
   const ended = new Promise<{ code: number; error: unknown; definite: unknown }>((resolve) => {

@@ -52,7 +52,7 @@ const PREPARES: RequestFrame = {
 };
 const ACCEPTS = accepts(acceptOf('a'), acceptOf('b', { base: BALLOT }));
 
-test('requests are decoded as they were encoded for wire version 10', async (t) => {
+test('batches of prepares and accepts are decoded as they were encoded', async (t) => {
   const examples = [
     PREPARES,
     ACCEPTS,
@@ -62,14 +62,14 @@ test('requests are decoded as they were encoded for wire version 10', async (t) 
   ].map((frame): [RequestFrame] => [frame]);
   await fc.assert(
     fc.property(requestFrames, (frame) => {
-      const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7, 10));
+      const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7));
       t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
     }),
     { examples },
   );
 });
 
-test('replies are decoded as they were encoded for wire version 10, also promises that differ in one field', async (t) => {
+test('replies are decoded as they were encoded, also promises that differ in one field', async (t) => {
   const differences = [
     {},
     { maxOpTime: 1 },
@@ -80,21 +80,11 @@ test('replies are decoded as they were encoded for wire version 10, also promise
   const examples = differences.map((other): [ReplyFrame] => [promises(PROMISE, PROMISE, { ...PROMISE, ...other })]);
   await fc.assert(
     fc.property(replyFrames, (frame) => {
-      const decoded = decodeLinkReply(encodeReplyFrame(frame, 7, 10));
+      const decoded = decodeLinkReply(encodeReplyFrame(frame, 7));
       t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
     }),
     { examples },
   );
-});
-
-test('a peer with wire version 9 gets the encoding of version 8', (t) => {
-  for (const frame of [PREPARES, ACCEPTS]) {
-    t.deepEqual(encodeRequestFrame(frame, 7, 9), encodeRequestFrame(frame, 7, 8));
-    t.notDeepEqual(encodeRequestFrame(frame, 7, 10), encodeRequestFrame(frame, 7, 8));
-  }
-  const frame = promises(PROMISE, PROMISE);
-  t.deepEqual(encodeReplyFrame(frame, 7, 9), encodeReplyFrame(frame, 7, 8));
-  t.true(encodeReplyFrame(frame, 7, 10).length < encodeReplyFrame(frame, 7, 9).length);
 });
 
 test('an invalid key, an empty ballot, an oversized value and a truncated frame are refused', (t) => {
@@ -104,8 +94,8 @@ test('an invalid key, an empty ballot, an oversized value and a truncated frame 
     acceptOf('a', { ballot: NO_BALLOT }),
     acceptOf('a', { state: tooLarge }),
   ])
-    t.throws(() => decodeLinkRequest(encodeRequestFrame(accepts(message), 7, 10)), { instanceOf: CodecError });
-  const payload = payloadOf(encodeRequestFrame(ACCEPTS, 7, 10));
+    t.throws(() => decodeLinkRequest(encodeRequestFrame(accepts(message), 7)), { instanceOf: CodecError });
+  const payload = payloadOf(encodeRequestFrame(ACCEPTS, 7));
   for (let length = 1; length < payload.length; length += 1)
     t.throws(() => decodeLinkRequest(enveloped(payload.subarray(0, length))), { instanceOf: CodecError });
 });

@@ -1,4 +1,4 @@
-/** An error has the same cause and reason whether a node sends them as data or an older node sends only the message. */
+/** An error keeps its cause and its reason on every connection. */
 import test from 'ava';
 import { GrpcStatusError } from '../../../src/adapters/grpc/client-session.js';
 import { errorFromTrailers, failure, fromGrpc } from '../../../src/adapters/grpc/grpc-errors.js';
@@ -24,10 +24,9 @@ const ADDITION = { kind: 'increment', by: 1, min: 0, max: 1, ttlMs: 0, expect: n
 const TRANSACTION = transactionOf('commit', [{ key: 'k', expect: null, write: ADDITION }]);
 
 const replyOf = (error: ErrorDetails): ErrorReply => ({ kind: 'error', error });
-const overPipe = (error: ErrorDetails, wireVersion: number): ErrorDetails =>
-  overWire(replyOf(error), wireVersion).error;
+const overPipe = (error: ErrorDetails): ErrorDetails => overWire(replyOf(error)).error;
 
-type Builder = Exclude<keyof typeof refusals, 'STARTING_PREFIX' | 'describeClockSkew' | 'mayHaveBeenApplied'>;
+type Builder = Exclude<keyof typeof refusals, 'describeClockSkew' | 'mayHaveBeenApplied'>;
 
 /** The type makes a new refusal fail to compile until it has a sample. */
 const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
@@ -35,7 +34,6 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   alarm: [refusals.alarm()],
   callerError: [replyOf(refusals.callerError(refusals.conditionFailed(FOUND), 'Nothing was done'))],
   clockSkew: [refusals.clockSkew('n1', SKEW)],
-  computedWritesUnsupported: [refusals.computedWritesUnsupported()],
   conditionFailed: [true, false].map((existed) => refusals.conditionFailed({ ...FOUND, existed })),
   counterError: (['below-min', 'above-max', 'not-integer', 'overflow'] as const)
     .map(refusals.counterError)
@@ -46,10 +44,8 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   idempotencyKeyNotRegistered: [undefined, refusals.unavailable(SHORT), refusals.deadlineMissed(true)].map((reply) =>
     refusals.idempotencyKeyNotRegistered('order 😀', reply?.error),
   ),
-  incrementUnsupported: [refusals.incrementUnsupported()],
   invalid: [refusals.invalid('the operation id is malformed')],
   levelNotMet: [refusals.levelNotMet(SHORT, NO_VERSION)],
-  membershipMismatch: [refusals.membershipMismatch()],
   noMajority: [refusals.noMajority('PC/EC', GET, SHORT)],
   noTimeLeft: [refusals.noTimeLeft()],
   notReplica: [refusals.notReplica()],
@@ -61,7 +57,6 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   readNeedsSpace: [refusals.readNeedsSpace(SHORT, ['n1'])],
   reservedKey: [refusals.reservedKey()],
   scanIncomplete: [refusals.scanIncomplete(['n1', 'n2', 'n3'], SHORT)],
-  scanUnsupported: [refusals.scanUnsupported()],
   slowClock: [refusals.slowClock('n1', 2e6)],
   starting: [refusals.starting('it is catching up'), refusals.starting('it waits for n2', ['n2'])],
   stillLocked: [true, false].map(refusals.stillLocked),
@@ -69,9 +64,7 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   throttled: [refusals.throttled(10, 5)],
   timeout: [refusals.timeout('not enough replicas answered')],
   tooOld: [refusals.tooOld(1)],
-  transactionsDisabled: [refusals.transactionsDisabled()],
   transactionsUnconfirmed: [refusals.transactionsUnconfirmed()],
-  transactionsUnsupported: [refusals.transactionsUnsupported()],
   unavailable: [SHORT, { ...SHORT, missing: [] }].map((shortfall) => refusals.unavailable(shortfall)),
   unconfirmedClock: [refusals.unconfirmedClock('n1')],
   unknownAfterRebalance: [refusals.unknownAfterRebalance(refusals.stopping()) as ErrorReply],
@@ -96,56 +89,37 @@ const OTHER_SAMPLES = {
 };
 
 for (const [name, replies] of Object.entries({ ...SAMPLES, ...OTHER_SAMPLES }))
-  test(`${name}: the built cause and reason equal those parsed from the message`, (t) => {
+  test(`${name}: the cause and the reason arrive with the message`, (t) => {
     for (const { error } of replies) {
-      const parsed = overPipe(error, 13);
-      t.deepEqual(overPipe(error, 14), { causeText: undefined, reason: undefined, ...parsed });
+      const received = overPipe(error);
       t.deepEqual(
-        [parsed.message, quoteCause(parsed), parsed.reason],
+        [received.message, quoteCause(received), received.reason],
         [error.message, quoteCause(error), error.reason],
       );
     }
   });
 
-test('a stopping node sends the text that released clients expect', (t) => {
-  const message = 'this node is stopping. Nothing was done; ask another node';
-  t.like(overPipe(refusals.stopping().error, 13), { reason: 'stopping', message });
-});
-
-/** Its effect is worded so that the parser would miss it. */
 const REWORDED = definiteError('UNAVAILABLE', explain('the node is busy', 'No data changed', 'Retry.'), true);
 
-test('from wire version 14 on, the cause and the reason do not depend on the message', (t) => {
-  t.like(overPipe({ ...REWORDED, reason: 'stopping' }, 14), { causeText: 'the node is busy', reason: 'stopping' });
+test('the cause and the reason do not depend on the message', (t) => {
+  t.like(overPipe({ ...REWORDED, reason: 'stopping' }), { causeText: 'the node is busy', reason: 'stopping' });
   const { message } = refusals.stopping().error;
-  t.like(overPipe(definiteError('UNAVAILABLE', message, true), 14), { causeText: undefined, reason: undefined });
+  t.like(overPipe(definiteError('UNAVAILABLE', message, true)), { causeText: undefined, reason: undefined });
 });
 
 test('a cause is truncated with its message', (t) => {
-  const { message, causeText } = overPipe(refusals.invalid('é'.repeat(5_000)).error, 14);
+  const { message, causeText } = overPipe(refusals.invalid('é'.repeat(5_000)).error);
   t.deepEqual([message.length, causeText], [4_096, message]);
 });
 
-test('a forwarding node corrects the OUTCOME_UNKNOWN of an older node, and keeps the cause of a newer one', (t) => {
-  const forwarded = (reply: ErrorReply, wireVersion: number): object =>
-    decodeLinkReply(
-      encodeReplyFrame({ kind: 'forwarded', to: 1, bulk: false, indexes: [0], replies: [reply] }, 0, wireVersion),
-    );
-  const misleading = refusals.outcomeUnknown(`the retry failed: ${refusals.stopping().error.message}`);
-  const { error } = refusals.outcomeUnknown('the retry failed: this node is stopping');
-  t.like(forwarded(misleading, 13), { frame: { replies: [{ error }] } });
-  t.like(forwarded(replyOf(REWORDED), 14), { frame: { replies: [{ error: REWORDED }] } });
+test('a forwarding node keeps the cause', (t) => {
+  const frame = { kind: 'forwarded', to: 1, bulk: false, indexes: [0], replies: [replyOf(REWORDED)] } as const;
+  t.like(decodeLinkReply(encodeReplyFrame(frame, 0)), { frame: { replies: [{ error: REWORDED }] } });
 });
 
-test('a gRPC status carries its cause, and that of an older node is parsed', (t) => {
-  const { message } = refusals.stopping().error;
-  for (const [error, cause] of [
-    [REWORDED, 'the node is busy'],
-    [definiteError('UNAVAILABLE', message, true), 'this node is stopping'],
-  ] as const) {
-    const { code, details, metadata } = failure(error);
-    const status = new GrpcStatusError(code, details, metadata.getMap() as Record<string, string>);
-    t.is(quoteCause(errorFromTrailers(status)!), cause);
-    t.is(quoteCause(fromGrpc(status, 'n1:7401', false)), `The stream to n1:7401 is closed: ${cause}`);
-  }
+test('a gRPC status carries its cause', (t) => {
+  const { code, details, metadata } = failure(REWORDED);
+  const status = new GrpcStatusError(code, details, metadata.getMap() as Record<string, string>);
+  t.is(quoteCause(errorFromTrailers(status)!), 'the node is busy');
+  t.is(quoteCause(fromGrpc(status, 'n1:7401', false)), 'The stream to n1:7401 is closed: the node is busy');
 });

@@ -93,18 +93,14 @@ test('answers between nodes are decoded as they were encoded', async (t) => {
 
 test('handshake frames are decoded as they were encoded', (t) => {
   t.deepEqual(decodeClientFrame(encodeClientHello(clientHello)), { kind: 'hello', hello: clientHello });
-  t.deepEqual(decodeNodeFrame(encodeNodeHello(nodeHello, 9)), {
-    kind: 'hello',
-    hello: { ...nodeHello, wireVersion: 9 },
-  });
+  t.deepEqual(decodeNodeFrame(encodeNodeHello(nodeHello, 15)), { kind: 'hello', hello: nodeHello });
   t.deepEqual(decodeLinkRequest(encodeLinkHello(linkHello)), { kind: 'hello', hello: linkHello });
   t.deepEqual(decodeLinkReply(encodeLinkHello(linkHello)), { kind: 'hello', hello: linkHello });
 });
 
-test("a node's handshake lists permanently lost nodes, except to wire version 8 clients, which cannot parse the list", (t) => {
+test("a node's handshake lists permanently lost nodes", (t) => {
   const hello = { ...nodeHello, lost: ['n2', 'n3'] };
-  t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 9)), { kind: 'hello', hello: { ...hello, wireVersion: 9 } });
-  t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 8)), { kind: 'hello', hello: { ...nodeHello, wireVersion: 8 } });
+  t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 15)), { kind: 'hello', hello });
 });
 
 test('a frame is MessagePack, readable by any other reader', (t) => {

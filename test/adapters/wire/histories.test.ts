@@ -6,7 +6,6 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { encodeEntries, type EncodedHistory } from '../../../src/core/register/op-history.js';
 import { State } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import { fc } from '../../property-testing.js';
 import { comparable } from './arbitrary-frames.js';
@@ -34,19 +33,19 @@ const prepare: RequestFrame = {
   messages: [{ kind: 'prepare', key: 'k', ballot, history: ballot }],
 };
 
-function received(frame: RequestFrame | ReplyFrame, wireVersion: number): unknown {
+function received(frame: RequestFrame | ReplyFrame): unknown {
   const decoded =
     frame.kind === 'replies'
-      ? decodeLinkReply(encodeReplyFrame(frame, 0, wireVersion))
-      : decodeLinkRequest(encodeRequestFrame(frame as RequestFrame, 0, wireVersion));
+      ? decodeLinkReply(encodeReplyFrame(frame, 0))
+      : decodeLinkRequest(encodeRequestFrame(frame as RequestFrame, 0));
   const { messages, replies } = (decoded as { frame: object }).frame as Record<string, { history?: unknown }[]>;
   return (messages ?? replies)![0]!.history;
 }
 
 test('prepares, promises and accepts carry a history', (t) => {
-  t.deepEqual(received(prepare, WIRE_VERSION_MAX), ballot);
-  t.deepEqual(received(promise({ floor: 2, bytes }), WIRE_VERSION_MAX), { floor: 2, bytes });
-  for (const floor of [2, null]) t.deepEqual(received(accept({ floor, bytes }), WIRE_VERSION_MAX), { floor, bytes });
+  t.deepEqual(received(prepare), ballot);
+  t.deepEqual(received(promise({ floor: 2, bytes })), { floor: 2, bytes });
+  for (const floor of [2, null]) t.deepEqual(received(accept({ floor, bytes })), { floor, bytes });
 });
 
 test('in a batch, each message keeps its own history, in columns and in the general encoding', async (t) => {
@@ -72,20 +71,14 @@ test('in a batch, each message keeps its own history, in columns and in the gene
   );
   await fc.assert(
     fc.property(frames, (frame) => {
-      const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7, WIRE_VERSION_MAX));
+      const decoded = decodeLinkRequest(encodeRequestFrame(frame, 7));
       t.deepEqual(comparable(decoded), comparable({ kind: 'positioned', position: 7, frame }));
     }),
   );
 });
 
-test('an older node gets no history', (t) => {
-  for (const wireVersion of [9, 10, 12, 13, 14])
-    for (const frame of [prepare, promise({ floor: 2, bytes }), accept({ floor: 2, bytes })])
-      t.is(received(frame, wireVersion), undefined);
-});
-
 test('a truncated or unsorted history is refused', (t) => {
   const half = bytes.length / 2;
   for (const wrong of [bytes.subarray(1), Uint8Array.of(...bytes.subarray(half), ...bytes.subarray(0, half))])
-    t.throws(() => received(accept({ floor: 2, bytes: wrong }), WIRE_VERSION_MAX), { instanceOf: CodecError });
+    t.throws(() => received(accept({ floor: 2, bytes: wrong })), { instanceOf: CodecError });
 });

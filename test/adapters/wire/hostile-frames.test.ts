@@ -109,7 +109,6 @@ test('damaged frames of every kind are decoded or refused, by every decoder', as
     replyBatches.map((batch) => encodeReplies(batch, 1)),
     requestFrames.map((frame) => encodeRequestFrame(frame, 7)),
     replyFrames.map((frame) => encodeReplyFrame(frame, 7)),
-    requestFrames.map((frame) => encodeRequestFrame(frame, 7, 10)),
   );
   await fc.assert(
     fc.property(frames, fc.array(mutations, { minLength: 1, maxLength: 4 }), (frame, damage) => {

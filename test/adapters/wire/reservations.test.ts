@@ -15,5 +15,5 @@ test('reservations and idempotency keys of one frame stay with their requests', 
     { ...get, reservation: { client: 'd', action: 'release' } },
   ];
   const batch = requests.map((request, index) => ({ id: index + 1, request }));
-  t.like(decodeClientFrame(encodeRequests(batch, 11)), { requests: batch });
+  t.like(decodeClientFrame(encodeRequests(batch)), { requests: batch });
 });

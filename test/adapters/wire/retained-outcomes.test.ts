@@ -11,7 +11,7 @@ import { ballotAt, retainedOf, stateOf, TIME } from '../../conformance/records.j
 const ballot = ballotAt(1);
 
 /** Encodes every kind of message that carries a state. */
-function framesWith(state: State, wireVersion: number): string[] {
+function framesWith(state: State): string[] {
   const head = { id: 1, to: 1, indexes: [0], bulk: false, epochs: { policy: 0, config: 0 } };
   const fields = { key: 'k', ballot, accepted: ballot, state, maxOpTime: TIME, skewEvidence: undefined };
   const page = { through: null, scanned: 1, scannedValues: 1, storedValues: 1 };
@@ -28,16 +28,14 @@ function framesWith(state: State, wireVersion: number): string[] {
     { ...head, kind: 'repaired', replies: [{ ...page, kind: 'records', records: [fields] }] },
   ];
   return [
-    ...requests.map((frame) => encodeRequestFrame(frame, 0, wireVersion).toString('hex')),
-    ...replies.map((frame) => encodeReplyFrame(frame, 0, wireVersion).toString('hex')),
+    ...requests.map((frame) => encodeRequestFrame(frame, 0).toString('hex')),
+    ...replies.map((frame) => encodeReplyFrame(frame, 0).toString('hex')),
   ];
 }
 
-test('retained outcomes are sent only from wire version 13', (t) => {
+test('every message with a state carries its retained outcomes', (t) => {
   const retained = retainedOf(2);
-  for (const version of [9, 10, 12])
-    t.deepEqual(framesWith(stateOf({ retained }), version), framesWith(stateOf(), version));
-  for (const frame of framesWith(stateOf({ retained }), 13))
+  for (const frame of framesWith(stateOf({ retained })))
     t.true(frame.includes(Buffer.from(retained.bytes).toString('hex')));
 });
 

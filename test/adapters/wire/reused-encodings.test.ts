@@ -1,6 +1,5 @@
 /**
- * Some features reuse the encoding of an older message, so that older releases can relay and store them. The fixture
- * holds their bytes, which must never change.
+ * Some features reuse the encoding of another message. The fixture holds their bytes, which must never change.
  */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
@@ -15,7 +14,7 @@ import { makeOperation } from '../../../src/core/register/operation.js';
 import { State } from '../../../src/core/register/state.js';
 import type { Transaction } from '../../../src/core/register/transaction.js';
 import { versionOf } from '../../../src/core/register/version.js';
-import { incrementUnsupported, scanUnsupported } from '../../../src/core/requests/refusals.js';
+import { stopping } from '../../../src/core/requests/refusals.js';
 import type { Reply, SnapshotReply, ValueReply } from '../../../src/core/requests/request.js';
 import { failedCheckReply, snapshotReply } from '../../../src/core/transaction/transaction-replies.js';
 import { RECEIPT } from '../../core/receipts.js';
@@ -70,8 +69,6 @@ for (const [title, reply, expected] of [
     failedCheckReply(TRANSACTION, 1, FOUND, 'above-max'),
     { failedItem: 1, counter: 'above-max' },
   ],
-  ['an unsupported scan', scanUnsupported(), { error: { reason: 'scan-unsupported' } }],
-  ['an unsupported increment', incrementUnsupported(), { error: { reason: 'increment-unsupported' } }],
 ] as const)
   test(`the reply to ${title} keeps its bytes, also when it is relayed`, (t) => {
     for (const sent of [reply, recordedReply(title)]) {
@@ -87,8 +84,8 @@ test("a decoded snapshot has only its own keys, each with the snapshot's receipt
 });
 
 test('the reason for a refusal is not a property of the public error', (t) => {
-  const error = new FulcrumError(scanUnsupported().error);
-  t.is(refusalReason(error), 'scan-unsupported');
+  const error = new FulcrumError(stopping().error);
+  t.is(refusalReason(error), 'stopping');
   t.false('reason' in error || 'reason' in error.toJSON());
 });
 

@@ -21,7 +21,6 @@ import type { Reply } from '../../../src/core/requests/request.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { sameState, State } from '../../../src/core/register/state.js';
 import { decodeSlot, encodeSlot } from '../../../src/core/transaction/slot-codec.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import { fc } from '../../property-testing.js';
 import { ballots, mutationOf, mutations } from '../arbitrary-records.js';
 import { comparable, requests } from './arbitrary-frames.js';
@@ -45,7 +44,7 @@ test('transactions and their steps round-trip in a frame with other requests', a
     fc.property(fc.array(fc.oneof(transactionRequests, requests), { minLength: 1 }), (list) => {
       const batch = list.map((request, id) => ({ id, request }));
       t.deepEqual(
-        comparable(decodeClientFrame(encodeRequests(batch, WIRE_VERSION_MAX))),
+        comparable(decodeClientFrame(encodeRequests(batch))),
         comparable({ kind: 'requests', requests: batch }),
       );
     }),

@@ -25,7 +25,7 @@ test('validations and first reads stay with their requests', (t) => {
     { ...write, hasFirstReads: true as const },
     { ...write, hasFirstReads: undefined },
   ]);
-  t.like(decodeClientFrame(encodeRequests(requests, 13)), { requests });
+  t.like(decodeClientFrame(encodeRequests(requests)), { requests });
 });
 
 test('only nodes may send a validation', (t) => {

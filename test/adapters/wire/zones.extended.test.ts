@@ -26,13 +26,12 @@ test('every membership configuration during the largest migration to zones round
   }
 });
 
-test('the client handshake carries the placement from wire version 10', (t) => {
+test('the client handshake carries the placement', (t) => {
   const plain = { ...nodeHello, replicas: 2, nodes: zoned.nodes.map((id) => ({ id, address: 'h:1' })) };
   const adopting = { ...plain, move: { to: zoned, isSettling: false } };
   const adopted = { ...plain, zones: zoned.zones, placement: zoned.placement, move: null, lost: ['n2'] };
   for (const hello of [adopting, adopted]) {
-    t.like(decodeNodeFrame(encodeNodeHello(hello, 10)), { hello });
-    t.notRegex(JSON.stringify(decodeNodeFrame(encodeNodeHello(hello, 9))), /zones|placement/);
+    t.like(decodeNodeFrame(encodeNodeHello(hello, 15)), { hello });
   }
 });
 

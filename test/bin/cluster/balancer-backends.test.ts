@@ -34,7 +34,6 @@ test('the balancer uses the members in /readyz, and the cluster file if the node
   t.is(await hostsAfter({ members: { epoch: 1, addresses: { n1, n2 } } }), 'moved,joined');
   t.is(await hostsAfter({ startup: {} }), 'moved,joined');
   t.is(await hostsAfter({ cluster: 'other' }), 'moved,joined');
-  t.is(await hostsAfter({}), 'listed', 'an older release');
   t.is(
     await hostsAfter({ members: { epoch: 2, addresses: { n1: { ...n1, http: closed } } } }),
     'listed',

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { memberTable } from '../../../src/bin/commands/members/members.js';
 import { Output } from '../../../src/bin/terminal/output.js';
 import type { Member } from '../../../src/index.js';
@@ -17,9 +18,9 @@ function versionLine(wireVersion: number, ofNodes: readonly number[]): string | 
 }
 
 test('the wire version is shown only if a member is known to hold it back', (t) => {
-  t.is(versionLine(15, [15, 15, 15]), undefined);
-  t.is(versionLine(8, [15, 15, 0]), undefined);
-  t.is(versionLine(14, [15, 15, 14]), 'wire version 14 is used until every node supports version 15');
-  t.is(versionLine(14, [15, 15, 0]), 'wire version 14 is used until every node supports version 15');
-  t.is(versionLine(8, [15, 15, 8]), 'wire version 8 is used until every node supports version 15');
+  const [MIN, NEXT, LAST] = [WIRE_VERSION_MIN, WIRE_VERSION_MIN + 1, WIRE_VERSION_MIN + 2];
+  t.is(versionLine(NEXT, [NEXT, NEXT, NEXT]), undefined);
+  t.is(versionLine(MIN, [NEXT, NEXT, 0]), undefined);
+  t.is(versionLine(MIN, [NEXT, NEXT, MIN]), `wire version ${MIN} is used until every node supports version ${NEXT}`);
+  t.is(versionLine(NEXT, [LAST, LAST, 0]), `wire version ${NEXT} is used until every node supports version ${LAST}`);
 });

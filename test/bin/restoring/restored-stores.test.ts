@@ -43,15 +43,3 @@ test.serial('each restored node has its records, indexes and value files, and ne
     );
   }
 });
-
-test.serial('a restore that is held at an older wire version writes the store format of that version', async (t) => {
-  t.teardown(() => {
-    delete process.env['FULCRUM_WIRE_VERSION'];
-  });
-  for (const [wireVersion, format] of Object.entries({ 10: '3', 12: '4' })) {
-    const data = await workFolder(t);
-    process.env['FULCRUM_WIRE_VERSION'] = wireVersion;
-    await preload({ ...PLAN, data });
-    t.like(await formatOf(join(data, 'n3')), { format, hasValueFiles: format === '4' });
-  }
-});

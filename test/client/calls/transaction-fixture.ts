@@ -3,7 +3,6 @@ import { systemStacks } from '../../../src/adapters/system/async-stack-marker.js
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { failedCheckReply } from '../../../src/core/transaction/transaction-replies.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ClientOptions } from '../../../src/index.js';
 import { createFixture, goodReply, opening, settled, type Connected } from '../client-fixture.js';
 import { valueReply } from '../fake-cluster.js';
@@ -14,7 +13,6 @@ export async function connected(
 ): Promise<Connected & { warnings: string[] }> {
   const warnings: string[] = [];
   const here = { ...createFixture(), deps: { stacks, warn: (code: string) => void warnings.push(code) } };
-  for (const node of here.cluster.nodes) here.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
   here.cluster.script = goodReply;
   return { ...here, warnings, client: await settled(here, opening(here, undefined, options)) };
 }

@@ -5,8 +5,6 @@ import { quoteCause, storeClosedError, FulcrumError, type ErrorDetails } from '.
 import * as refusals from '../../../src/core/requests/refusals.js';
 import type { ErrorReply } from '../../../src/core/requests/request.js';
 import { overWire } from '../../adapters/wire/frame-round-trip.js';
-import { connected, fails, settled } from '../client-fixture.js';
-import { errorReply } from '../fake-cluster.js';
 
 const CALL = { title: 'put of "a.b: (c"', mutates: true, isSafeToRepeat: false, unresolved: 1 };
 const NO_EFFECT = /nothing|not sent|not applied/i;
@@ -38,34 +36,21 @@ for (const [cause, error] of REFUSALS) {
   });
 }
 
-test('a misleading "nothing was done" is removed from an older node’s OUTCOME_UNKNOWN message', async (t) => {
-  const here = await connected();
-  const effect = ': the write may have been applied, now or later. Retry with the same operation id, or read the key';
-  const message = `the key has moved, and then: ${refusals.stopping().error.message}${effect}`;
-  here.cluster.script = () => overWire(errorReply('OUTCOME_UNKNOWN', { message, definite: false }), 13);
-  const error = await settled(here, fails(t, here.client.put('k', 1), 'OUTCOME_UNKNOWN'));
-  t.is(error.message, `the key has moved, and then: this node is stopping${effect}`);
-});
-
 test('a key that contains the text "Nothing was done" is quoted unchanged in error messages', (t) => {
   const call = { ...CALL, title: `put of ${JSON.stringify('"Nothing was done')}` };
   const failure = failures.attemptTimeoutError(call, 'n1', 5);
   t.true(failures.finalCallError(call, failure).message.includes(failure.message));
 });
 
-for (const wireVersion of [13, 14])
-  test(`a transaction's remedy replaces that of a node of wire version ${wireVersion}`, (t) => {
-    const messageFor = (reply: ErrorReply): string =>
-      failures.finalCallError(
-        { ...CALL, resolveCall: 'resolve()' },
-        new FulcrumError(overWire(reply, wireVersion).error),
-      ).message;
-    t.is(
-      messageFor(refusals.outcomeUnknown('no majority answered')),
-      'no majority answered: the write may have been applied, now or later. Call resolve() to find out',
-    );
-    t.is(messageFor(refusals.alarm()), `${refusals.alarm().error.message}. Call resolve() to find out`);
-  });
+test("a transaction's remedy replaces that of the node", (t) => {
+  const messageFor = (reply: ErrorReply): string =>
+    failures.finalCallError({ ...CALL, resolveCall: 'resolve()' }, new FulcrumError(overWire(reply).error)).message;
+  t.is(
+    messageFor(refusals.outcomeUnknown('no majority answered')),
+    'no majority answered: the write may have been applied, now or later. Call resolve() to find out',
+  );
+  t.is(messageFor(refusals.alarm()), `${refusals.alarm().error.message}. Call resolve() to find out`);
+});
 
 test('the cause of an error is not visible to applications', (t) => {
   const error = new FulcrumError(refusals.stopping().error);

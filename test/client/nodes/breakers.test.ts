@@ -4,7 +4,6 @@ import type { Entry } from '../../../src/client/calls/batch.js';
 import type { ClientEvent } from '../../../src/client/events.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
-import { NO_KEYS } from '../../../src/core/scan/key-range.js';
 import {
   answersAfter,
   askedOf,
@@ -293,18 +292,6 @@ test('without breakers every call is sent', async (t) => {
   const sent = here.cluster.received.length;
   await fails(t, settled(here, here.client.get(KEY, { timeoutMs: 90 })), 'TIMEOUT');
   t.is(here.cluster.received.length, sent + 1);
-});
-
-test('a request for a specific node is not sent while that node’s breaker is open', async (t) => {
-  const here = await strict();
-  await breakOpen(here, ['n2', 'n3']);
-  const sent = here.cluster.received.length;
-  here.cluster.script = () => ({ kind: 'keys', ...NO_KEYS });
-  const page = fails(t, settled(here, here.client.page({ limit: 1 })), 'UNAVAILABLE');
-  const { missing, retryAfterMs = 0 } = await page;
-  t.deepEqual(missing?.toSorted(), ['n2', 'n3']);
-  t.true(retryAfterMs > 0, 'CIRCUIT_OPEN reports when the breakers will allow a call');
-  t.deepEqual([...new Set(here.cluster.received.slice(sent).map(({ node }) => node))], ['n1']);
 });
 
 test('CIRCUIT_OPEN offers a lower level only if a replica is left', (t) => {

@@ -1,7 +1,6 @@
 /** Tests routing around a node that the other nodes have set aside. */
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import {
   answersAfter,
   askedOf,
@@ -113,7 +112,6 @@ for (const [why, reporters] of [
 
 test('a busy client pings each node once a second, and four times while one link is slower', async (t) => {
   const fixture = createFixture();
-  for (const node of ['n1', 'n2', 'n3']) fixture.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
   const here = { ...fixture, client: await settled(fixture, opening(fixture)) };
   const { cluster, clock, client } = here;
   answersAfter(here, { n1: 0, n2: 0, n3: 0 });
@@ -139,7 +137,6 @@ test('a slow link is avoided after two round trips and until it recovers, howeve
   await fc.assert(
     fc.property(fc.integer({ min: 50, max: 2_500 }), async (delayMs) => {
       const fixture = createFixture();
-      for (const node of ['n1', 'n2', 'n3']) fixture.cluster.wireVersions.set(node, WIRE_VERSION_MAX);
       const here = { ...fixture, client: await settled(fixture, opening(fixture)) };
       const { cluster, clock } = here;
       answersAfter(here, { n1: 0, n2: 0, n3: 0 });

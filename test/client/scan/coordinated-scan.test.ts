@@ -1,7 +1,6 @@
 /** Scans and pages on a cluster whose nodes coordinate them. */
 import test from 'ava';
 import { PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
-import { scanUnsupported } from '../../../src/core/requests/refusals.js';
 import type { Page } from '../../../src/index.js';
 import { fails, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
@@ -85,32 +84,6 @@ test('a scan starts with a small page, grows it to the maximum, and asks for no 
   t.deepEqual(await here.done(keysOf(here.client.scan({ limit: 2_400 }))), keys.slice(0, 2_400));
   t.deepEqual(limitsOf(here), [64, 256, 1_000, 1_000, 80]);
 });
-
-test('if one node has wire version 9, the client lists and reads the keys itself', async (t) => {
-  const { client, contents, done } = await coordinated(KEYS, {}, ['n3']);
-  t.deepEqual(await done(keysOf(client.scan())), KEYS);
-  t.deepEqual(contents.scans, []);
-});
-
-for (const served of [0, 1, 2]) {
-  test(`scans, offsets and key listings continue if a node refuses to coordinate after ${served} requests`, async (t) => {
-    const { client, contents, cluster, done } = await coordinated(KEYS);
-    contents.pageMax = 70;
-    cluster.script = (node, request) =>
-      request.kind === 'scan' && contents.scans.length >= served ? scanUnsupported() : contents.answer(node, request);
-    t.deepEqual(await done(keysOf(client.scan())), KEYS);
-    t.is(contents.scans.splice(0).length, served);
-    t.deepEqual(keysIn(await done(client.page({ offset: 140, limit: 5 }))), KEYS.slice(140, 145));
-    contents.scans.length = 0;
-    const listed: string[] = [];
-    await done(
-      (async () => {
-        for await (const keys of client.listKeys()) listed.push(...keys);
-      })(),
-    );
-    t.deepEqual(listed, KEYS);
-  });
-}
 
 test("a node's refusal ends the scan with its error", async (t) => {
   const here = await coordinated(KEYS);

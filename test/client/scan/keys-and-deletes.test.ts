@@ -1,4 +1,4 @@
-/** Key listings, counts and deletion by prefix, with nodes that coordinate scans and with older ones. */
+/** Key listings, counts and deletion by prefix, with nodes that coordinate scans and on Cassandra. */
 import test from 'ava';
 import type { Reply } from '../../../src/core/requests/request.js';
 import type { ClientOptions } from '../../../src/index.js';
@@ -19,19 +19,21 @@ function deleting(here: Scannable, refusal?: (key: string) => Reply | undefined)
   return here;
 }
 
-for (const [nodes, open] of Object.entries({ current: coordinated, older: scannable })) {
-  test(`${nodes} nodes: listing, counting and deleting request no values`, async (t) => {
+for (const [backEnd, open] of Object.entries({ nodes: coordinated, Cassandra: scannable })) {
+  test(`${backEnd}: keys are listed, counted and deleted`, async (t) => {
     const { client, contents, done } = deleting(await open(KEYS));
     t.deepEqual((await done(client.pageKeys({ limit: 1_000 }))).keys, KEYS);
     t.is(await done(client.count()), 600);
     t.deepEqual(await done(client.deletePrefix('', { all: true })), { deleted: 600 });
     t.is(await done(client.count()), 0);
-    t.deepEqual(contents.gets, []);
+    t.is(contents.gets.length > 0, open === scannable, 'only Cassandra needs reads');
     t.true(contents.scans.every(({ returns }) => returns === 'keys'));
   });
 
-  for (const timeout of [{}, { timeoutMs: 1_000 }] as ClientOptions[]) {
-    test(`${nodes} nodes: deletePrefix keeps to a rate limit, with ${JSON.stringify(timeout)}`, async (t) => {
+  // On Cassandra a page reads each of its keys, which takes longer than a second at this rate.
+  const timeouts: ClientOptions[] = open === scannable ? [{}] : [{}, { timeoutMs: 1_000 }];
+  for (const timeout of timeouts) {
+    test(`${backEnd}: deletePrefix keeps to a rate limit, with ${JSON.stringify(timeout)}`, async (t) => {
       const here = deleting(await open(KEYS.slice(0, 300), { ...timeout, throttle: { ratePerSecond: 30 } }));
       const startedMs = here.clock.monotonicMs();
       t.deepEqual(await settled(here, here.client.deletePrefix('key-'), 50), { deleted: 300 });
@@ -40,7 +42,7 @@ for (const [nodes, open] of Object.entries({ current: coordinated, older: scanna
   }
 }
 
-test('older nodes: a key on which the lists disagree is read before it is counted', async (t) => {
+test('Cassandra: an indexed key is read before it is counted', async (t) => {
   const { client, contents, done } = await scannable(['a', 'b', 'c']);
   contents.delete('a', ['n1', 'n2']);
   contents.delete('b', ['n1']);

@@ -15,8 +15,8 @@ import type {
 } from '../../../src/core/requests/request.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import { connected, opening, createFixture, type Connected } from '../client-fixture.js';
-import { valueReply, type FakeClusterOptions } from '../fake-cluster.js';
+import { opening, createFixture, type Connected } from '../client-fixture.js';
+import { valueReply } from '../fake-cluster.js';
 
 /** A value, or the ballot of a tombstone. */
 type Held = Uint8Array | Ballot;
@@ -54,17 +54,12 @@ export class Contents {
     return request.kind === 'get' ? this.#get(request) : undefined;
   };
 
+  /** Lists deleted keys too, as Cassandra's index does. */
   #list(node: string, request: ListRequest): ListReply {
     this.lists.push({ node, request });
-    const all = [...this.#held.get(node)!].filter(([key]) => isInRange(key, request));
-    const looked = all.sort(([a], [b]) => compareInScanOrder(request, a, b)).slice(0, request.limit);
-    const deleted = looked.flatMap(([key, held]) => (held instanceof Uint8Array ? [] : [{ key, accepted: held }]));
-    return {
-      kind: 'keys',
-      keys: looked.filter(([, held]) => held instanceof Uint8Array).map(([key]) => key),
-      deleted,
-      through: all.length > request.limit ? looked.at(-1)![0] : null,
-    };
+    const all = [...this.#held.get(node)!.keys()].filter((key) => isInRange(key, request));
+    const keys = all.sort((a, b) => compareInScanOrder(request, a, b)).slice(0, request.limit);
+    return { kind: 'keys', keys, deleted: [], through: all.length > request.limit ? keys.at(-1)! : null };
   }
 
   #scan(request: ScanRequest): PageReply {
@@ -95,21 +90,19 @@ export interface Scannable extends Connected {
   readonly done: <T>(promise: Promise<T>) => Promise<T>;
 }
 
-export async function scannable(
-  keys: readonly string[] = [],
-  options: ClientOptions & FakeClusterOptions = {},
-): Promise<Scannable> {
-  return filled(await connected(options), keys);
+/** Connects to a back end that coordinates no scans, like Cassandra. */
+export function scannable(keys: readonly string[] = [], options: ClientOptions = {}): Promise<Scannable> {
+  return open(keys, options, true);
 }
 
-/** Like {@link scannable}, but the nodes coordinate scans, unless they are listed in `old`. */
-export async function coordinated(
-  keys: readonly string[],
-  options: ClientOptions = {},
-  old: readonly string[] = [],
-): Promise<Scannable> {
+/** Connects to nodes that coordinate scans. */
+export function coordinated(keys: readonly string[] = [], options: ClientOptions = {}): Promise<Scannable> {
+  return open(keys, options, false);
+}
+
+async function open(keys: readonly string[], options: ClientOptions, isCassandra: boolean): Promise<Scannable> {
   const here = createFixture();
-  for (const node of here.cluster.nodes) here.cluster.wireVersions.set(node, old.includes(node) ? 9 : 10);
+  here.cluster.isCassandra = isCassandra;
   const client = opening(here, undefined, options);
   await here.clock.turn();
   return filled({ ...here, client: await client }, keys);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { PageOptions } from '../../../src/client/scan/scan-options.js';
 import { fails } from '../client-fixture.js';
-import { scannable, type Scannable } from './scan-cluster.js';
+import { coordinated, scannable, type Scannable } from './scan-cluster.js';
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${String(index).padStart(2, '0')}`);
 
@@ -20,12 +20,12 @@ test('a cursor is a URL-safe string that does not contain the key as plain text'
   t.false(cursor.includes('k09'));
 });
 
-test('a cursor works in another client, on other nodes, and after its key is deleted', async (t) => {
+test('a cursor works in another client, on another back end, and after its key is deleted', async (t) => {
   const here = await scannable(KEYS);
   const cursor = await cursorOf(here);
   here.contents.delete('k09');
   t.is(await firstOf(here, { cursor }), 'k10');
-  const other = await scannable(KEYS, { nodes: ['n1', 'n7', 'n8', 'n9'] });
+  const other = await coordinated(KEYS);
   t.is(await firstOf(other, { cursor }), 'k10');
 });
 

@@ -1,10 +1,10 @@
+/** Scans whose pages the client builds itself, as on Cassandra. */
 import test from 'ava';
 import type { Page, PageOptions } from '../../../src/client/scan/scan-options.js';
 import { fails } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 import { keysOf, scannable, type Scannable } from './scan-cluster.js';
 
-const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const NUMBERS = Array.from({ length: 300 }, (_, index) => `k${String(index).padStart(3, '0')}`);
 const ODD = ['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff', '\ud7ff', '\ue000'];
@@ -26,17 +26,15 @@ async function pages({ client, done }: Scannable, options: PageOptions): Promise
   }
 }
 
-for (const nodes of [['n1', 'n2', 'n3'], FIVE]) {
-  test(`a scan of ${nodes.length} nodes returns every key once with its value, in byte order`, async (t) => {
-    const { client, done } = await scannable(KEYS, { nodes });
-    t.deepEqual(await done(keysOf(client.scan())), KEYS);
-    t.deepEqual(await done(keysOf(client.scan({ reverse: true }))), [...KEYS].reverse());
-    const [item] = (await done(client.page({ limit: 1 }))).items;
-    t.like(item, { key: KEYS[0], receipt: { guarantee: 'linearizable', level: 'QUORUM' } });
-    t.is(Buffer.from(item!.value as Uint8Array).toString(), KEYS[0]!);
-    t.is(typeof item!.version, 'string');
-  });
-}
+test('a scan returns every key once with its value, in byte order', async (t) => {
+  const { client, done } = await scannable(KEYS);
+  t.deepEqual(await done(keysOf(client.scan())), KEYS);
+  t.deepEqual(await done(keysOf(client.scan({ reverse: true }))), [...KEYS].reverse());
+  const [item] = (await done(client.page({ limit: 1 }))).items;
+  t.like(item, { key: KEYS[0], receipt: { guarantee: 'linearizable', level: 'QUORUM' } });
+  t.is(Buffer.from(item!.value as Uint8Array).toString(), KEYS[0]!);
+  t.is(typeof item!.version, 'string');
+});
 
 test('prefix, from, to and limit combine in both directions', async (t) => {
   const { client, done } = await scannable(KEYS);
@@ -53,7 +51,7 @@ test('prefix, from, to and limit combine in both directions', async (t) => {
 for (const limit of [1, 7, 50, 310, 1000]) {
   for (const reverse of [false, true]) {
     test(`pages of ${limit} hold every key once${reverse ? ', backwards' : ''}`, async (t) => {
-      const all = await pages(await scannable(KEYS, { nodes: FIVE }), { limit, reverse });
+      const all = await pages(await scannable(KEYS), { limit, reverse });
       t.deepEqual(all.flatMap(keysIn), reverse ? [...KEYS].reverse() : KEYS);
       t.true(all.every(({ items }) => items.length <= limit));
       t.is(all.length, Math.ceil(KEYS.length / limit), 'no page is empty if nothing was deleted');
@@ -81,63 +79,7 @@ test('a page of deleted keys ends empty after 10,000 records and has a cursor', 
   t.true(all.length > 1);
   t.true(all.some(({ items, pagination }) => items.length === 0 && pagination.hasMore));
   t.deepEqual(all.flatMap(keysIn), ['a', 'z']);
-  t.deepEqual([...new Set(here.contents.gets)], ['a', 'z'], 'keys deleted on a majority are not read');
   t.deepEqual(await here.done(keysOf(here.client.scan())), ['a', 'z']);
-});
-
-test('a key deleted on only one replica is read, and returned if it has a value', async (t) => {
-  const here = await scannable(['k', 'l']);
-  here.contents.delete('k', ['n1']);
-  here.contents.put('l', 'l', ['n1']);
-  here.contents.delete('l', ['n2'], 5);
-  here.contents.delete('l', ['n3'], 6);
-  t.deepEqual(await here.done(keysOf(here.client.scan())), ['k']);
-  here.cluster.down.add('n3');
-  here.cluster.pipeTo('n3').lose('killed');
-  t.deepEqual(await here.done(keysOf(here.client.scan())), ['k'], 'even if a node that stores the key is down');
-});
-
-test('a QUORUM scan tolerates one of three nodes failing, and names the nodes if two fail', async (t) => {
-  const here = await scannable(KEYS);
-  const { client, cluster, done } = here;
-  const first = await done(client.page({ limit: 100 }));
-  cluster.down.add('n2');
-  cluster.pipeTo('n2').lose('killed');
-  const second = await done(client.page({ limit: 100, cursor: first.pagination.nextCursor }));
-  t.deepEqual([...keysIn(first), ...keysIn(second)], KEYS.slice(0, 200));
-  cluster.down.add('n3');
-  cluster.pipeTo('n3').lose('killed');
-  const third = client.page({ limit: 100, cursor: second.pagination.nextCursor });
-  third.catch(() => undefined);
-  await here.clock.pass(6_000);
-  const error = await fails(t, third, 'UNAVAILABLE');
-  t.deepEqual(error.missing, ['n2', 'n3']);
-  t.is(error.required, 2);
-  t.is(error.received, 1);
-  t.regex(error.message, /when these nodes are back, continue from the last cursor/);
-  t.is((await done(client.page({ level: 'ONE' }))).items.length, 50, 'a scan at ONE continues');
-});
-
-test('a scan at ALL fails if any node is down', async (t) => {
-  const here = await scannable(KEYS);
-  here.cluster.down.add('n2');
-  here.cluster.pipeTo('n2').lose('killed');
-  const page = here.client.page({ level: 'ALL' });
-  page.catch(() => undefined);
-  await here.clock.pass(6_000);
-  t.deepEqual((await fails(t, page, 'UNAVAILABLE')).missing, ['n2']);
-});
-
-test('a scan waits only 100 ms for an unresponsive node after enough others have replied', async (t) => {
-  const here = await scannable(KEYS);
-  here.cluster.script = (node, request) =>
-    node === 'n3' && request.kind === 'list' ? undefined : here.contents.answer(node, request);
-  let page: Page | undefined;
-  void here.client.page().then((found) => (page = found));
-  await here.clock.pass(99);
-  t.is(page, undefined);
-  await here.clock.pass(1);
-  t.deepEqual(keysIn(page!), KEYS.slice(0, 50));
 });
 
 test('a failed read of a value fails the whole page', async (t) => {
@@ -154,7 +96,7 @@ test('a page that has used half its timeout returns early with a cursor', async 
   const here = await scannable(['z']);
   for (let i = 0; i < 5_000; i += 1) here.contents.delete(`m${String(i).padStart(6, '0')}`);
   here.cluster.script = (node, request) => {
-    if (request.kind === 'list') here.clock.nowMs += 10;
+    if (request.kind === 'list') here.clock.nowMs += 30;
     return here.contents.answer(node, request);
   };
   const all = await pages(here, { timeoutMs: 200 });
@@ -167,7 +109,7 @@ test('a scan page requests only as many keys as it needs, and more if too many o
   await here.done(here.client.page({ limit: 10 }));
   t.deepEqual(
     here.contents.lists.map(({ request }) => request.limit),
-    [11, 11, 11],
+    [11],
   );
   here.contents.lists.length = 0;
   for (let i = 0; i < 100; i += 1) here.contents.delete(`A${i}`);
@@ -179,10 +121,8 @@ test('an offset counts live items, not tombstones', async (t) => {
   const here = await scannable(KEYS);
   for (let i = 0; i < 30; i += 1) here.contents.delete(`k00${i}`);
   const there = await here.done(keysOf(here.client.scan()));
-  here.contents.gets.length = 0;
   const page = await here.done(here.client.page({ offset: 120, limit: 5 }));
   t.deepEqual(keysIn(page), there.slice(120, 125));
-  t.is(here.contents.gets.length, 5, 'skipped items are not read');
   t.is(page.pagination.nextOffset, 125);
   const next = await here.done(here.client.page({ limit: 5, cursor: page.pagination.nextCursor }));
   t.deepEqual(keysIn(next), there.slice(125, 130), 'a cursor continues after an offset page');
@@ -190,15 +130,6 @@ test('an offset counts live items, not tombstones', async (t) => {
   t.deepEqual(keysIn(last), there.slice(-2));
   t.like(last.pagination, { hasMore: false, nextCursor: undefined, nextOffset: undefined });
   t.deepEqual((await here.done(here.client.page({ offset: 100_000 }))).items, []);
-});
-
-test('when skipping to an offset, a scan reads a key if replicas disagree on whether it exists', async (t) => {
-  const here = await scannable(['a', 'b', 'c', 'd']);
-  here.contents.delete('a', ['n1'], 5);
-  here.contents.put('b', 'b', ['n1']);
-  here.contents.delete('b', ['n2'], 5);
-  here.contents.delete('b', ['n3'], 6);
-  t.deepEqual(keysIn(await here.done(here.client.page({ offset: 1, limit: 1 }))), ['c']);
 });
 
 const wrong: readonly (readonly [PageOptions, RegExp])[] = [

@@ -34,9 +34,15 @@ async function watching(answer: (key: string) => Reply): Promise<Connected & { r
   const logs = new Logs();
   here.cluster.script = (_, request: Request) => {
     if (request.kind === 'get') return answer(request.key);
-    if (request.kind !== 'list') return undefined;
+    if (request.kind !== 'scan') return undefined;
     const keys = KEYS.filter((key) => request.from === '' || key >= request.from || keyAfter(key) === request.from);
-    return { kind: 'keys', keys: keys.filter((key) => keyAfter(key) !== request.from), deleted: [], through: null };
+    return {
+      kind: 'page',
+      keys: keys.filter((key) => keyAfter(key) !== request.from),
+      items: [],
+      missing: [],
+      through: null,
+    };
   };
   const client = opening(here, undefined, { breaker: false }, HALF, logs);
   await here.clock.turn();

@@ -55,12 +55,3 @@ test('samples from before a partition do not describe staleness during it', (t) 
   const live = merged({ ...logWithRepliesFrom(REPLICAS).sample(1, 0), links: CUT });
   t.is(live.counterfactual.levels[0]!.reads.staleShare, undefined);
 });
-
-test('the fresh reads of an older node with an unreachable peer count as unverified', (t) => {
-  const levels = sampleOf(1).levels.map((one) => ({
-    ...one,
-    reads: { ...one.reads, checked: 5, stale: 1, unverified: undefined },
-  }));
-  t.like(merged({ levels, links: CUT }).levels[0]!.reads, { checked: 1, stale: 1, unverified: 4 });
-  t.like(merged({ levels }).levels[0]!.reads, { checked: 5, stale: 1, unverified: 0 });
-});

@@ -1,7 +1,6 @@
 /** Listings whose values can be converted one by one, but not together. */
 import test from 'ava';
 import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import { listPrefix } from '../../../src/edge/gateway/kv-listing.js';
 import type { GatewayRequest } from '../../../src/edge/gateway/http-messages.js';
 import type { Client } from '../../../src/index.js';
@@ -15,11 +14,11 @@ const COSTLY_VALUES = {
 
 async function serving(
   values: Record<string, unknown>,
-  wireVersion: number = WIRE_VERSION_MAX,
+  isCassandra = false,
 ): Promise<{ cluster: WatchedCluster; db: Client }> {
   const cluster = new WatchedCluster(1);
   cluster.codec = new ServerValueCodec();
-  cluster.wireVersion = wireVersion;
+  cluster.isCassandra = isCassandra;
   const db = await cluster.connect();
   for (const [key, value] of Object.entries(values)) await cluster.settle(db.put(key, value));
   return { cluster, db };
@@ -51,8 +50,8 @@ test('a value that exceeds the budget by itself fails only the page that it woul
   t.deepEqual(pages, ['a']);
 });
 
-test('if the nodes cannot coordinate scans, a page is split too, and a scan yields every item', async (t) => {
-  const { cluster, db } = await serving({ a: COSTLY_VALUES.objects(), b: COSTLY_VALUES.objects(), c: 1 }, 9);
+test('if the back end cannot coordinate scans, a page is split too, and a scan yields every item', async (t) => {
+  const { cluster, db } = await serving({ a: COSTLY_VALUES.objects(), b: COSTLY_VALUES.objects(), c: 1 }, true);
   t.is((await cluster.settle(db.page())).items.length, 1);
   const keys: string[] = [];
   const scan = async (): Promise<void> => {

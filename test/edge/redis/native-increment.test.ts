@@ -1,12 +1,5 @@
 /** After a conflict, the INCR family uses the cluster's increment. Its results must equal those of compare-and-set. */
 import test from 'ava';
-import { KEEP_EXPIRY } from '../../../src/core/register/operation.js';
-import { keyEditOf } from '../../../src/edge/redis/commands/key-edits.js';
-import { CommandArgs } from '../../../src/edge/redis/resp/command-args.js';
-import { KeyQueues } from '../../../src/edge/redis/store/key-queues.js';
-import { asAddition } from '../../../src/edge/redis/store/native-increment.js';
-import { createFixture, HALF, opening, settled } from '../../client/client-fixture.js';
-import { CorrectRegisters } from '../../client/linearizable-registers.js';
 import { fc } from '../../property-testing.js';
 import type { MemoryStore } from './memory-store.js';
 import { startTestEndpoint, type TestEndpoint } from './redis-rig.js';
@@ -107,25 +100,4 @@ test('an increment is applied once if its request or response is lost', async (t
   t.is(await redis.say('INCR k'), 6);
   t.regex((await redis.say('INCR k')) as string, /OUTCOME_UNKNOWN .* was applied once/);
   t.is(store.valueOf('k'), 7);
-});
-
-test('on nodes without increments, a contended INCR still writes digits and keeps the expiry', async (t) => {
-  const here = createFixture();
-  for (const node of ['n1', 'n2', 'n3']) here.cluster.wireVersions.set(node, 10);
-  const client = await settled(here, opening(here, undefined, { hedge: false }));
-  const registers = new CorrectRegisters(here.clock);
-  registers.store('k', Buffer.from('5'));
-  const writes: unknown[] = [];
-  here.cluster.script = (_, request) => {
-    if (request.kind !== 'mutate' || writes.push(request.operation.mutation) > 1) return registers.answer(request);
-    registers.store('k', Buffer.from('8'));
-    return { kind: 'error', error: { code: 'CONDITION_FAILED', message: 'changed', definite: true, retryable: false } };
-  };
-  const queues = new KeyQueues({ store: client, clock: here.clock, random: HALF });
-  const { edit } = keyEditOf(CommandArgs.of([Buffer.from('INCR'), Buffer.from('k')]))!;
-  const { reply } = await settled(here, queues.change('k', asAddition(1n, edit), undefined));
-  t.is(reply, 9n);
-  t.is(writes.length, 2);
-  t.like(writes[1], { kind: 'put', encoding: 'bytes', ttlMs: KEEP_EXPIRY });
-  t.is(Buffer.from(registers.of('k').at(-1)!.value!).toString(), '9');
 });

@@ -4,8 +4,7 @@ import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Level, type Page, type PageOptions } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { until } from '../../until.js';
-import { connectToNode, putAll, untilAnswered } from './client-helpers.js';
-import { codeOf, UnaryClient } from './unary-client.js';
+import { putAll, untilAnswered } from './client-helpers.js';
 
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const ODD = ['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff', '\ud7ff', '\ue000', '\u0001'];
@@ -208,28 +207,6 @@ test.serial('values of 1 MiB are scanned whole, one per page', async (t) => {
   t.deepEqual(found, [true, true, true]);
   const { items, pagination } = await client.page({ prefix: 'large/', timeoutMs: 30_000 });
   t.deepEqual([items.length, pagination.hasMore], [1, true]);
-});
-
-test.serial('a scan continues while a node changes to wire version 9 and back', async (t) => {
-  const { cluster, client } = await start(t);
-  const keys = KEPT.slice(0, 500).map((key) => `mixed/${key}`);
-  await fill(client, keys);
-  const viaNewNode = await connectToNode(t, cluster.addresses[0]!);
-  const grpc = new UnaryClient(cluster.addresses[0]!);
-  t.teardown(() => grpc.close());
-  const outcome = (): Promise<string | undefined> => grpc.call('Scan', {}).then(() => 'ok', codeOf);
-  const found: string[] = [];
-  for await (const { key } of client.scan({ prefix: 'mixed/', timeoutMs: 30_000 })) {
-    if (found.push(key) !== 10) continue;
-    process.env['FULCRUM_WIRE_VERSION'] = '9';
-    await cluster.restart('n2').finally(() => delete process.env['FULCRUM_WIRE_VERSION']);
-    await until(async () => (await outcome()) === 'CONDITION_FAILED');
-  }
-  t.deepEqual(found, keys);
-  t.deepEqual(await scanned(client, { prefix: 'mixed/', reverse: true }), keys.toReversed());
-  await cluster.restart('n2');
-  await until(async () => (await outcome()) === 'ok');
-  t.deepEqual(await scanned(viaNewNode, { prefix: 'mixed/' }), keys);
 });
 
 // This test must run last, because it changes the policy.

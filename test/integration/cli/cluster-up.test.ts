@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { randomPortRange } from '../../../cluster/processes/ports.js';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
+import { WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 240_000;
@@ -136,24 +136,24 @@ test.serial('under a foreground up, a restarted node gets the FULCRUM_WIRE_VERSI
   const folder = await workFolder(t);
   const { up, report } = await upInForeground(t, folder, '--nodes', '1', '--no-console');
   const restart = (held?: string) =>
-    new RunningCli(folder, ['restart', 'n1'], undefined, { FULCRUM_WIRE_VERSION: held }).finished;
-  const wireVersion = async (): Promise<number> =>
-    (JSON.parse((await cliIn(folder)('members', '--json')).out) as { wireVersion: number }).wireVersion;
+    new RunningCli(folder, ['restart', 'n1', '--json'], undefined, { FULCRUM_WIRE_VERSION: held }).finished;
+  const variableAfter = async (held?: string): Promise<string | undefined> => {
+    const { pid } = JSON.parse((await restart(held)).out) as { pid: number };
+    return /FULCRUM_WIRE_VERSION=(\d*)/.exec(await readFile(`/proc/${pid}/environ`, 'utf8'))?.[1];
+  };
 
-  t.regex((await restart('ten')).err, /FULCRUM_WIRE_VERSION must be/);
+  for (const invalid of ['ten', String(WIRE_VERSION_MIN - 1)]) {
+    const { out, err } = await restart(invalid);
+    t.regex(out + err, /FULCRUM_WIRE_VERSION must be/);
+  }
   t.false(allGone(report), 'an invalid value stops no node');
-  t.regex((await restart('10')).out, /held at wire version 10/);
-  t.is(await wireVersion(), 10);
-  t.is((await restart()).code, 0);
-  t.is(await wireVersion(), WIRE_VERSION_MAX);
+  t.is(await variableAfter(String(WIRE_VERSION_MIN)), String(WIRE_VERSION_MIN));
+  t.is(await variableAfter(), '');
 
-  t.is((await cliIn(folder)('transactions', '--enable', '--yes')).code, 0);
-  t.regex((await restart('10')).err, /n1 ended with exit code 2.*The cluster has transactions/s);
-
-  // Releases before 0.4.0 write this file without `nodeProgram`, and ignore the content of a request.
+  // A supervisor that runs another program would not restart the node with this release.
   const file = join(folder, '.fulcrum/up.json');
   const { pid, start } = JSON.parse(await readFile(file, 'utf8')) as { pid: number; start: string };
-  await writeFile(file, JSON.stringify({ pid, start }));
+  await writeFile(file, JSON.stringify({ pid, start, nodeProgram: 'other' }));
   const started = JSON.parse((await cliIn(folder)('restart', 'n1', '--json')).out) as { pid: number };
   up.child.kill('SIGINT');
   t.is((await up.finished).err.match(/n1 is back/g)?.length, 2, 'the command started the node itself');

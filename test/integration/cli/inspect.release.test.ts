@@ -1,4 +1,3 @@
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
@@ -90,15 +89,4 @@ test.serial('inspect shows the lock of a transaction on a key that has no value 
   const { run, json } = await inspector(t, { FULCRUM_URL: `fulcrum://${server.address}` });
   t.like(await json('key'), { replicas: [{ content: 'absent', lock: 'put' }] });
   t.regex((await run('key')).out, /The copy on n1 is locked by a transaction \(put\)/);
-});
-
-test.serial('inspect asks for an upgrade if the node does not have the call', async (t) => {
-  const server = new Server();
-  const port = await new Promise<number>((resolve) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
-  );
-  t.teardown(() => server.forceShutdown());
-  const { code, err } = await (await inspector(t, {})).run('key', '--nodes', `127.0.0.1:${port}`);
-  t.is(code, 3);
-  t.regex(err, /older release.*Upgrade the node/);
 });

@@ -1,10 +1,9 @@
 /** The full walk through docs/operations. It starts on the previous release, and uses real npm and real systemd. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
-import { buildRelease } from '../../compatibility/release.js';
+import { buildRelease, PREVIOUS_RELEASE } from '../../compatibility/release.js';
 import { CHECKOUT } from '../cli/consumer-project.js';
 import { Project } from '../install/project.js';
 import { canCreateMachines, canRunSystemd, Network } from './machines.js';
@@ -20,8 +19,7 @@ import {
   startApplication,
 } from './steps.js';
 
-const PREVIOUS = /^latest_release=(\w+)/m.exec(readFileSync(join(CHECKOUT, '.ci', 'run'), 'utf8'))![1]!;
-const hasPrevious = spawnSync('git', ['cat-file', '-e', PREVIOUS], { cwd: CHECKOUT }).status === 0;
+const hasPrevious = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd: CHECKOUT }).status === 0;
 // Separate tests, because together they can take longer than AVA waits for a result.
 const stage = canCreateMachines && hasPrevious ? test.serial : test.serial.skip;
 
@@ -52,7 +50,7 @@ stage('npm installs the packed release', async (t) => {
   network = await Network.create(canRunSystemd ? [] : ['systemctl']);
   const source = join(network.folder, 'source');
   await mkdir(source);
-  await buildRelease(PREVIOUS, source);
+  await buildRelease(PREVIOUS_RELEASE, source);
   const name = await pack(network, source);
   // Renamed, because both have the same version number until the next release is prepared.
   await rename(join(network.folder, 'files', name), join(network.folder, 'files', `previous-${name}`));

@@ -5,7 +5,6 @@ import test from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { CallerProof } from '../../../src/adapters/grpc/peer-auth.js';
 import { encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
-import { UNKNOWN_SOFTWARE_VERSION } from '../../../src/core/wire-version.js';
 import type { Client } from '../../../src/index.js';
 import { stateOf } from '../../conformance/records.js';
 import { ending, RawClient } from '../../adapters/transport-harness.js';
@@ -30,7 +29,6 @@ function forgery(cluster: LocalCluster, to: string): Buffer[] {
     link: 1,
     bulk: false,
     log,
-    software: UNKNOWN_SOFTWARE_VERSION,
   };
   const ballot = { ...process, time: Date.now() * 1_000, sub: 0 };
   const messages = [{ kind: 'accept' as const, key: KEY, ballot, state: stateOf({ value: Buffer.from('forged') }) }];

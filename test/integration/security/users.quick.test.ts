@@ -8,7 +8,8 @@ import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
-import { passBytesThrough, PIPE_PATH } from '../../../src/adapters/grpc/frame-stream.js';
+import { passBytesThrough, PIPE_PATH, WIRE_VERSION_HEADER } from '../../../src/adapters/grpc/frame-stream.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import { createDialer } from '../../../src/adapters/grpc/tls.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { connect, connectAdmin, FulcrumError, type Client } from '../../../src/index.js';
@@ -136,6 +137,7 @@ test('rotating a token or removing a user revokes access on every node, includin
     t.teardown(() => raw.close());
     const metadata = new Metadata();
     metadata.set('authorization', `Bearer ${first}`);
+    metadata.set(WIRE_VERSION_HEADER, String(WIRE_VERSION_MAX));
     const pipe = raw.client.makeBidiStreamRequest<Buffer, Buffer>(
       PIPE_PATH,
       passBytesThrough,

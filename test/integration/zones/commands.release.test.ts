@@ -125,12 +125,3 @@ test.serial('a backup of a cluster with zones restores into one with other zones
   t.is((await (await restored.admin()).members()).zones?.length, 4);
   await assertEntries(t, restored);
 });
-
-test.serial('zones are refused while a node is pinned to an older wire version', async (t) => {
-  await using cluster = await startCluster();
-  process.env['FULCRUM_WIRE_VERSION'] = '9';
-  t.teardown(() => delete process.env['FULCRUM_WIRE_VERSION']);
-  await cluster.restart('n2');
-  await t.throwsAsync(cluster.changeZones({ n1: 'a', n2: 'b', n3: 'c' }), { message: /upgrade n2/i });
-  await t.throwsAsync(startCluster({ zones: ZONES }), { message: /Unset FULCRUM_WIRE_VERSION/ });
-});

@@ -38,9 +38,9 @@ function startQueue(gate = { blocks: () => false }) {
     execute: (_: Request, done: (reply: Reply) => void) => running.push(done),
     refuse: (request: Request) => refused.push(request),
   } as unknown as ConstructorParameters<typeof ClientQueue>[0]);
-  const submit = (connection: string, count: number, request = READ, holdsBacklog = false): void => {
+  const submit = (connection: string, count: number, request = READ, holdsBacklog = true): void => {
     const onLoad = ({ queuedMs }: LoadReport): void => void reportedMs.set(connection, queuedMs);
-    const source = { connection, onLoad, holdsBacklog } as RequestSource;
+    const source = { connection, onLoad: holdsBacklog ? onLoad : undefined } as RequestSource;
     for (let sent = 0; sent < count; sent += 1) queue.submit(request, nothing, source);
   };
   return { clock, running, refused, reportedMs, submit };

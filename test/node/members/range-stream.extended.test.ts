@@ -2,6 +2,7 @@
 import test from 'ava';
 import { repairReplyCodec } from '../../../src/adapters/wire/message-codec.js';
 import { sameBallot } from '../../../src/core/register/ballot.js';
+import { emptyStreams } from '../fake-network.js';
 import { TestCluster, type ClusterOptions } from '../test-cluster.js';
 
 const STAYING = ['n1', 'n2', 'n3'];
@@ -45,20 +46,18 @@ function streamed({ network }: TestCluster): number {
   return replies.flatMap((reply) => (reply.kind === 'records' ? reply.records : [])).length;
 }
 
-test('streaming stores the same records as the per-key copy from older peers', (t) => {
-  const [current, older] = [filled(10), filled(10)];
-  // Neither version transfers retained outcomes.
-  for (const { transport } of current.cluster.members.values()) transport.version = 11;
-  for (const { transport } of older.cluster.members.values()) transport.version = 10;
-  const [fast, plain] = [current, older].map(({ cluster, keys }) => {
+test('streaming stores the same records as the per-key copy', (t) => {
+  const [streaming, perKey] = [filled(10), filled(10)];
+  perKey.cluster.network.passes = ({ frame }) => emptyStreams(frame);
+  const [fast, plain] = [streaming, perKey].map(({ cluster, keys }) => {
     decommission(cluster);
     t.deepEqual(divergent(cluster, keys), []);
     const records = STAYING.flatMap((node) => keys.map((key) => cluster.of(node).store.records.get(key)!));
     return records.map((record) => Buffer.from(repairReplyCodec.pack({ kind: 'record', ...record })).toString('hex'));
   });
   t.deepEqual(fast, plain);
-  t.is(requests(current.cluster, 'record'), 0);
-  t.is(requests(older.cluster, 'stream') + requests(older.cluster, 'recent'), 0);
+  t.is(requests(streaming.cluster, 'record'), 0);
+  t.true(requests(perKey.cluster, 'record') > 0);
 });
 
 test('a streamed state keeps its retained outcomes', (t) => {

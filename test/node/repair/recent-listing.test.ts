@@ -7,10 +7,9 @@ const KEYS: string[] = [];
 for (let count = 0; KEYS.length < 30; count += 1) if (leafOfHash(leafHashOf(`k${count}`)) === 7) KEYS.push(`k${count}`);
 
 /** Lets n3 miss writes to some keys and receive later ones to others. Reports how anti-entropy then repairs it. */
-function repair(missed: number, later: number, wireVersion?: number): { stale: string[]; longestListing: number } {
+function repair(missed: number, later: number): { stale: string[]; longestListing: number } {
   const cluster = new TestCluster({ forwardsWrites: false });
   const { network, timeline } = cluster;
-  for (const { transport } of cluster.members.values()) transport.version = wireVersion ?? transport.version;
   for (const key of KEYS.slice(1)) cluster.written('n1', key, 'before', 'ALL');
   network.passes = ({ to }) => to !== 'n3';
   for (const key of KEYS.slice(0, missed)) cluster.written('n1', key, 'missed');
@@ -26,10 +25,6 @@ function repair(missed: number, later: number, wireVersion?: number): { stale: s
 
 test('repairing a missed write reads only the last change of each replica, not the whole leaf', (t) => {
   t.deepEqual(repair(1, 0), { stale: [], longestListing: 2 });
-});
-
-test('anti-entropy with an older peer lists every key of a differing Merkle leaf', (t) => {
-  t.deepEqual(repair(1, 0, 10), { stale: [], longestListing: KEYS.length });
 });
 
 test('a difference is found however many later writes its leaf received', (t) => {

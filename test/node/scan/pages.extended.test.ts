@@ -135,13 +135,6 @@ test('a late page is UNAVAILABLE only if too few of its replicas are reachable',
       }
 });
 
-test('a node whose peers use wire version 9 sends them no range read, and tells the SDK to list keys', (t) => {
-  const cluster = new Scanned(['a']);
-  cluster.of('n1').transport.version = 9;
-  t.is(cluster.error(cluster.scan()).code, 'CONDITION_FAILED');
-  t.false(cluster.network.log.some(isRangeRead));
-});
-
 test('each result kind treats deleted keys and minority values as documented', (t) => {
   const cluster = new Scanned(['deleted', 'live']);
   cluster.mutated(cluster.delete('n1', 'deleted', { level: 'ALL' }));

@@ -6,7 +6,6 @@
 import test from 'ava';
 import type { ScanRequest, ValueReply } from '../../../src/core/requests/request.js';
 import { rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
-import { ScanMerge } from '../../../src/core/scan/scan-merge.js';
 import { Prng } from '../../sim/plan/prng.js';
 import { TestCluster } from '../test-cluster.js';
 
@@ -42,24 +41,6 @@ function batched(cluster: TestCluster, keys: readonly string[]): Found {
   return keys.map((key, at) => [key, cluster.value(answers[at]!)] as const).filter(([, { value }]) => value !== null);
 }
 
-/** Merges the key lists of all nodes but n1, and reads only the doubtful keys, as the SDK does for an offset. */
-function merged({ cluster, range, limit }: Reading): Found {
-  const merge = new ScanMerge([...cluster.members.keys()].slice(1), range, (key) => cluster.replicasOf(key));
-  const found: Found = [];
-  while (!merge.isDone) {
-    for (const node of merge.awaitingPage) {
-      const through = merge.throughOf(node);
-      const rest = through === undefined ? range : rangeAfterKey(range, through);
-      const page = cluster.reply(cluster.ask(node, { kind: 'list', ...rest, limit, timeoutMs: 5_000 }));
-      if (page.kind !== 'keys') throw new Error(`expected keys, not ${JSON.stringify(page)}`);
-      merge.add(node, page);
-    }
-    for (let next = merge.next(); next !== undefined; next = merge.next())
-      found.push(...(next.isConfirmed ? [[next.key, undefined] as const] : batched(cluster, [next.key])));
-  }
-  return found;
-}
-
 const keysIn = (found: Found): string[] => found.map(([key]) => key);
 const inOrder = ({ reverse }: KeyRange): string[] => (reverse ? [...KEYS].reverse() : KEYS);
 
@@ -69,7 +50,6 @@ const PATHS: Record<string, (reading: Reading) => Found> = {
   'a listing of candidates (backups, watch snapshots)': (reading) =>
     batched(reading.cluster, keysIn(scanned(reading, 'candidates'))),
   'a listing of records (resumed watches)': (reading) => batched(reading.cluster, keysIn(scanned(reading, 'records'))),
-  'a merge of key lists (older SDKs and nodes)': merged,
   'a batch of gets (getMany)': ({ cluster, range }) => batched(cluster, inOrder(range)),
 };
 

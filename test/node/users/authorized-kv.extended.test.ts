@@ -11,7 +11,6 @@ import { fc } from '../../property-testing.js';
 import { hash, createRegistry, known } from './user-registry-fixture.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 
 const FRAMES = 30_000;
 const ADA = { name: 'ada', read: ['a'], write: ['ab'], admin: [], token: hash('ada:secret') };
@@ -26,7 +25,7 @@ function isAllowed(request: Request): boolean {
 const mutated = fc
   .tuple(requestBatches, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }))
   .map(([batch, changes]) => {
-    const frame = Buffer.from(encodeRequests(batch, WIRE_VERSION_MAX));
+    const frame = Buffer.from(encodeRequests(batch));
     for (const [at, value] of changes) frame[at % frame.length] = value;
     return frame;
   });

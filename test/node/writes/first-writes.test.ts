@@ -20,7 +20,7 @@ test('a busy primary creates keys on every replica in one round, and then owns t
   }
   const frame = cluster.network.traffic.map((sent) => sent.frame).find((sent) => sent.kind === 'create')!;
   const messages = frame.messages.map(({ key, ballot }) => ({ key, ballot }));
-  t.like(decodeLinkRequest(encodeRequestFrame(frame, 1, 11)), { frame: { kind: 'create', messages } });
+  t.like(decodeLinkRequest(encodeRequestFrame(frame, 1)), { frame: { kind: 'create', messages } });
 });
 
 for (const lost of ['create', 'agreed'])

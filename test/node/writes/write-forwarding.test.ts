@@ -55,12 +55,6 @@ test('an isolated replica degrades a write under PA', (t) => {
   t.like(cluster.written('n3', key, 'a').receipt, { coordinator: 'n3', degraded: true });
 });
 
-test('a replica does not forward to an older release', (t) => {
-  const [cluster, key] = ownedKey();
-  cluster.of('n2').transport.version = 10;
-  t.is(cluster.written('n2', key, 'a').receipt.coordinator, 'n2');
-});
-
 test('a distant primary coordinates the writes to an idle key', (t) => {
   const cluster = new TestCluster({ zones: { n1: 'eu', n2: 'us', n3: 'us' } });
   const key = cluster.key('n1');

@@ -49,16 +49,6 @@ for (const [name, disturb] of Object.entries(DISTURBANCES))
     }
   });
 
-test.serial('a client follows the one node that answers it, if the others report no time while idle', async (t) => {
-  const cluster = clusterOf(1);
-  cluster.pingsCarryTime = false;
-  const machine = new ClientMachine(cluster.sim.scheduler);
-  const db = await cluster.connect(new Set(), {}, 'n1', machine);
-  await sleep(cluster, machine, 12_000, false);
-  await cluster.settle(db.put('key', 1));
-  t.true(Math.abs(db.clusterTimeMs() - trueTimeMs(cluster)) < 10);
-});
-
 test.serial('a lock has one holder if its holder sleeps, before or after acquiring it', async (t) => {
   for (let seed = 1; seed <= 2 * SEEDS; seed += 1) {
     const cluster = clusterOf(seed);

@@ -1,7 +1,6 @@
 /** One call of each kind that depends on the time, with a check of its effect. */
 import assert from 'node:assert/strict';
 import type { Client } from '../../../src/client/client.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { Policy } from '../../../src/core/policy.js';
 import { EPOCH } from '../cluster/sim-clock.js';
 import { WatchedCluster } from '../watch/watched-cluster.js';
@@ -36,7 +35,6 @@ const WITHOUT_NUMBER = ['delete', 'lock'];
 
 export function clusterOf(seed: number): WatchedCluster {
   const cluster = new WatchedCluster(seed, POLICIES[seed % POLICIES.length]);
-  cluster.wireVersion = WIRE_VERSION_MAX;
   return cluster;
 }
 

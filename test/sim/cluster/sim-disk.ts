@@ -47,7 +47,7 @@ function createCheckedReplay(): ReturnType<typeof createFrameReplay> {
       const frame = replicationCodec.unpack(bytes);
       for (const { key, operation } of frame.messages)
         if (operation.mutation.kind === 'increment' || hasComputedWrite(operation.mutation))
-          throw new Violation('an older release can replay the WAL', `a write of ${key} is logged as an operation`);
+          throw new Violation('WAL replay needs no value', `a write of ${key} is logged as an operation`);
       return frame;
     },
   });

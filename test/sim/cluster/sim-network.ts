@@ -1,5 +1,4 @@
 /** The network between simulated nodes, with seeded delays, message loss, duplication and partitions. */
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ProcessId } from '../../../src/core/register/ballot.js';
 import type {
   Heartbeat,
@@ -15,7 +14,6 @@ import type { Observer } from '../checkers/observer.js';
 import type { Prng } from '../plan/prng.js';
 import type { Host, Scheduler } from './scheduler.js';
 import { isLockOrRelease } from '../../../src/core/register/operation.js';
-import { downgradeReplyFrame, downgradeRequestFrame } from '../../../src/adapters/wire/frame-downgrade.js';
 
 export interface NetworkOptions {
   /** The mean one-way delay of a frame. */
@@ -32,14 +30,10 @@ export interface NetworkOptions {
    * Makes replicas answer each key of a batch individually, instead of with one acknowledgement for the whole batch.
    */
   byKey: boolean;
-  /** The wire version that links report, which selects the repair and rebalance messages. Default: the newest. */
-  wireVersion?: number;
-  /** Nodes whose links report `olderWireVersion`. */
-  olderNodes?: readonly string[];
   /** Refuses links from nodes that are not the called node's peers, as the real handshake does. */
   refusesNonMembers?: boolean;
-  /** Default: 10. */
-  olderWireVersion?: number;
+  /** Returns the request frame that is sent in place of this one. */
+  rewrite?: ((from: string, to: string, frame: RequestFrame) => RequestFrame) | undefined;
   /** Returns the slow node that every heartbeat to this node names, instead of its sender's vote. */
   forgedVote?: (to: string) => string | undefined;
 }
@@ -128,11 +122,10 @@ export class SimNetwork {
             peer,
             frame.kind === 'heartbeat'
               ? this.#withForgedVote(peer, frame)
-              : downgradeRequestFrame(this.#wireVersion(node, peer), frame),
+              : (this.options.rewrite?.(node, peer, frame) ?? frame),
           );
       },
       queuedBytes: () => 0,
-      wireVersion: (peer) => this.#wireVersion(node, peer),
       reset: (peer) => {
         this.#drop(node, peer, 'reset', true);
       },
@@ -143,11 +136,6 @@ export class SimNetwork {
   #withForgedVote(to: string, heartbeat: Heartbeat): Heartbeat {
     const node = this.options.forgedVote?.(to);
     return node === undefined ? heartbeat : { ...heartbeat, suspect: { node, cause: 'cpu' } };
-  }
-
-  #wireVersion(node: string, peer: string): number {
-    const { olderNodes, wireVersion = WIRE_VERSION_MAX } = this.options;
-    return olderNodes?.some((id) => id === node || id === peer) ? (this.options.olderWireVersion ?? 10) : wireVersion;
   }
 
   /** Removes a dead process. Connected peers see the link close, unless that direction is blocked. */
@@ -224,7 +212,7 @@ export class SimNetwork {
       const epoch = link.to.epoch();
       const answer = (reply: ReplyFrame): void => {
         this.observer.replied(peer, node, frame, reply, epoch);
-        if (link.up) this.#answer(link, downgradeReplyFrame(this.#wireVersion(node, peer), reply));
+        if (link.up) this.#answer(link, reply);
       };
       if (this.options.byKey && hasSingleReply(frame)) answer(exceptingAll(frame));
       else link.to.receiver?.asked(link.from.process, position, this.wire.request(frame), answer);

@@ -14,17 +14,15 @@ import { NULL_OBSERVER } from '../checkers/observer.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 const ENABLE = { kind: 'enable-transactions' } as const;
-const DISABLED = /not enabled.*fulcrum transactions --enable/;
 const WAIT_MS = 30_000;
 
 /** Three members and the spare machine n4. */
 class Cluster extends SimCluster {
   #commits = 0;
 
-  constructor(seed: number, olderNodes: readonly string[] = []) {
+  constructor(seed: number) {
     const plan = planOfScenario('PC/EC', MEMBERS, 3);
-    const network = { ...plan.network, olderNodes };
-    super({ ...plan, seed, network, nodes: [...MEMBERS, 'n4'], initialMembers: MEMBERS, codecs: true }, NULL_OBSERVER);
+    super({ ...plan, seed, nodes: [...MEMBERS, 'n4'], initialMembers: MEMBERS, codecs: true }, NULL_OBSERVER);
     this.restart(MEMBERS);
   }
 
@@ -38,11 +36,6 @@ class Cluster extends SimCluster {
     if (disk === 'wiped') for (const id of ids) this.node(id).disk.replace(undefined);
     for (const id of ids) this.node(id).start();
     this.until(() => this.allReachEachOther());
-  }
-
-  finishUpgrade(): void {
-    this.network.options.olderNodes = [];
-    this.restart(MEMBERS);
   }
 
   join(): void {
@@ -88,7 +81,7 @@ class Cluster extends SimCluster {
 }
 
 export const ENABLING_CHECKS: Readonly<Record<string, (seed: number) => void>> = {
-  'concurrent first transactions enable a new cluster once': (seed) => {
+  'concurrent first transactions enable transactions once': (seed) => {
     const cluster = new Cluster(seed);
     assert.equal(cluster.enabled, '');
     assert.equal(cluster.commit(...MEMBERS, ...MEMBERS), 'ok');
@@ -96,12 +89,27 @@ export const ENABLING_CHECKS: Readonly<Record<string, (seed: number) => void>> =
     assert.equal(cluster.membershipView.epoch, 2);
   },
 
-  'a new cluster stays new through restarts, a lost disk and a join': (seed) => {
+  'the first transaction succeeds after restarts, a lost disk and a join': (seed) => {
     const cluster = new Cluster(seed);
     cluster.restart(MEMBERS);
     cluster.restart(['n2'], 'wiped');
     cluster.join();
     assert.equal(cluster.commit('n4'), 'ok');
+  },
+
+  'every status exchange and every disk has the mark without which release 0.6.0 refuses transactions': (seed) => {
+    const cluster = new Cluster(seed);
+    const marks = new Set<true | undefined>();
+    cluster.network.options.rewrite = (_from, _to, frame) => {
+      for (const one of frame.kind === 'repair' ? frame.messages : [])
+        if (one.kind === 'membership') marks.add(one.isNewCluster);
+      return frame;
+    };
+    cluster.restart(['n2'], 'wiped');
+    cluster.join();
+    assert.deepEqual([...marks], [true]);
+    for (const { disk } of cluster.machines)
+      assert.ok(disk.metadata('meta', METADATA_ENTRIES_MAX).some(({ name }) => name === 'new'));
   },
 
   'only the majority side of a partition can run the first transaction': (seed) => {
@@ -116,35 +124,8 @@ export const ENABLING_CHECKS: Readonly<Record<string, (seed: number) => void>> =
     assert.equal(cluster.commit('n3'), 'ok');
   },
 
-  'a fresh cluster of mixed releases stays disabled, even while the older node is down': (seed) => {
-    const cluster = new Cluster(seed, ['n3']);
-    assert.match(cluster.commit('n1', 'n2'), DISABLED);
-    assert.match(cluster.change('n1', ENABLE), /start or upgrade n3/);
-    cluster.node('n3').crash();
-    cluster.network.options.olderNodes = [];
-    assert.match(cluster.commit('n1', 'n2'), DISABLED);
-    assert.match(cluster.change('n1', ENABLE), /start or upgrade n3/);
-    assert.equal(cluster.enabled, '');
-  },
-
-  'an upgraded cluster waits for the operator, even after a join and the replacement of every disk': (seed) => {
-    const cluster = new Cluster(seed, MEMBERS);
-    cluster.finishUpgrade();
-    for (const id of MEMBERS) {
-      cluster.restart([id], 'wiped');
-      assert.match(cluster.commit(id), DISABLED);
-    }
-    cluster.join();
-    cluster.restart([...MEMBERS, 'n4']);
-    assert.match(cluster.commit('n4', ...MEMBERS), DISABLED);
-    assert.equal(cluster.enabled, '');
-    assert.equal(cluster.change('n1', ENABLE), 'ok');
-    assert.equal(cluster.commit('n4', ...MEMBERS), 'ok');
-  },
-
   'transactions stay enabled through a lost disk, an accepted loss and a join': (seed) => {
-    const cluster = new Cluster(seed, MEMBERS);
-    cluster.finishUpgrade();
+    const cluster = new Cluster(seed);
     assert.equal(cluster.change('n2', ENABLE), 'ok');
     cluster.restart(['n1'], 'wiped');
     for (const id of ['n2', 'n3']) cluster.node(id).crash();

@@ -4,8 +4,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { hmacCursorSigner } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { downgradeRequest } from '../../../src/adapters/wire/frame-downgrade.js';
-import { WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
 import { Client } from '../../../src/client/client.js';
 import type { Clock } from '../../../src/ports/clock.js';
@@ -121,7 +119,7 @@ export class LockSimulation {
         transmit(node.host, () => {
           if (!node.running) return respond(close);
           for (const { id, request } of batch)
-            node.execute(downgradeRequest(WIRE_VERSION_MIN, request), (reply) => {
+            node.execute(request, (reply) => {
               const time = node.now();
               respond(() => events.replied([{ id, reply }], time));
             });

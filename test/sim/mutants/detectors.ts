@@ -28,7 +28,6 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'write order: an old value under a current ballot': 'D32',
   'write order: a new value under a backdated ballot': 'unexpected write',
   'a transaction run before transactions are enabled': 'enabling',
-  'an empty disk taken for a new cluster': 'enabling',
   'transactions disabled by an accepted loss': 'enabling',
   'a backup that takes a record without the listed ballot': 'backup reads',
   'a backup that omits disputed keys': 'backup reads',

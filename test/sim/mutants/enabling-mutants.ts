@@ -9,12 +9,6 @@ export const ENABLING_MUTANTS: readonly Mutant[] = [
     by: 'false',
   },
   {
-    name: 'an empty disk taken for a new cluster',
-    file: 'node/members/member-lifecycle',
-    find: 'this.#isNewCluster = false;',
-    by: 'return;',
-  },
-  {
     name: 'transactions disabled by an accepted loss',
     file: 'core/members/membership-config',
     find: '...config, epoch: config.epoch + jump,',

@@ -45,8 +45,8 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
     by: '0',
   },
   {
-    name: "outcomes still retained after an older owner's write",
-    scenario: 'an outcome that an older coordinator did not retain stays unknown',
+    name: 'outcomes still retained after a write that does not report them',
+    scenario: 'an outcome that an owner write did not report stays unknown',
     file: 'core/register/owner-path',
     find: 'dropped === undefined ? null',
     by: 'dropped === undefined ? base.retained',
@@ -64,13 +64,6 @@ export const RETAINED_MUTANTS: readonly (Mutant & { readonly scenario: string })
     file: 'node/idempotency/deferred-outcomes',
     find: 'shapes.ordersByTime ||',
     by: '',
-  },
-  {
-    name: 'an early reply while a member is older',
-    scenario: 'a reply waits for the record while a member is older',
-    file: 'node/idempotency/deferred-outcomes',
-    find: "links.supports(id, 'retainedOutcomes')",
-    by: 'true',
   },
   {
     name: 'an early reply to a look-up',

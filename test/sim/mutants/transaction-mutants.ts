@@ -231,13 +231,6 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     by: 'false',
   },
   {
-    name: 'a key list that ignores the intent',
-    scenario: 'S8',
-    file: 'node/reads/local-listing',
-    find: '{ accepted, state } = header',
-    by: '{ accepted } = header, state = header.state && { hasValue: header.state.hasValue, isExpired: (now) => header.state.isExpired(now) }',
-  },
-  {
     name: 'a tombstone collected with its intent',
     scenario: 'S8',
     file: 'core/repair/tombstone-gc',

@@ -1,4 +1,4 @@
-/** The properties of docs/operations/load.md at the edges: pauses, short timeouts, long links and older nodes. */
+/** The properties of docs/operations/load.md at the edges: pauses, short timeouts and long links. */
 import type { Client } from '../../../src/client/client.js';
 import { checkRefusals, simulate } from './contract.js';
 import type { CostlySimulation } from './costly-simulation.js';

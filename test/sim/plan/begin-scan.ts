@@ -8,7 +8,6 @@ import { Prng } from './prng.js';
 import type { Recorder } from '../checkers/recorder.js';
 import { opName } from '../cluster/sim-client.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import { SimListing } from '../cluster/sim-listing.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { SimScan } from '../cluster/sim-scan.js';
 
@@ -28,7 +27,7 @@ const PAUSE_MS = 50;
 const ATTEMPTS_MAX = 4;
 
 /** Starts and returns the scanning clients, if the simulation plan has any. */
-export function beginScans(deps: ScanDeps): readonly (SimScan | SimListing)[] {
+export function beginScans(deps: ScanDeps): readonly SimScan[] {
   const { plan } = deps;
   const { scan } = plan;
   if (scan === undefined) return [];
@@ -37,8 +36,7 @@ export function beginScans(deps: ScanDeps): readonly (SimScan | SimListing)[] {
   return Array.from({ length: scan.clients }, (_, index) => {
     const name = `scan${index + 1}`;
     const options = { ...deps, scan, lasting, name, random: new Prng(plan.seed, name) };
-    const client =
-      scan.request === 'scan' ? new SimScan(options) : new SimListing({ ...options, pageRecords: scan.pageRecords });
+    const client = new SimScan(options);
     client.start();
     return client;
   });

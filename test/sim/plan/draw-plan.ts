@@ -35,7 +35,7 @@ function withScans(plan: Plan): Plan {
 
 function withTimeSource(plan: Plan): Plan {
   const random = new Prng(plan.seed, 'time source');
-  // Fast clocks leave the most future ballots on nodes that trust their own clock, as older releases do.
+  // Fast clocks leave the most future ballots on nodes that trust their own clock.
   if (random.chance(0.2)) return { ...withFastClocks(plan, random), trustsOwnClock: random.chance(0.5) };
   return random.chance(0.2) ? withWrongClocks(plan, random) : plan;
 }
@@ -90,7 +90,6 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
       lostWithLink: 0.5,
       ordered: random.chance(0.3),
       byKey: new Prng(seed, 'by key').chance(0.1),
-      ...(new Prng(seed, 'wire version').chance(0.15) && { wireVersion: 10 }),
     },
     codecs: random.chance(0.15),
     disk: {

@@ -6,10 +6,11 @@ import type { Prng } from './prng.js';
 /** @param surrounded - Keys of the workload that may get a run of tombstones on each side. */
 export function drawScans(lasting: readonly string[], surrounded: readonly string[], random: Prng): ScanPlan {
   const side = random.pick([0, SPAN_TOMBSTONES_MIN / 2 + 1, SPAN_TOMBSTONES_MIN + 2, SPAN_TOMBSTONES_MIN + 2]);
+  // An unused draw, which keeps the plans of pinned seeds.
+  random.chance(0.15);
   return {
     lasting,
     deleted: surrounded.flatMap((key) => neighboursOf(key, side)),
-    request: random.chance(0.15) ? 'list' : 'scan',
     clients: 1 + random.below(2),
     pageRecords: 1 + random.below(4),
     createdKeysMax: random.pick([1, 3, 1_000]),

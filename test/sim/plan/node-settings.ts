@@ -6,7 +6,7 @@ export interface NodeSettings {
   readonly forwardsWrites: boolean;
   /** Whether an idle node uses one-round first writes. A real node needs more load than a random run has. */
   readonly firstWrites: boolean;
-  /** Whether the nodes ignore each other's clocks, which leaves future ballots as older releases do. */
+  /** Whether the nodes ignore each other's clocks, which leaves future ballots. */
   readonly trustsOwnClock: boolean;
   /** Whether the votes in heartbeats are replaced, so that nodes set healthy ones aside, and disagree on which. */
   readonly forgesVotes: boolean;

@@ -90,8 +90,6 @@ export interface ScanPlan {
   readonly lasting: readonly string[];
   /** Keys that are deleted first and never written, so that scans meet runs of tombstones. */
   readonly deleted: readonly string[];
-  /** `list` is the request of SDKs that merge the nodes' key lists themselves. */
-  readonly request: 'scan' | 'list';
   readonly clients: number;
   /** The size of a small page. */
   readonly pageRecords: number;
@@ -134,8 +132,6 @@ export interface Plan extends NodeSettings {
      * Makes replicas answer each key of a batch individually, instead of with one acknowledgement for the whole batch.
      */
     readonly byKey: boolean;
-    readonly olderNodes?: readonly string[];
-    readonly olderWireVersion?: number;
   };
   /** Whether frames pass through the production codecs instead of being passed as objects. */
   readonly codecs: boolean;

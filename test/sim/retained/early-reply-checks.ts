@@ -6,7 +6,7 @@ import { makeIncrement } from '../../../src/core/register/counter.js';
 import { OUTCOME_LOOKUP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { DEFERRED_OUTCOMES_MAX } from '../../../src/node/idempotency/deferred-outcomes.js';
-import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
+import { InterruptedWrites, put, withoutRetention, type Write } from './interrupted-writes.js';
 
 const DELETE: Mutation = { kind: 'delete', expect: null };
 
@@ -94,13 +94,6 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
     assertReplays(run, write, first);
   },
 
-  'a reply waits for the record while a member is older'() {
-    const [run, write] = setUp();
-    run.cluster.network.options.olderNodes = ['n3'];
-    run.repeat(write, 'n1');
-    assert(isRecorded(run, write.key));
-  },
-
   'a look-up that prevents a write waits for the record'() {
     const run = new InterruptedWrites(() => put('6'));
     run.interrupt();
@@ -115,11 +108,11 @@ export const EARLY_REPLY_CHECKS: { readonly [title: string]: () => void } = {
     const { network } = run.cluster;
     const retained = (): number | undefined =>
       run.cluster.node('n3').disk.synced(write.key)!.state!.retained?.entries().length;
-    network.options.olderNodes = ['n3'];
+    network.options.rewrite = (_from, to, frame) => (to === 'n3' ? withoutRetention(frame) : frame);
     run.call('n1', run.request('n1', write.key, makeIncrement(1)));
     run.run(100);
     assert.equal(retained(), undefined);
-    network.options.olderNodes = [];
+    network.options.rewrite = undefined;
     run.cluster.node('n2').pause();
     assert.equal(run.repeat(write, 'n1').kind, 'mutated');
     assert.equal(retained(), 1);

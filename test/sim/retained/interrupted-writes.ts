@@ -1,4 +1,6 @@
 /** Starts writes with idempotency keys one after another, so that a single fault interrupts one at every stage. */
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
+import type { RequestFrame } from '../../../src/ports/peers.js';
 import assert from 'node:assert/strict';
 import type { Policy } from '../../../src/core/policy.js';
 import { makeOperation, type ReplicationForm, type Mutation } from '../../../src/core/register/operation.js';
@@ -132,4 +134,12 @@ export class InterruptedWrites {
     this.run(2 * TIMEOUT_MS, () => replies.length > 0);
     return replies[0]!;
   }
+}
+
+/** Returns the frame as a node of release 0.6.0 sends it until every member has connected to it. */
+export function withoutRetention(frame: RequestFrame): RequestFrame {
+  if (frame.kind !== 'ownerWrite') return frame;
+  const messages = frame.messages.map((message) => ({ ...message, dropped: undefined }));
+  const packed = replicationCodec.pack({ context: frame.context, messages });
+  return { ...frame, ...replicationCodec.unpack(packed), packed };
 }

@@ -5,7 +5,7 @@ import { fingerprintOf, makeOperation, OUTCOME_LOOKUP, type Mutation } from '../
 import type { Version } from '../../../src/core/register/version.js';
 import type { Reply } from '../../../src/core/requests/request.js';
 import { EARLY_REPLY_CHECKS } from './early-reply-checks.js';
-import { InterruptedWrites, put, type Write } from './interrupted-writes.js';
+import { InterruptedWrites, put, type Write, withoutRetention } from './interrupted-writes.js';
 import {
   decodeIdempotencyRecord,
   idempotencyRecordKey,
@@ -117,16 +117,6 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
       assert.equal(reply.kind === 'mutated' && reply.counter, 102);
   },
 
-  'no key retains outcomes until every member is upgraded'() {
-    const run = new InterruptedWrites(addTwo);
-    for (const olderNodes of [['n3'], []]) {
-      run.cluster.network.options.olderNodes = olderNodes;
-      run.call('n1', run.request('n1', 'new', put('1')));
-      run.run(100);
-      assert.equal(run.cluster.node('n1').disk.synced('new')!.state!.retained === null, olderNodes.length > 0);
-    }
-  },
-
   'retained outcomes survive a crash of every replica'() {
     const run = new InterruptedWrites(() => put('6'));
     run.interrupt('n1', ['n1', 'n2', 'n3']);
@@ -186,16 +176,11 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
     assertUnknownOrReplayed(run);
   },
 
-  'an outcome that an older coordinator did not retain stays unknown'() {
+  'an outcome that an owner write did not report stays unknown'() {
     const run = new InterruptedWrites(() => put('6'));
-    run.cluster.network.options.olderNodes = ['n1'];
-    // n1 becomes the owner of states that it receives without their retained outcomes, unlike the other replicas.
-    run.cluster.node('n3').pause();
-    for (const { key } of run.writes) run.call('n2', run.request('n2', key, put('0', 'absent')));
-    run.cluster.node('n3').resume();
-    run.run(100);
+    run.cluster.network.options.rewrite = (_from, _to, frame) => withoutRetention(frame);
     run.interrupt();
-    run.cluster.network.options.olderNodes = [];
+    run.cluster.network.options.rewrite = undefined;
     run.cluster.node('n1').pause();
     run.flood('n2');
     run.cluster.node('n1').resume();

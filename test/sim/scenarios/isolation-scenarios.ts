@@ -47,7 +47,6 @@ export const ISOLATION_SCENARIOS: readonly DirectedScenario[] = [
       a: atomic x=1 y=1 via n3              => ok linearizable
       run 200ms
       k: collect x via n1                   => kept
-      l: list via n1                        => must be read
       r: scan via n1
       run 400ms
       r                                     => 1 linearizable

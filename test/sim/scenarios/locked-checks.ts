@@ -1,7 +1,7 @@
 import { Validation } from '../../../src/node/transaction/validation.js';
 
 /**
- * Makes coordinators lock every key during `run`, as they do after repeated failed validations, and in release 0.3.0.
+ * Makes coordinators lock every key during `run`, as they do after repeated failed validations.
  */
 export function withLockedChecks<T>(run: () => T): T {
   const divide = Object.getOwnPropertyDescriptor(Validation.prototype, 'divide')!;

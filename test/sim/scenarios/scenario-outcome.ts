@@ -31,11 +31,9 @@ function describeSnapshot({ values, receipt }: SnapshotReply, { items }: Transac
   return `${items.map(({ key }) => text(values.get(key)?.value ?? null)).join(' ')} ${receipt.guarantee}`;
 }
 
-/** A key that is listed as deleted under a ballot other than its record's makes the SDK read it (rule 22c). */
-export function describeListing({ keys, deleted }: ListReply, { disk }: SimNode, key: string): string {
-  const listed = deleted.find((one) => one.key === key);
-  if (listed === undefined) return keys.includes(key) ? 'live' : 'nothing';
-  return sameBallot(listed.accepted, disk.synced(key)!.accepted) ? 'deleted' : 'must be read';
+export function describeListing({ keys, deleted }: ListReply, key: string): string {
+  if (deleted.some((one) => one.key === key)) return 'deleted';
+  return keys.includes(key) ? 'live' : 'nothing';
 }
 
 /** Describes each node's durable value for the key. */

@@ -5,7 +5,7 @@
  *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
  *     forwarding on                          replicas forward writes (default: the `via` node coordinates them)
  *     first-writes on                        idle nodes create keys in one round too
- *     own-clocks on                          nodes ignore each other's clocks, as older releases do for ballots
+ *     own-clocks on                          nodes ignore each other's clocks for ballots
  *     grace 60s                              the tombstone grace period
  *     segments large                         checkpoints follow their timer (default: every second WAL entry)
  *     history off                            busy keys have no history beyond their window
@@ -20,7 +20,7 @@
  *     a again via n3                         resend operation `a`, optionally `within` another timeout
  *     a => waiting                           check the outcome of the latest attempt of `a`
  *     s: scan via n1 => 1 linearizable       scan a range that includes x; the outcome is `nothing` if it is empty
- *     l: list via n1 => deleted              find x in the node's key list; also `live`, `must be read`, `nothing`
+ *     l: list via n1 => deleted              find x in the node's key list; also `live` and `nothing`
  *     tombstones 20, other-keys 8            delete 20 keys on each side of x, or create 8 keys outside that range
  *     fill 40                                send 40 puts through n1
  *     cut n1>n2, cut accept:n1>n2            drop all frames, or frames of one kind, in one direction
@@ -365,7 +365,7 @@ class Scenario {
     const who = user === undefined ? undefined : { name: user, grants: ALL_RIGHTS };
     const onReply = (reply: Reply): void => {
       asked.reply = session?.recordReply(request, reply) ?? reply;
-      if (reply.kind === 'keys') asked.said = describeListing(reply, node, this.#key);
+      if (reply.kind === 'keys') asked.said = describeListing(reply, this.#key);
     };
     node[execute](session?.withSeenVersion(request) ?? request, onReply, { client: '', connection: '', who });
     if (words.includes('meanwhile')) return this.#answerOf(asked);

@@ -44,7 +44,9 @@ export async function runBusyKey({
     const clients: Client[] = [];
     while (clients.length < 6)
       clients.push(
-        await (isPlain ? simulation.connectThrough(random.pick(others).name, {}, undefined, 14) : simulation.connect()),
+        await (isPlain
+          ? simulation.connectThrough(random.pick(others).name, {}, undefined, false)
+          : simulation.connect()),
       );
     await clients[0]!.increment(KEY, 0);
     await simulation.sleep(1_000);

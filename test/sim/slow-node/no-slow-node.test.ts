@@ -59,11 +59,12 @@ for (const [seed, nodes] of [
   [4, 3],
 ] as const)
   test(`seed ${seed}: beside a CPU hog, ${nodes} nodes keep the rate of nodes that set none aside`, async (t) => {
-    const rateAt = async (wireVersion: number): Promise<number> => {
-      const simulation = createSimulation({ seed, nodes, replicas: 3, wireVersion });
+    const rateAt = async (mayJudge: boolean): Promise<number> => {
+      const simulation = createSimulation({ seed, nodes, replicas: 3 });
+      if (!mayJudge) simulation.cluster.network.options.forgedVote = () => 'no member';
       return (await closedLoop(simulation, mixed, () => hog(simulation, seed))).rate;
     };
-    const ratio = (await rateAt(15)) / (await rateAt(14));
+    const ratio = (await rateAt(true)) / (await rateAt(false));
     t.true(ratio >= 0.95, `the ratio is ${ratio}`);
   });
 
@@ -105,10 +106,7 @@ test('a distant zone is not slow, but a node that is slower than the rest of its
   t.deepEqual(simulation.cluster.node('n1').slowNode, { node: 'n4', cause: 'network' });
 });
 
-test('no node is set aside while an older node is connected, or with two replicas', async (t) => {
-  for (const isOlder of [true, false]) {
-    const simulation = createSimulation({ seed: 1, nodes: 5, replicas: isOlder ? 3 : 2 });
-    if (isOlder) Object.assign(simulation.cluster.network.options, { olderNodes: ['n5'], olderWireVersion: 14 });
-    t.is((await closedLoop(simulation, mixed, () => void stutter(simulation, 'n1', 180, 20))).slowShare, 0);
-  }
+test('no node is set aside with two replicas', async (t) => {
+  const simulation = createSimulation({ seed: 1, nodes: 5, replicas: 2 });
+  t.is((await closedLoop(simulation, mixed, () => void stutter(simulation, 'n1', 180, 20))).slowShare, 0);
 });

@@ -118,8 +118,6 @@ export interface SlowCase {
   /** The number of callers that write one key of the victim in a closed loop, beside the other traffic. */
   readonly hotWriters: number;
   readonly hotCall: keyof typeof HOT_CALLS;
-  /** The wire version between the nodes. Default: the newest. */
-  readonly wireVersion?: number;
 }
 
 export function drawCase(seed: number): SlowCase {
@@ -186,7 +184,7 @@ export interface Outcome {
 }
 
 export function createSimulation(
-  { seed, nodes, replicas, wireVersion }: Pick<SlowCase, 'seed' | 'nodes' | 'replicas' | 'wireVersion'>,
+  { seed, nodes, replicas }: Pick<SlowCase, 'seed' | 'nodes' | 'replicas'>,
   overrides: Partial<Plan> = {},
 ): CostlySimulation {
   const simulation = new CostlySimulation(seed, {
@@ -199,7 +197,6 @@ export function createSimulation(
       lostWithLink: 0,
       ordered: true,
       byKey: false,
-      ...(wireVersion && { wireVersion }),
     },
     codecs: true,
     ...overrides,
@@ -210,7 +207,7 @@ export function createSimulation(
 
 async function connectClients(simulation: CostlySimulation, slowCase: SlowCase, victim: string, random: Prng) {
   const others = simulation.cluster.nodes.filter(({ name }) => name !== victim);
-  const through = (node: string): Promise<Client> => simulation.connectThrough(node, {}, undefined, 14);
+  const through = (node: string): Promise<Client> => simulation.connectThrough(node, {}, undefined, false);
   const clients: Client[] = [];
   for (let count = 0; count < slowCase.clients; count += 1)
     clients.push(await (slowCase.isPlain ? through(random.pick(others).name) : simulation.connect()));

@@ -9,8 +9,6 @@ export function withTransactions(plan: Plan): Plan {
   const { delayMs, drop, duplicate, lostWithLink, ordered, byKey } = plan.network;
   const isInSync = random.chance(0.6);
   const counterCount = new Prng(plan.seed, 'counters').below(3);
-  // These nodes get plain reads in place of validations, and cannot compute increments.
-  const olderNodes = counterCount === 0 && plan.seed % 2 === 0 ? plan.nodes.slice(0, 2) : undefined;
   return {
     ...plan,
     keys,
@@ -22,7 +20,7 @@ export function withTransactions(plan: Plan): Plan {
     replicas: hasFiveReplicas ? 5 : plan.replicas,
     policy: random.chance(0.5) ? 'PC/EC' : plan.policy,
     scan: undefined,
-    network: { delayMs, drop, duplicate, lostWithLink, ordered, byKey, olderNodes, olderWireVersion: 12 },
+    network: { delayMs, drop, duplicate, lostWithLink, ordered, byKey },
     // Competing coordinators also race to lock and release keys, so they get twice their usual share of the runs.
     forwardsWrites: random.chance(0.8),
     clockOffsetMs: isInSync ? {} : plan.clockOffsetMs,

@@ -33,7 +33,7 @@ test('refusals are strictly serializable when five clients contend for a counter
     transactions: { keys, slots: 2, counters: ['t2'] },
     clients: ['c1', 'c2', 'c3', 'c4', 'c5'].map((name) => ({ name, operations: 20 })),
     workload: { ...plan.workload, thinkMs: 10, timeoutMs: { low: 2_000, high: 3_000 } },
-    network: { ...plan.network, delayMs: 5, drop: 0, olderNodes: undefined },
+    network: { ...plan.network, delayMs: 5, drop: 0 },
     clockOffsetMs: {},
     faults: [],
   };

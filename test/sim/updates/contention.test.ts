@@ -99,9 +99,10 @@ for (const [what, retry, limitMs] of [
   );
 }
 
-scenario('nodes of wire version 10 receive no reservations', async (t, simulation) => {
+scenario('the Cassandra back end receives no reservations', async (t, simulation) => {
   const sent: Request[] = [];
-  const db = await simulation.connect((request) => Math.sign(sent.push(request)), {}, 10);
+  simulation.isCassandra = true;
+  const db = await simulation.connect((request) => Math.sign(sent.push(request)));
   t.like(await afterConflict(db, () => Promise.resolve(7)), { value: 7, attempts: 2 });
   t.true(sent.every(({ reservation }) => reservation === undefined));
 });

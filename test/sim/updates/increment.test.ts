@@ -7,9 +7,6 @@ import { recordHistory } from '../../../chaos/record-history.js';
 import type { Client, FulcrumError } from '../../../src/index.js';
 import { SdkSimulation } from './sdk-simulation.js';
 
-/** Connects a client that sees only nodes of an older release, so that it falls back to compare-and-set. */
-const connectToOlder = (simulation: SdkSimulation): Promise<Client> => simulation.connect(undefined, {}, 10);
-
 function assertValid(t: ExecutionContext, history: readonly HistoryEvent[]): void {
   const result = check(parseHistory(serializeHistory(history)), { replicas: 3 });
   t.is(result.verdict, 'valid', renderVerdicts(result));
@@ -100,14 +97,6 @@ test('the recorder keeps the amount, the bounds and the sum, and tolerates argum
       t.is(check(wrong).verdict, 'invalid');
   }));
 
-test('concurrent increments through the fallback have a valid history', (t) =>
-  new SdkSimulation().run(async (simulation) => {
-    const db = recordHistory(await connectToOlder(simulation));
-    await Promise.all([1, 2, 3, 4].map((by) => db.increment('k', by)));
-    await db.get('k');
-    assertValid(t, db.history);
-  }));
-
 test('a burst of increments takes one round each and stops exactly at the bound', (t) =>
   new SdkSimulation().run(async (simulation) => {
     const db = await simulation.connect();
@@ -120,47 +109,18 @@ test('a burst of increments takes one round each and stops exactly at the bound'
     t.is(outcomes.filter((outcome) => outcome === 'CONDITION_FAILED').length, 50);
   }));
 
-test('an opId applies once across the native path and the fallback, in any order', (t) =>
+test('an increment with an opId is replayed with its value, and no other write can use that opId', (t) =>
   new SdkSimulation().run(async (simulation) => {
-    const [native, fallback] = [await simulation.connect(), await connectToOlder(simulation)];
-    for (const [key, first, second] of [
-      ['a', native, fallback],
-      ['b', fallback, native],
-    ] as const) {
-      const options = { opId: key, max: 5, ttlMs: 60_000 };
-      const { version } = await first.increment(key, 5, options);
-      t.like(await second.increment(key, 5, options), { value: 5, version, receipt: { replayed: true } });
-      await t.throwsAsync(second.increment(key, 4, options), { code: 'OP_MISMATCH' });
-      t.like(await second.resolve(key, key), { outcome: 'applied', version });
-      await first.increment(key, -5);
-      const error = await t.throwsAsync(second.increment(key, 5, options), { message: /was applied once/ });
-      t.like(error, { code: 'OUTCOME_UNKNOWN', definite: false, retryable: false, operation: key });
-      t.like(await second.resolve(key, key), { outcome: 'applied', version });
-      t.is((await first.get(key)).value, 0);
-    }
-    await Promise.all([native, fallback].map((db) => db.increment('c', 5, { opId: 'c' })));
-    t.is((await native.get('c')).value, 5);
-    await native.update('d', () => 1, { opId: 'd' });
-    await t.throwsAsync(native.increment('d', 1, { opId: 'd' }), { code: 'OP_MISMATCH' });
-  }));
-
-test('the fallback gives the same answers as the native path', (t) =>
-  new SdkSimulation().run(async (simulation) => {
-    const answers = async (db: Client, start: unknown): Promise<unknown[]> => {
-      await (start === undefined ? db.delete('k') : db.put('k', start));
-      const outcome = await db
-        .session()
-        .increment('k', 70, { min: 0, ttlMs: 60_000 })
-        .then(
-          ({ value }) => value,
-          (error: unknown) => (error as FulcrumError).code,
-        );
-      const { value, expiresAtMs } = await db.get('k');
-      return [outcome, value, expiresAtMs === undefined];
-    };
-    const [native, fallback] = [await simulation.connect(), await connectToOlder(simulation)];
-    for (const start of [undefined, 1, -71, 1.5, '7', '07', 7n, Buffer.from('-7'), null, {}, 2 ** 53 - 1])
-      t.deepEqual(await answers(fallback, start), await answers(native, start));
+    const [first, second] = [await simulation.connect(), await simulation.connect()];
+    const options = { opId: 'a', max: 5, ttlMs: 60_000 };
+    const { version } = await first.increment('a', 5, options);
+    await first.increment('a', -5);
+    t.like(await second.increment('a', 5, options), { value: 5, version, receipt: { replayed: true } });
+    await t.throwsAsync(second.increment('a', 4, options), { code: 'OP_MISMATCH' });
+    t.like(await second.resolve('a', 'a'), { outcome: 'applied', version });
+    t.is((await first.get('a')).value, 0);
+    await first.update('d', () => 1, { opId: 'd' });
+    await t.throwsAsync(first.increment('d', 1, { opId: 'd' }), { code: 'OP_MISMATCH' });
   }));
 
 test('a recorded history is valid when increments return a counter to earlier values', (t) =>

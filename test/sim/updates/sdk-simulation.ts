@@ -6,7 +6,6 @@ import { ProcessLoad } from '../../../src/client/process-load.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import type { Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
-import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
 import type { LoadReport } from '../../../src/ports/kv.js';
 import { opening } from '../../client/client-fixture.js';
@@ -76,7 +75,11 @@ export class SdkSimulation {
   readonly cluster: SimCluster;
   readonly random: Prng;
   readonly #clock: ClientClock;
+  /** Whether the clients that connect from now on take the nodes for the Cassandra back end. */
+  isCassandra = false;
   readonly #transports: FakeCluster[] = [];
+  /** The clients that, like plain gRPC callers, are not told which node is slow. */
+  readonly #uninformed = new Set<FakeCluster>();
   readonly #processLoad: ProcessLoad;
   readonly #arrivalsMs = new Map<string, number>();
   /** Whether pings reach the nodes. Otherwise they are answered at once. */
@@ -115,8 +118,8 @@ export class SdkSimulation {
     return this.#clock;
   }
 
-  connect(link: Link = () => 1, options: ClientOptions = {}, wireVersion = WIRE_VERSION_MAX): Promise<Client> {
-    return this.#connect(link, options, wireVersion);
+  connect(link: Link = () => 1, options: ClientOptions = {}): Promise<Client> {
+    return this.#connect(link, options, true);
   }
 
   /** Connects a client whose requests all arrive at one node, as behind a load balancer. */
@@ -124,22 +127,23 @@ export class SdkSimulation {
     node: string,
     options: ClientOptions = {},
     link: Link = () => 1,
-    wireVersion = WIRE_VERSION_MAX,
+    learnsSlowNodes = true,
   ): Promise<Client> {
-    return this.#connect(link, options, wireVersion, node);
+    return this.#connect(link, options, learnsSlowNodes, node);
   }
 
-  #connect(link: Link, options: ClientOptions, wireVersion: number, through?: string): Promise<Client> {
+  #connect(link: Link, options: ClientOptions, learnsSlowNodes: boolean, through?: string): Promise<Client> {
     const { nodes, replicas } = this.cluster.layout;
     const transport = new FakeCluster(this.#clock, { policy: this.policy, nodes, replicas });
     this.#transports.push(transport);
-    for (const { name } of this.cluster.nodes) transport.wireVersions.set(name, wireVersion);
+    if (!learnsSlowNodes) this.#uninformed.add(transport);
     const deliver = (delayMs: number, run: () => void): void => {
       if (delayMs < Infinity) this.#clock.setTimer(delayMs, run);
     };
     const connection = `client ${this.#transports.length}`;
     const lastIds = new Map<FakePipe, number>();
-    transport.reportsLoad = wireVersion >= 14;
+    transport.reportsLoad = true;
+    transport.isCassandra = this.isCassandra;
     transport.isStopped = (node) => this.cluster.node(through ?? node).host?.isStopped === true;
     if (this.sendsPings)
       transport.onPing = (pipe) =>
@@ -156,7 +160,7 @@ export class SdkSimulation {
       const caller = {
         client: connection,
         connection: `${connection} to ${node}`,
-        ...(transport.reportsLoad && { onLoad, holdsBacklog: true }),
+        onLoad,
       };
       const answer = (reply: Reply): void =>
         this.#travel(target.name, 'out', () =>
@@ -185,7 +189,7 @@ export class SdkSimulation {
   #announce(node: string, slowNode: string | undefined): void {
     const announce = (): void => {
       for (const transport of this.#transports) {
-        if (transport.wireVersions.get(node) !== WIRE_VERSION_MAX || transport.pipeTo(node).isClosed) continue;
+        if (this.#uninformed.has(transport) || transport.pipeTo(node).isClosed) continue;
         transport.slowNodes.set(node, slowNode);
         transport.announce(node);
       }

@@ -1,18 +1,12 @@
-/** Transactions that increment or keep an expiry, under faults and upgrades (docs/protocol.md rules T1 and 26c). */
+/** Transactions that increment or keep an expiry, under faults (docs/protocol.md rules T1 and 26c). */
 import test from 'ava';
 import { check, renderVerdicts } from '../../../chaos/check.js';
 import { parseHistory, serializeHistory, type HistoryEvent } from '../../../chaos/history.js';
 import { recordHistory } from '../../../chaos/record-history.js';
-import { makeIncrement } from '../../../src/core/register/counter.js';
-import { hasComputedWrite, makeOperation } from '../../../src/core/register/operation.js';
 import type { Client, Transaction } from '../../../src/index.js';
 import { valuesOf } from '../../integration/calls/transaction-cases.js';
-import { NULL_OBSERVER, type Observer } from '../checkers/observer.js';
-import { planOfScenario } from '../scenarios/scenario-plan.js';
-import { NODES, scenario, upTo } from './contention-setup.js';
+import { scenario, upTo } from './contention-setup.js';
 import { SdkSimulation } from './sdk-simulation.js';
-
-const UNSUPPORTED = { code: 'UNAVAILABLE', message: /0\.4\.0.*finish the upgrade/ };
 
 scenario(
   'a refusal has the code of a plain increment, its key and its reason, also in a replay',
@@ -101,87 +95,6 @@ scenario('both writes keep the expiry of a live value, and ignore an expired one
   t.deepEqual((await commit()).counters, { n: 1 });
   await simulation.sleep(9_100);
   t.deepEqual(await valuesOf(db, 'hold', 'n'), [2, undefined]);
-});
-
-/**
- * Simulates nodes of which `olderNodes` have wire version 12. `misdirected` lists the frames that they cannot decode.
- */
-function duringUpgrade(nodes: string[], olderNodes: string[]): { simulation: SdkSimulation; misdirected: string[] } {
-  const misdirected: string[] = [];
-  const requested: Observer['requested'] = (_from, to, frame) => {
-    if (!olderNodes.includes(to) || (frame.kind !== 'forward' && frame.kind !== 'ownerWrite')) return;
-    if (frame.messages.some((message) => 'operation' in message && hasComputedWrite(message.operation.mutation)))
-      misdirected.push(`${frame.kind} to ${to}`);
-  };
-  const plan = planOfScenario('PC/EC', nodes, 3);
-  const overrides = { ...plan, network: { ...plan.network, olderNodes, olderWireVersion: 12 } };
-  return { simulation: new SdkSimulation(1, 'PC/EC', overrides, { ...NULL_OBSERVER, requested }), misdirected };
-}
-
-for (const older of [['n1'], ['n1', 'n2']])
-  test.serial(`both writes commit while ${older.join(' and ')} of three nodes cannot decode them`, async (t) => {
-    const { simulation, misdirected } = duringUpgrade(NODES, older);
-    await simulation.run(async () => {
-      const db = await simulation.connectThrough('n3');
-      for (const key of upTo(8).map(String)) {
-        await db.put(key, 0, { ttlMs: 60_000 });
-        const { expiresAtMs } = await db.get(key);
-        await db.atomic().put(key, 5, { keepExpiry: true }).commit();
-        await db.atomic().increment(key, 2).commit();
-        t.like(await db.get(key, { level: 'ALL' }), { value: 7, expiresAtMs });
-      }
-    });
-    t.deepEqual(misdirected, []);
-  });
-
-test.serial('a node refuses definitely if a key or the slot has no upgraded replica', async (t) => {
-  const { simulation, misdirected } = duringUpgrade([...NODES, 'n4'], NODES);
-  await simulation.run(async () => {
-    const db = await simulation.connectThrough('n4');
-    const keys = upTo(12).map(String);
-    // The first key decides the slot.
-    for (const first of keys) {
-      const rest = keys.filter((key) => key !== first);
-      const atomic = [first, ...rest].reduce((all, key) => all.increment(key), db.atomic());
-      t.like(await t.throwsAsync(atomic.commit(), UNSUPPORTED), { definite: true });
-    }
-    t.false((await db.snapshot(keys)).some(({ found }) => found));
-  });
-  t.deepEqual(misdirected, []);
-});
-
-test.serial('a batch is not sent to an older replica that connects after the batch took an increment', async (t) => {
-  const targets: string[] = [];
-  const requested: Observer['requested'] = (_from, to, { kind }) => {
-    if (kind === 'ownerWrite') targets.push(to);
-  };
-  await new SdkSimulation(1, 'PC/EC', { forwardsWrites: false }, { ...NULL_OBSERVER, requested }).run(
-    async (simulation) => {
-      const db = await simulation.connectThrough('n1');
-      while (targets.length === 0) await db.put('k', 1, { level: 'ALL' });
-      targets.length = 0;
-      const owner = simulation.cluster.node('n1');
-      const id = { time: owner.now(), node: 'client', incarnation: simulation.random.hex64(), sub: 0 };
-      const operation = makeOperation(id, 'consensus', makeIncrement(1));
-      const replies: unknown[] = [];
-      owner.execute(
-        { kind: 'mutate', key: 'k', level: null, operation, idempotencyKey: null, timeoutMs: 1_000 },
-        (reply) => replies.push(reply),
-      );
-      simulation.cluster.network.options.olderNodes = ['n3'];
-      await simulation.until(() => replies.length > 0);
-      t.like(replies[0], { counter: 2 });
-      t.deepEqual(targets, ['n2']);
-    },
-  );
-});
-
-scenario('the SDK sends neither write to nodes of wire version 12', async (t, simulation) => {
-  const db = await simulation.connect(undefined, {}, 12);
-  await db.atomic().put('k', 1).commit();
-  for (const atomic of [db.atomic().increment('k'), db.atomic().put('k', 2, { keepExpiry: true })])
-    t.like(await t.throwsAsync(atomic.commit(), UNSUPPORTED), { definite: true });
-  t.deepEqual(await valuesOf(db, 'k'), [1]);
 });
 
 for (const seed of upTo(2))

@@ -2,8 +2,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { hmacCursorSigner } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { downgradeRequest } from '../../../src/adapters/wire/frame-downgrade.js';
-import { WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
 import { Client } from '../../../src/client/client.js';
@@ -40,10 +38,8 @@ export class WatchedCluster {
   wrapChanges = (transport: ChangeTransport): ChangeTransport => transport;
   /** The codec of the clients that connect from now on. */
   codec = new MsgpackValueCodec();
-  /** The wire version that the nodes announce to clients. Without one, the SDK merges the pages of a scan itself. */
-  wireVersion: number | undefined;
-  /** Whether nodes answer a ping with their time, as they do from release 0.6.0. */
-  pingsCarryTime = true;
+  /** Whether clients take the nodes for the Cassandra back end, and so list and read the keys of a scan themselves. */
+  isCassandra = false;
   /** Returns true if the reply is to be lost. */
   losesReply = (_reply: Reply): boolean => false;
   readonly #links = new Set<Link>();
@@ -126,22 +122,21 @@ export class WatchedCluster {
     return {
       open: (address, _client, events) => {
         const { node, send, close } = this.#link(address, blocked, (reason) => events.closed(reason));
-        const { wireVersion } = this;
-        send(() => events.opened({ ...helloOf(node), policy: this.policy, wireVersion }), node.host);
+        const isCassandra = this.isCassandra || undefined;
+        send(() => events.opened({ ...helloOf(node), policy: this.policy, isCassandra }), node.host);
         const answer = (id: number, reply: Reply): void => {
           const clock = node.now();
           if (!this.losesReply(reply)) send(() => events.replied([{ id, reply }], clock), client);
         };
         const echo = (ids: number[]): void => {
-          const clock = this.pingsCarryTime ? node.now() : undefined;
+          const clock = node.now();
           send(() => events.echoed(ids, clock), client);
         };
         return {
           queuedBytes: 0,
           send: (batch) => {
             for (const { id, request } of batch) {
-              const sent = downgradeRequest(wireVersion ?? WIRE_VERSION_MIN, request);
-              send(() => node.execute(sent, (reply) => answer(id, reply)), node.host);
+              send(() => node.execute(request, (reply) => answer(id, reply)), node.host);
             }
           },
           echo: (batch) => send(() => echo(batch.map(({ id }) => id)), node.host),

@@ -1,10 +1,10 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
-import { status } from '@grpc/grpc-js';
 import { explain, FulcrumError, permanentRefusal } from '../../../core/errors.js';
 import type { ScrubStep } from '../../../core/live/damage-stats.js';
 import type { ConfigChange, MemberAddress } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
+import { oldNodeProblem } from '../../../core/wire-version.js';
 import type {
   AdminCalls,
   BallotPage,
@@ -49,6 +49,8 @@ export class AdminClient implements AdminCalls {
 
   async status(timeoutMs: number): Promise<NodeReport> {
     const report = await this.#callMethod<NodeReport>('Status', {}, timeoutMs);
+    const tooOld = oldNodeProblem(report.node, report.wireVersion);
+    if (tooOld !== undefined) throw permanentRefusal('UNAVAILABLE', tooOld);
     const members = withoutEmptyZones(report.members);
     const { goal, next } = members;
     return {
@@ -78,14 +80,8 @@ export class AdminClient implements AdminCalls {
     return this.#callMethod('Records', request, timeoutMs);
   }
 
-  async marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport> {
-    try {
-      return await this.#callMethod('Marks', request, timeoutMs);
-    } catch (error) {
-      // A cluster with a node of an older release cannot have transactions.
-      if (isUnimplemented(error)) return { isEnabled: false, results: [] };
-      throw error;
-    }
+  marks(request: MarkRequest, timeoutMs: number): Promise<MarkReport> {
+    return this.#callMethod('Marks', request, timeoutMs);
   }
 
   /** Reads the node's own copy of a key, and the key's placement. */
@@ -107,11 +103,7 @@ export class AdminClient implements AdminCalls {
   }
 
   async checkLink(node: string, at: MemberAddress, timeoutMs: number): Promise<void> {
-    try {
-      await this.#callMethod('CheckLink', { action: 'ADD', node, at }, timeoutMs);
-    } catch (error) {
-      if (!isUnimplemented(error)) throw error;
-    }
+    await this.#callMethod('CheckLink', { action: 'ADD', node, at }, timeoutMs);
   }
 
   users(timeoutMs: number): Promise<UserReport> {
@@ -160,14 +152,6 @@ export class AdminClient implements AdminCalls {
    */
   #errorOf(error: unknown, definite: boolean): FulcrumError {
     if (!(error instanceof GrpcStatusError)) return fromGrpc(error, this.#address, definite);
-    if (error.code === status.UNIMPLEMENTED) {
-      const text = explain(
-        `The node at ${this.#address} runs an older release without this call`,
-        'Nothing was done',
-        'Upgrade the node.',
-      );
-      return permanentRefusal('UNAVAILABLE', text, error);
-    }
     return errorFromTrailers(error) ?? fromGrpc(error, this.#address, definite);
   }
 
@@ -192,11 +176,6 @@ export class AdminClient implements AdminCalls {
       return value;
     }
   }
-}
-
-function isUnimplemented(error: unknown): boolean {
-  const { cause } = error as Error;
-  return cause instanceof GrpcStatusError && cause.code === status.UNIMPLEMENTED;
 }
 
 /** Protobuf decodes absent maps and lists as empty ones. This removes them again. */

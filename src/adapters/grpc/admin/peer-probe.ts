@@ -22,16 +22,17 @@ interface Peer {
   readonly node: string;
 }
 
-/** Whether the peer is ready at any of its addresses, of which the first is the most recent. */
+/** Whether the peer is ready at any of its addresses. */
 export async function isPeerReady(
   { cluster, node }: Peer,
   addresses: readonly string[],
   tls: Tls | undefined,
 ): Promise<boolean> {
-  const isReadyAt = async (address: string, index: number): Promise<boolean | undefined> =>
-    (await isServing(address, tls, nodeServiceName(cluster, node))) ??
-    // A node before 0.6.0 cannot confirm its name, so only the most recent address counts.
-    (index === 0 && (await isServing(address, tls, '')));
+  const isReadyAt = (address: string): Promise<boolean> =>
+    checkHealth(address, tls, nodeServiceName(cluster, node)).then(
+      (reply) => reply.equals(SERVING),
+      () => false,
+    );
   return (await Promise.all(addresses.map(isReadyAt))).includes(true);
 }
 
@@ -49,14 +50,6 @@ export async function dialProblem(
     );
   const problems = await Promise.all(addresses.map(problemAt));
   return problems.includes(undefined) ? undefined : problems.at(-1);
-}
-
-/** Returns undefined if the check fails, as it does for an unknown service. */
-function isServing(address: string, tls: Tls | undefined, service: string): Promise<boolean | undefined> {
-  return checkHealth(address, tls, service).then(
-    (reply) => reply.equals(SERVING),
-    () => undefined,
-  );
 }
 
 async function checkHealth(address: string, tls: Tls | undefined, service: string): Promise<Buffer> {

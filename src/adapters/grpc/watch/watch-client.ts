@@ -1,5 +1,4 @@
 /** Streams key changes from nodes through the Watch call of proto/kv.proto. */
-import { messageOf } from '../../../core/errors.js';
 import { nodeOfLog, type ChangeLogPosition } from '../../../core/watch/gap-detection.js';
 import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../../ports/changes.js';
@@ -7,7 +6,6 @@ import type { Credentials } from '../../../ports/tls.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { KV_SERVICE } from '../grpc-services.js';
-import { ACCESS_REVOKED_MESSAGE } from '../auth-guard.js';
 import { createDialer } from '../tls.js';
 import { ConnectionPool } from './connection-pool.js';
 
@@ -49,10 +47,7 @@ export class GrpcChangeTransport implements ChangeTransport {
       ended: (error) => {
         if (isOver) return;
         if (!isOpen) this.#pool.retire(connection);
-        // While still loading the user list, nodes of older releases reject new streams with the "user was removed"
-        // message. Treat that as temporary; an invalid token produces a different message.
-        const isStarting = !isOpen && messageOf(error).includes(ACCESS_REVOKED_MESSAGE);
-        end(isStarting ? new Error('the node is starting') : fromGrpc(error, address, true));
+        end(fromGrpc(error, address, true));
       },
     });
     const stopListening = connection.session.onDrain(() =>

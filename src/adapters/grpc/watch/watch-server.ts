@@ -63,8 +63,7 @@ function validateWatchRequest(request: KeyWatchMessage, watchers: number): CallS
 
 /**
  * Refuses a position in another node's log, which would skip changes. An SDK that sends its wire version is exempt: it
- * learns from the first message which node is behind an address. The SDK of 0.1.0 retries after NOT_FOUND, but would
- * end its watch after INVALID_ARGUMENT or FAILED_PRECONDITION.
+ * learns from the first message which node is behind an address.
  */
 function resumeProblem({ request: since, metadata }: WatchCall, self: () => string): CallStatus | undefined {
   if (since.log === '' || metadata.get(WIRE_VERSION_HEADER).length > 0 || isLogOf(since, self())) return undefined;

@@ -1,5 +1,5 @@
 /**
- * Encodes the signed amounts and the results of increments. An empty column takes no bytes, as before wire version 11.
+ * Encodes the signed amounts and the results of increments. An empty column takes no bytes.
  */
 import { COUNTER_FAILURES, type CounterResult } from '../../../core/register/counter.js';
 import { TRANSACTION_KEYS_MAX } from '../../../core/register/transaction.js';

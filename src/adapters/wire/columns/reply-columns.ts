@@ -13,7 +13,6 @@ import {
   type ValueReply,
 } from '../../../core/requests/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../core/register/version.js';
-import { WIRE_VERSION_MIN } from '../../../core/wire-version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
 import { readByteArrays, writeByteArrays } from './variable-length-columns.js';
 import { CodecError } from '../codec-error.js';
@@ -84,7 +83,7 @@ class SparseColumns {
   readonly epochs: number[] = [];
 }
 
-export function writeReplies(writer: FrameWriter, replies: readonly Reply[], wireVersion = WIRE_VERSION_MIN): void {
+export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): void {
   const sparse = new SparseColumns();
   const words = replies.map((reply) => gatherReply(reply, sparse));
   writeUints(writer, words);
@@ -97,7 +96,7 @@ export function writeReplies(writer: FrameWriter, replies: readonly Reply[], wir
   if (sparse.expiries.length > 0) writeIntegers(writer, sparse.expiries);
   writeCounters(writer, sparse.counters);
   writeSums(writer, sparse.sums);
-  writeErrors(writer, sparse.errors, wireVersion);
+  writeErrors(writer, sparse.errors);
   writeLists(writer, sparse.lists);
   for (const page of sparse.pages) writePage(writer, page, writeReplies);
   if (sparse.floors.length === 0) return;

@@ -11,9 +11,6 @@ import { UINT_MAX } from './number-column.js';
 import { FRAME_OPERATIONS_MAX, KEY_BYTES_MAX } from '../../../core/defaults.js';
 import type { ListReply } from '../../../core/requests/request.js';
 import { readTexts, writeTexts } from './variable-length-columns.js';
-import { supportsFeature } from '../../../core/wire-version.js';
-import { CodecError } from '../codec-error.js';
-import { upgradeError } from '../legacy-errors.js';
 
 const RECEIPT_FIELD_COUNT = 16;
 const REPLICAS_MAX = 255;
@@ -94,17 +91,14 @@ function readReceipt(reader: FrameReader): ReceiptShape {
 }
 
 const ERROR_FIELD_COUNT = 12;
-/** Below wire version 14, an error has no reason and no cause. */
-const LEGACY_ERROR_FIELD_COUNT = 9;
 const MESSAGE_CHARACTERS_MAX = 4_096;
 const MESSAGE_BYTES_MAX = MESSAGE_CHARACTERS_MAX * 3;
 
-export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[], wireVersion: number): void {
-  const hasCauses = supportsFeature('errorCauses', wireVersion);
+export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]): void {
   writer.array(errors.length);
   for (const error of errors) {
     const message = error.message.slice(0, MESSAGE_CHARACTERS_MAX);
-    writer.array(hasCauses ? ERROR_FIELD_COUNT : LEGACY_ERROR_FIELD_COUNT);
+    writer.array(ERROR_FIELD_COUNT);
     writeEnum(writer, ERROR_CODES, error.code);
     writer.text(message);
     writer.bool(error.definite);
@@ -115,7 +109,6 @@ export function writeErrors(writer: FrameWriter, errors: readonly ErrorDetails[]
     writer.bool(error.retryable);
     writer.optional(error.retryAfterMs === undefined ? undefined : Math.ceil(error.retryAfterMs));
     writer.optional(error.floor);
-    if (!hasCauses) continue;
     writer.optional(error.reason && REFUSAL_REASONS.indexOf(error.reason));
     writeCause(writer, causeTextOf(error)?.slice(0, MESSAGE_CHARACTERS_MAX), message);
   }
@@ -145,9 +138,7 @@ export function readErrors(reader: FrameReader, count: number): ErrorDetails[] {
 }
 
 function readError(reader: FrameReader): ErrorDetails {
-  const fieldCount = reader.array(ERROR_FIELD_COUNT);
-  if (fieldCount !== ERROR_FIELD_COUNT && fieldCount !== LEGACY_ERROR_FIELD_COUNT)
-    throw new CodecError(`the frame contains an error of ${fieldCount} fields`);
+  reader.tuple(ERROR_FIELD_COUNT);
   const error = {
     code: readEnum(reader, ERROR_CODES),
     message: reader.text(MESSAGE_BYTES_MAX),
@@ -159,7 +150,6 @@ function readError(reader: FrameReader): ErrorDetails {
     retryAfterMs: reader.optionalUint(UINT_MAX),
     floor: reader.optionalUint(BALLOT_TIME_MAX),
   };
-  if (fieldCount === LEGACY_ERROR_FIELD_COUNT) return upgradeError(error);
   const reason = reader.nil() ? undefined : readEnum(reader, REFUSAL_REASONS);
   return { ...error, reason, causeText: readCause(reader, error.message) };
 }

@@ -27,7 +27,7 @@ import {
   floorEntry,
   walIdEntry,
   membersEntry,
-  newClusterEntry,
+  NEW_CLUSTER_ENTRY,
   membershipConfigEntry,
 } from '../../../node/replica/persistent-metadata.js';
 import type { MetadataChange } from '../../../ports/store.js';
@@ -260,7 +260,7 @@ function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ri
     walIdEntry(logs[id]!),
     membershipConfigEntry(config),
     membersEntry(members),
-    newClusterEntry(true),
+    NEW_CLUSTER_ENTRY,
   ];
 }
 

@@ -74,7 +74,7 @@ export function memberTable({ nodes, replicas, wanted, wireVersion, zones }: Mem
 }
 
 function releaseCell({ release, wireVersion }: Member): string {
-  if (wireVersion > 0) return release || 'older';
+  if (wireVersion > 0) return release;
   return release === '' ? 'unknown' : `${release} (last seen)`;
 }
 

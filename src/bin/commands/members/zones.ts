@@ -17,8 +17,7 @@ interface ZonesOptions extends NodesOptions {
 }
 
 const HELP_DETAILS = `
-The first assignment must name every node, and cannot be undone. Upgrade all
-nodes and SDKs first: a cluster with zones refuses release 0.1.0. Keys move
+The first assignment must name every node, and cannot be undone. Keys move
 while the cluster serves requests, and continue to move if you press Ctrl-C.`;
 
 export function setup(command: Command): void {

@@ -71,9 +71,8 @@ export class BulkCopy {
   #streamMissing(task: CopyTask, groups: readonly string[], done: SyncDone): void {
     const { peer } = task;
     const { context, importer } = this.deps;
-    // Skip streaming if the peer does not support it or the local disk is full. The Merkle tree comparison that follows
-    // finds any missing records.
-    if (!context.links.supports(peer, 'rangeStreams') || context.space.isFull) return done(true);
+    // The Merkle tree comparison that follows finds any missing records.
+    if (context.space.isFull) return done(true);
     const epoch = this.deps.epoch();
     if (epoch !== this.#begun.epoch) this.#begun = { epoch, streams: [] };
     const { streams } = this.#begun;

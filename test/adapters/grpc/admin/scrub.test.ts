@@ -1,6 +1,4 @@
 /** Admin.Scrub between a real client and server, with a scripted node. */
-import { promisify } from 'node:util';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
 import { AdminClient } from '../../../../src/adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../../../src/adapters/wire/value-codec.js';
@@ -42,18 +40,4 @@ test('a caller that gives up no longer receives steps', async (t) => {
     }),
   );
   await until(() => admin.scrubReports.size === 0);
-});
-
-test('a node of an older release is named as such', async (t) => {
-  const older = new Server();
-  const port = await promisify(older.bindAsync.bind(older))('127.0.0.1:0', ServerCredentials.createInsecure());
-  const client = new AdminClient(`127.0.0.1:${port}`, new MsgpackValueCodec());
-  t.teardown(() => {
-    client.close();
-    older.forceShutdown();
-  });
-  await t.throwsAsync(
-    client.scrub(60_000, () => undefined),
-    { code: 'UNAVAILABLE', message: /runs an older release without this call\. Nothing was done\. Upgrade the node/ },
-  );
 });

@@ -1,21 +1,8 @@
-/** Checks transactions beside an earlier release: how they are enabled if it lacks them, or that both can run them. */
+/** Checks that the SDKs and nodes of two releases share transactions. */
 import assert from 'node:assert/strict';
 import type { Client } from '../../src/index.js';
-import { CURRENT } from './release.js';
 
-const REMEDY = /fulcrum transactions --enable/;
 const KEYS = ['pair/a', 'pair/b'];
-const ROUNDS = 20;
-
-function enable(file: string): Promise<unknown> {
-  return CURRENT.run('transactions', '--enable', '--yes', '--cluster', file);
-}
-
-/** `older` is a node that still runs the old release. */
-export async function checkEnablingRefused(file: string, client: Client, older: string): Promise<void> {
-  await assert.rejects(client.snapshot(KEYS), REMEDY);
-  await assert.rejects(enable(file), new RegExp(`${older} uses wire version`));
-}
 
 function writePair(client: Client, value: number, opId?: string) {
   return KEYS.reduce((atomic, key) => atomic.put(key, value), client.atomic()).commit({ opId });
@@ -52,33 +39,20 @@ export async function checkSharedTransactions(clients: readonly [Client, Client]
   }
 }
 
-/** Checks that a transaction increments and keeps an expiry if a node supports that, and otherwise writes nothing. */
-export async function checkComputedWrites(oldClient: Client, newClient: Client, isSupported: boolean): Promise<void> {
+/** Checks that a transaction increments and keeps an expiry. */
+export async function checkComputedWrites(oldClient: Client, newClient: Client): Promise<void> {
   const keys = ['tally/a', 'tally/b', 'tally/c'];
   for (const key of keys) {
     await oldClient.atomic().put(key, 1).put('hold', 'old', { ttlMs: 600_000 }).commit();
     const { expiresAtMs } = await oldClient.get('hold');
     const commit = () =>
       newClient.atomic().increment(key, 1, { max: 2 }).put('hold', 'new', { keepExpiry: true }).commit();
-    if (isSupported) await commit();
-    await assert.rejects(commit(), isSupported ? { key, incrementFailure: 'above-max' } : /finish the upgrade/);
+    await commit();
+    await assert.rejects(commit(), { key, incrementFailure: 'above-max' });
     const [tally, hold] = await oldClient.snapshot([key, 'hold']);
-    assert.deepEqual([tally.value, hold.value], isSupported ? [2, 'new'] : [1, 'old']);
+    assert.deepEqual([tally.value, hold.value], [2, 'new']);
     assert.equal(hold.expiresAtMs, expiresAtMs);
     for (const client of [oldClient, newClient])
       await assert.rejects(client.atomic().put('hold', 0).check(key, 'absent').commit(), { key });
-  }
-}
-
-export async function checkEnabling(file: string, oldClient: Client, newClient: Client): Promise<void> {
-  const write = (value: number) => writePair(newClient, value);
-  await assert.rejects(write(0), REMEDY);
-  await enable(file);
-  for (let round = 1; round <= ROUNDS; round += 1) {
-    // The first write competes for a locked key. The reads follow a commit whose keys may still be locked.
-    await Promise.all([write(0), oldClient.put('pair/a', 0)]);
-    await write(round);
-    const [{ value }, { items }] = await Promise.all([oldClient.get('pair/b'), oldClient.page({ prefix: 'pair/' })]);
-    assert.deepEqual([value, ...items.map((item) => item.value)], [round, round, round]);
   }
 }
