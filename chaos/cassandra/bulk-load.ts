@@ -5,12 +5,7 @@ import { bucketOf } from '../../src/adapters/cassandra/index-directory.js';
 import { ADD_ENTRY, readDirectory } from '../../src/adapters/cassandra/index-tables.js';
 import { groupsOf } from '../../src/adapters/cassandra/maintenance-session.js';
 import { revisionOf, secondsToKeep, encodeStateCell } from '../../src/adapters/cassandra/rows.js';
-import {
-  ADD_SCHEMA_1_ENTRY,
-  readSettings,
-  WRITE_VALUE,
-  valuePreservingStatement,
-} from '../../src/adapters/cassandra/schema.js';
+import { readSettings, WRITE_VALUE, valuePreservingStatement } from '../../src/adapters/cassandra/schema.js';
 import { lwwState } from '../../src/core/register/mutation.js';
 import { makeOperation, type Mutation } from '../../src/core/register/operation.js';
 
@@ -53,10 +48,8 @@ export async function loadKeys(
   try {
     // Turn off durable writes during the load, so that each row does not wait for a sync of the commit log.
     await setDurable(false);
-    const { buckets: oldBuckets, now } = await readSettings(cql, connection.keyspace, TIMEOUT_MS);
-    const segment =
-      oldBuckets === undefined ? (await readDirectory(cql, 'ALL', TIMEOUT_MS)).directory.segments[0] : undefined;
-    const buckets = oldBuckets ?? segment!.buckets;
+    const { now } = await readSettings(cql, connection.keyspace, TIMEOUT_MS);
+    const { id, buckets } = (await readDirectory(cql, 'ALL', TIMEOUT_MS)).directory.segments[0]!;
     const time = (Number(now) - 3_600_000) * 1_000;
     const cells = cellsAt(time);
     for (let start = 0; start < count; start += KEYS_PER_BATCH) {
@@ -66,12 +59,11 @@ export async function loadKeys(
         const [key, fate] = [numberedKey(at), keyStateOf(at)];
         const bucket = bucketOf(key, buckets);
         if (fate !== 'gone') values.push([...cells[fate], key]);
-        entries[bucket]!.push(segment === undefined ? [bucket, key, BigInt(time)] : [segment.id, bucket, key]);
+        entries[bucket]!.push([id, bucket, key]);
       }
-      const { text } = segment === undefined ? ADD_SCHEMA_1_ENTRY : ADD_ENTRY;
       await Promise.all([
         ...send(WRITE_VALUE.text, values, VALUES_PER_BATCH),
-        ...entries.flatMap((rows) => send(text, rows, ENTRIES_PER_BATCH)),
+        ...entries.flatMap((rows) => send(ADD_ENTRY.text, rows, ENTRIES_PER_BATCH)),
       ]);
       onProgress(Math.min(count, start + KEYS_PER_BATCH));
     }

@@ -1,4 +1,4 @@
-/** Sweeps a schema 2 key index: samples every segment, and rewrites those that are too large, too small or stale. */
+/** Sweeps the key index: samples every segment, and rewrites those that are too large, too small or stale. */
 import { compareKeys } from '../../core/scan/key-range.js';
 import { NO_INDEX, SCHEMA_1_SEGMENT_ID, type Segment } from './index-directory.js';
 import { boundariesOf, planRewrites, type SegmentSizing, type SegmentEstimate } from './index-rewrite-plan.js';
@@ -12,12 +12,12 @@ const SAMPLE_KEYS_MIN = 512;
 const REWRITE_CONCURRENCY = 64;
 
 export interface SweepResult {
-  /** Entries in the index before the sweep. For schema 2 it is an estimate, except in small segments. */
+  /** Entries in the index before the sweep. It is an estimate, except in small segments. */
   readonly examined: number;
   readonly removed: number;
-  /** Schema 2: the number of segments that were rewritten, and the number that the index has now. */
-  readonly rewritten?: number;
-  readonly segments?: number;
+  /** The number of segments that were rewritten, and the number that the index has now. */
+  readonly rewritten: number;
+  readonly segments: number;
 }
 
 /** @param buckets - a new bucket count for all segments */

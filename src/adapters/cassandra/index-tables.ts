@@ -82,12 +82,12 @@ export async function readEntries(
 }
 
 /** Explains a failed read of the schema 1 index. Cassandra does not send the reason with protocol version 4. */
-export function explainTombstones(error: unknown): unknown {
+function explainTombstones(error: unknown): unknown {
   if (!isReadFailure(error)) return error;
   return permanentRefusal(
     'UNAVAILABLE',
-    'Cassandra failed to read the key index, most likely because an earlier sweep left more tombstones than its tombstone_failure_threshold. ' +
-      'No value is lost, but retrying does not help. Run "fulcrum cassandra migrate" to replace the index, or see docs/interfaces/cassandra.md',
+    'Cassandra failed to read the key index, most likely because it has more tombstones than its tombstone_failure_threshold. ' +
+      'No value is lost, but retrying does not help. Run "fulcrum cassandra migrate" to replace the index',
     error,
   );
 }

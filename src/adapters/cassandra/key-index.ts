@@ -25,7 +25,7 @@ import { ADD_ENTRY, readEntries } from './index-tables.js';
 import { ADD_SCHEMA_1_ENTRY } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 
-/** How long a client assumes that a key it indexed is still in the index. A schema 1 sweep relies on this limit. */
+/** How long a client assumes that a key it indexed is still in the index. Release 0.6.0's schema 1 sweep relies on it. */
 export const INDEX_CACHE_TTL_MS = 600_000;
 /** Capacity of the cache of recently indexed keys. */
 const CACHED_KEYS_MAX = 100_000;

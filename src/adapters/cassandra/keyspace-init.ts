@@ -8,26 +8,18 @@ import { systemRandom } from '../system/system-random.js';
 import { parseCassandraUrl } from './connection-string.js';
 import { openCql, type CqlSession, type CqlResult } from './cql.js';
 import { BUCKETS_DEFAULT, singleSegmentDirectory, NO_INDEX, type Directory } from './index-directory.js';
-import {
-  keyspaceStatement,
-  READ_CLOCK,
-  valuePreservingStatement,
-  tableStatements,
-  type SchemaVersion,
-} from './schema.js';
+import { keyspaceStatement, READ_CLOCK, valuePreservingStatement, tableStatements } from './schema.js';
 
 /** Timeout for a schema change, and for all nodes to agree on it. */
 const SCHEMA_TIMEOUT_MS = 30_000;
 const SCHEMA_PAUSE_MS = 250;
 const REPLICATION_DEFAULT = 3;
-const SCHEMA_1_BUCKETS_DEFAULT = 16;
 
 /** An option that is left out takes its default in a new keyspace, and accepts whatever an existing one has. */
 export interface InitOptions {
   /** Replication factor per datacenter, or one number for the session's datacenter. */
   readonly copies?: ReadonlyMap<string, number> | number | undefined;
   readonly buckets?: number | undefined;
-  readonly schema?: SchemaVersion | undefined;
   /** False for a keyspace without a key index. */
   readonly index?: boolean | undefined;
   /** Create only the tables, in an existing keyspace. */
@@ -53,8 +45,8 @@ interface KeyspaceInitResult extends KeyspaceLayout {
 
 /** Creates any missing parts of the schema. Throws INVALID_ARGUMENT if the keyspace contradicts an option. */
 export async function initKeyspace(url: string, options: InitOptions = {}): Promise<KeyspaceInitResult> {
-  if (options.index === false && (options.buckets !== undefined || options.schema === 1))
-    throw invalidArgument('--no-index cannot be combined with --buckets or --schema 1. Nothing was changed');
+  if (options.index === false && options.buckets !== undefined)
+    throw invalidArgument('--no-index cannot be combined with --buckets. Nothing was changed');
   const connection = await parseCassandraUrl(url);
   const { keyspace } = connection;
   const cql = await openCql({ ...connection, isLocal: false }, false, false);
@@ -88,17 +80,17 @@ export async function initKeyspace(url: string, options: InitOptions = {}): Prom
  * marks the keyspace as complete.
  */
 async function tableSetupStatements(cql: CqlSession, keyspace: string, options: InitOptions): Promise<string[]> {
-  const { schema = 2, buckets = schema === 1 ? SCHEMA_1_BUCKETS_DEFAULT : BUCKETS_DEFAULT } = options;
+  const { buckets = BUCKETS_DEFAULT } = options;
   const first = options.index === false ? NO_INDEX : { id: systemRandom.hex64(), from: '', buckets };
   const nowMs = Number((await cql.run(READ_CLOCK, [], 'ONE', SCHEMA_TIMEOUT_MS)).rows[0]!['now']);
   const directory = JSON.stringify(singleSegmentDirectory(first, nowMs, options.leaseMs));
   const rows = [
-    ...(schema === 2 ? [`fulcrum_directory (name, revision, content) VALUES ('index', 1, '${directory}')`] : []),
-    // Schema 2 does not use this row, but an older SDK needs it to report that it must be upgraded.
+    `fulcrum_directory (name, revision, content) VALUES ('index', 1, '${directory}')`,
+    // Schema 2 does not use this value, but clients take a keyspace without the row for incomplete.
     `fulcrum_settings (name, value) VALUES ('buckets', '${buckets}')`,
-    `fulcrum_settings (name, value) VALUES ('format', '${schema}')`,
+    "fulcrum_settings (name, value) VALUES ('format', '2')",
   ];
-  return [...tableStatements(keyspace, schema), ...rows.map((row) => `INSERT INTO ${keyspace}.${row} IF NOT EXISTS`)];
+  return [...tableStatements(keyspace), ...rows.map((row) => `INSERT INTO ${keyspace}.${row} IF NOT EXISTS`)];
 }
 
 async function readReplication(cql: CqlSession, keyspace: string): Promise<ReplicationFactors | undefined> {
@@ -144,16 +136,13 @@ function refuseConflicts(
       'Omit --copies, or use ALTER KEYSPACE and nodetool repair',
     );
   if (layout === undefined) return;
-  const migrate = 'run "fulcrum cassandra migrate"';
-  if (asked.schema !== undefined && asked.schema !== layout.schema)
-    refuse(`schema ${layout.schema}`, `Omit --schema, or ${layout.schema === 1 ? migrate : 'use a new keyspace'}`);
   if (asked.index === false && layout.index) refuse('a key index', 'Omit --no-index, or use a new keyspace');
   if (asked.buckets === undefined || asked.buckets === layout.buckets) return;
   if (!layout.index) refuse('no key index', 'Omit --buckets, or run "fulcrum cassandra migrate --rebuild"');
   const resize = `"fulcrum cassandra sweep --buckets ${asked.buckets}"`;
   refuse(
     `${layout.buckets} buckets`,
-    `Omit --buckets, or ${layout.schema === 1 ? `${migrate} and then` : 'run'} ${resize}`,
+    `Omit --buckets, or ${layout.schema === 1 ? 'run "fulcrum cassandra migrate" and then' : 'run'} ${resize}`,
   );
 }
 

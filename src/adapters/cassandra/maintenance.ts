@@ -11,7 +11,6 @@ import { sweepSegments, type SweepResult } from './index-sweep.js';
 import { changeSchema } from './keyspace-init.js';
 import { MaintenanceSession, type MaintenanceDeps } from './maintenance-session.js';
 import { readSettings, tableStatements, missingSchemaError } from './schema.js';
-import { sweepBuckets } from './schema-1-sweep.js';
 
 const SETTINGS_TIMEOUT_MS = 10_000;
 
@@ -20,20 +19,17 @@ interface SweepOptions extends Partial<MaintenanceDeps> {
   readonly buckets?: number | undefined;
 }
 
-/** Removes keys without a value from the index, and in schema 2 also splits and merges its segments. */
+/** Removes keys without a value from the index, and splits and merges its segments. */
 export function sweepKeyspace(url: string, { buckets, ...deps }: SweepOptions = {}): Promise<SweepResult> {
   return withMaintenanceSession(url, deps, async ({ session, keyspace, oldBuckets }) => {
     if (oldBuckets === undefined) return sweepSegments(session, buckets);
-    if (buckets === undefined) return sweepBuckets(session, oldBuckets);
     throw invalidArgument(
-      `keyspace ${keyspace} has schema 1, whose bucket count is fixed. Nothing was changed. Run "fulcrum cassandra migrate" first`,
+      `keyspace ${keyspace} has schema 1, whose key index cannot be swept. Nothing was changed. Run "fulcrum cassandra migrate" first`,
     );
   });
 }
 
 interface MigrateOptions extends Partial<MaintenanceDeps> {
-  /** The operator confirms that no SDK without schema 2 support is still running. */
-  readonly clientsUpgraded?: boolean | undefined;
   readonly rebuild?: boolean | undefined;
   /** The lease of the index directory. Tests shorten it. */
   readonly leaseMs?: number | undefined;
@@ -41,14 +37,9 @@ interface MigrateOptions extends Partial<MaintenanceDeps> {
 
 /** Moves a keyspace to schema 2, or continues an interrupted migration. */
 export function migrateKeyspace(url: string, options: MigrateOptions = {}): Promise<IndexBuildResult> {
-  const { clientsUpgraded = false, rebuild = false, leaseMs, ...deps } = options;
+  const { rebuild = false, leaseMs, ...deps } = options;
   return withMaintenanceSession(url, deps, async ({ cql, session, keyspace, oldBuckets }) => {
-    if (oldBuckets !== undefined && !clientsUpgraded)
-      throw invalidArgument(
-        `keyspace ${keyspace} has schema 1. An older SDK cannot connect to schema 2, and scans would miss the keys that a connected one ` +
-          'writes during the migration. Nothing was changed. Upgrade every application that uses the keyspace, then add --clients-upgraded',
-      );
-    if (oldBuckets !== undefined) await changeSchema(cql, tableStatements(keyspace, 2));
+    if (oldBuckets !== undefined) await changeSchema(cql, tableStatements(keyspace));
     return buildIndex(session, { oldBuckets, rebuild, leaseMs });
   });
 }

@@ -9,8 +9,6 @@ import { invalidArgument } from '../../core/errors.js';
 import type { CqlSession, CqlResult, Statement } from './cql.js';
 import { isMissingSchema } from './failures.js';
 
-/** Schema 1 has a key index of fixed hash buckets. Schema 2 has key-range segments, or no index. */
-export type SchemaVersion = 1 | 2;
 export const BUCKETS_MAX = 1_024;
 
 export const valuePreservingStatement = (text: string): Statement => ({ text, changes: false });
@@ -45,19 +43,13 @@ export function keyspaceStatement(keyspace: string, replication: ReadonlyMap<str
   return `CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${copies}}`;
 }
 
-/** Returns the statements that create a schema version's tables. They are idempotent and never alter existing ones. */
-export function tableStatements(keyspace: string, schema: SchemaVersion): string[] {
-  const index =
-    schema === 1
-      ? ['fulcrum_keys (bucket int, key text, listed boolean, PRIMARY KEY (bucket, key))']
-      : [
-          'fulcrum_index (segment text, bucket int, key text, PRIMARY KEY ((segment, bucket), key))',
-          'fulcrum_directory (name text PRIMARY KEY, revision int, content text)',
-        ];
+/** Returns the statements that create the tables of schema 2. They are idempotent and never alter existing ones. */
+export function tableStatements(keyspace: string): string[] {
   return [
     'fulcrum_values (key text PRIMARY KEY, state blob, revision text)',
     'fulcrum_settings (name text PRIMARY KEY, value text)',
-    ...index,
+    'fulcrum_index (segment text, bucket int, key text, PRIMARY KEY ((segment, bucket), key))',
+    'fulcrum_directory (name text PRIMARY KEY, revision int, content text)',
   ].map((table) => `CREATE TABLE IF NOT EXISTS ${keyspace}.${table}`);
 }
 

@@ -1,6 +1,6 @@
 /** `fulcrum cassandra`: creates and maintains the keyspace for the Apache Cassandra engine. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { describeReplication, initKeyspace, type InitOptions } from '../../adapters/cassandra/keyspace-init.js';
 import type { SweepResult } from '../../adapters/cassandra/index-sweep.js';
 import type { MaintenanceProgress } from '../../adapters/cassandra/maintenance-session.js';
@@ -18,7 +18,6 @@ interface SweepOptions {
 }
 
 interface MigrateOptions {
-  readonly clientsUpgraded?: boolean;
   readonly rebuild?: boolean;
 }
 
@@ -31,7 +30,7 @@ export function setup(command: Command): void {
   const examples = {
     init: `cassandra init ${EXAMPLE_URL} --copies eu=3,us=3`,
     sweep: `cassandra sweep ${EXAMPLE_URL} --every 600`,
-    migrate: `cassandra migrate ${EXAMPLE_URL} --clients-upgraded`,
+    migrate: `cassandra migrate ${EXAMPLE_URL}`,
   };
   const buckets = integerParser(1, BUCKETS_MAX);
   addJsonOption(
@@ -44,7 +43,6 @@ export function setup(command: Command): void {
     )
     .option('--buckets <number>', 'partitions per segment of the key index (default: 8)', buckets)
     .option('--no-index', 'create no key index: writes are cheaper, and scans fail')
-    .option('--schema <version>', 'schema version; older SDKs need 1 (default: 2)', integerParser(1, 2))
     .option('--tables-only', 'create the tables in an existing keyspace')
     .addHelpText('after', example(examples.init))
     .action(commandAction(init));
@@ -62,7 +60,8 @@ export function setup(command: Command): void {
   addJsonOption(
     command.command('migrate <address>').description('move a keyspace to schema 2 while it is in use; resumable'),
   )
-    .option('--clients-upgraded', 'confirm that every application uses an SDK that supports schema 2')
+    // Has no effect. The manual of 0.6.0 tells users to pass it.
+    .addOption(new Option('--clients-upgraded').hideHelp())
     .option('--rebuild', 'build the key index of a schema 2 keyspace again, or add one')
     .addHelpText('after', example(examples.migrate))
     .action(commandAction(migrate));
@@ -83,11 +82,11 @@ async function init(address: string, options: InitOptions, output: Output): Prom
     ...(made.index && schema === 2
       ? ['Keep "fulcrum cassandra sweep URL --every 600" running, or the key index grows without bound.']
       : []),
-    ...(schema === 1 ? [SCHEMA_1_ADVICE] : []),
+    ...(schema === 1
+      ? ['The key index of schema 1 grows without bound. "fulcrum cassandra migrate" replaces it.']
+      : []),
   );
 }
-
-const SCHEMA_1_ADVICE = 'The key index of schema 1 grows without bound. "fulcrum cassandra migrate" replaces it.';
 
 async function sweep(address: string, { buckets, every }: SweepOptions, output: Output): Promise<void> {
   const once = (): Promise<SweepResult> =>
@@ -113,20 +112,16 @@ function describeSwept({ removed, examined, rewritten, segments }: SweepResult):
   if (segments === 0) return ['The keyspace has no key index, so it needs no sweep.'];
   return [
     `Removed ${removed} of ${examined} keys from the key index because they have no value`,
-    segments === undefined ? SCHEMA_1_ADVICE : `Segments: ${rewritten} rewritten, ${segments} in the index`,
+    `Segments: ${rewritten} rewritten, ${segments} in the index`,
   ];
 }
 
-async function migrate(address: string, { clientsUpgraded, rebuild }: MigrateOptions, output: Output): Promise<void> {
-  const built = await withProgress(output, (onProgress) =>
-    migrateKeyspace(address, { clientsUpgraded, rebuild, onProgress }),
-  );
+async function migrate(address: string, { rebuild }: MigrateOptions, output: Output): Promise<void> {
+  const built = await withProgress(output, (onProgress) => migrateKeyspace(address, { rebuild, onProgress }));
   output.result(
     { schema: 2, ...built },
     `The keyspace has schema 2. Keys indexed by this run: ${built.indexed}. Segments: ${built.segments}.`,
-    built.segments === 0
-      ? 'The keyspace has no key index. To add one, run this command with --rebuild.'
-      : 'If an older SDK was still writing, stop it and run this command with --rebuild, so that scans find its keys.',
+    ...(built.segments === 0 ? ['The keyspace has no key index. To add one, run this command with --rebuild.'] : []),
   );
 }
 

@@ -5,7 +5,7 @@ import { changeSchema } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { invalidArgument } from '../../../src/core/errors.js';
 
 test('each schema statement waits for schema agreement on the previous one', async (t) => {
-  const statements = [keyspaceStatement('shop', new Map([['here', 3]])), ...tableStatements('shop', 2)];
+  const statements = [keyspaceStatement('shop', new Map([['here', 3]])), ...tableStatements('shop')];
   const done: string[] = [];
   let looksUntilAgreed = 0;
   const slowToHear: CqlSession = {

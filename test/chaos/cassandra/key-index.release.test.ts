@@ -11,7 +11,7 @@ import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/
 import { COMPARE_AND_SET, valuePreservingStatement } from '../../../src/adapters/cassandra/schema.js';
 import type { Client } from '../../../src/index.js';
 import { RunningCli, workFolder } from '../../integration/cli/run-cli.js';
-import { until } from '../../until.js';
+import { convertToSchema1 } from './schema-1.js';
 import { client, keyspace, OVER_THE_LIMIT, scanned } from './single-node.js';
 import { withCassandra } from './with-cassandra.js';
 
@@ -56,7 +56,6 @@ withCassandra('init reports what the keyspace has, and refuses options that cont
   t.like(refused, { code: 2, out: '' });
   t.regex(refused.err, /already has 16 buckets.*sweep --buckets 64/s);
   await t.throwsAsync(initKeyspace(url, { copies: 3 }), { message: /already has the replication datacenter1=1/ });
-  await t.throwsAsync(initKeyspace(url, { schema: 1 }), { message: /already has schema 2/ });
   await t.throwsAsync(initKeyspace(url, { index: false }), { message: /already has a key index/ });
   await t.throwsAsync(initKeyspace(`${url}2`, { tablesOnly: true }), { message: /does not exist/ });
 
@@ -90,62 +89,51 @@ withCassandra('two sweeps split and clean the index while a client writes and sc
   const all = ['brief', ...live, ...written];
   t.deepEqual(await scanned(reader), all);
   t.deepEqual(await scanned(reader, { reverse: true }), [...all].reverse());
-  t.true((await sweep()).segments! >= 5);
+  t.true((await sweep()).segments >= 5);
   t.is((await execute(url, 'SELECT key FROM fulcrum_index')).length, all.length);
 });
 
-for (const schema of [1, 2] as const) {
-  withCassandra(`a schema ${schema} sweep keeps a key whose value is accepted but not committed`, async (t) => {
-    const url = await keyspace(t, `accepted${schema}`, { schema, buckets: 1, leaseMs: SHORT_LEASE_MS });
-    await loadKeys(url, 3, (at) => (at === 0 ? 'live' : 'gone'));
-    const [row] = await execute(url, 'SELECT state, revision FROM fulcrum_values');
-    const contactPoints = [new URL(url).host];
-    const direct = new driver.Client({ contactPoints, localDataCenter: 'datacenter1', keyspace: `accepted${schema}` });
-    t.teardown(() => direct.shutdown());
-    // The only node accepts the proposal, and then cannot commit it on two.
-    const options = { prepare: true, consistency: driver.types.consistencies.two };
-    const values = [0, row!['state'], row!['revision'], numberedKey(1), null];
-    await t.throwsAsync(direct.execute(COMPARE_AND_SET.text, values, options), { any: true });
-    t.is((await execute(url, 'SELECT key FROM fulcrum_values')).length, 1);
+withCassandra('a sweep keeps a key whose value is accepted but not committed', async (t) => {
+  const url = await keyspace(t, 'accepted', { buckets: 1, leaseMs: SHORT_LEASE_MS });
+  await loadKeys(url, 3, (at) => (at === 0 ? 'live' : 'gone'));
+  const [row] = await execute(url, 'SELECT state, revision FROM fulcrum_values');
+  const contactPoints = [new URL(url).host];
+  const direct = new driver.Client({ contactPoints, localDataCenter: 'datacenter1', keyspace: 'accepted' });
+  t.teardown(() => direct.shutdown());
+  // The only node accepts the proposal, and then cannot commit it on two.
+  const options = { prepare: true, consistency: driver.types.consistencies.two };
+  const values = [0, row!['state'], row!['revision'], numberedKey(1), null];
+  await t.throwsAsync(direct.execute(COMPARE_AND_SET.text, values, options), { any: true });
+  t.is((await execute(url, 'SELECT key FROM fulcrum_values')).length, 1);
 
-    t.like(await sweepKeyspace(url), { removed: 1 });
-    t.deepEqual(await scanned(await client(t, url)), [numberedKey(0), numberedKey(1)]);
-  });
-}
+  t.like(await sweepKeyspace(url), { removed: 1 });
+  t.deepEqual(await scanned(await client(t, url)), [numberedKey(0), numberedKey(1)]);
+});
 
 withCassandra(
-  'an index that an older sweep broke is explained, and a migration under writes replaces it',
+  'a schema 1 index with too many tombstones is explained, and a migration under writes replaces it',
   async (t) => {
-    const url = await keyspace(t, 'broken', { schema: 1, buckets: 1 });
+    const url = await keyspace(t, 'broken', {});
     // Each purged row has two tombstones, so the values table cannot be read in one range either.
     await loadKeys(url, OVER_THE_LIMIT / 2, (at) => (at === 0 ? 'live' : 'purged'));
+    await convertToSchema1(url, 1);
     const dead = Array.from({ length: OVER_THE_LIMIT }, (_, at) => `'${numberedKey(at + 1)}'`);
     await execute(
       url,
+      `INSERT INTO fulcrum_keys (bucket, key, listed) VALUES (0, '${numberedKey(0)}', true)`,
       ...groupsOf(dead, 2_000).map((keys) => `DELETE FROM fulcrum_keys WHERE bucket = 0 AND key IN (${keys.join()})`),
     );
     const db = await client(t, url);
     const message = /tombstones.*retrying does not help.*fulcrum cassandra migrate/;
     t.like(await t.throwsAsync(scanned(db), { message }), { retryable: false });
-    await t.throwsAsync(sweepKeyspace(url), { message });
 
-    // The documented remedy for a keyspace that must stay at schema 1.
-    await execute(url, 'ALTER TABLE fulcrum_keys WITH gc_grace_seconds = 0');
-    const found = await until(() => scanned(db).catch(() => sleep(200, undefined)));
-    t.deepEqual(found, [numberedKey(0)]);
-    await execute(url, 'ALTER TABLE fulcrum_keys WITH gc_grace_seconds = 864000');
-
-    await t.throwsAsync(migrateKeyspace(url), { message: /Upgrade every application.*--clients-upgraded/ });
     // The first wait must outlast the client's schema 1 lease, which is not stored in the keyspace.
     let extraMs = LEASE_MS;
     const wait = async (ms: number): Promise<void> => {
       await sleep(ms + extraMs);
       extraMs = 0;
     };
-    const written = await writeDuring(
-      db,
-      migrateKeyspace(url, { clientsUpgraded: true, leaseMs: SHORT_LEASE_MS, sleep: wait }),
-    );
+    const written = await writeDuring(db, migrateKeyspace(url, { leaseMs: SHORT_LEASE_MS, sleep: wait }));
     t.deepEqual(await scanned(db), [numberedKey(0), ...written]);
     t.like(await initKeyspace(url), { schema: 2, index: true, statements: [] });
     await t.throwsAsync(execute(url, 'SELECT key FROM fulcrum_keys'), { code: 'INVALID_ARGUMENT' });
