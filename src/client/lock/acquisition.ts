@@ -10,9 +10,9 @@ import {
   parseLockRecord,
   tokenFloor,
   replaceRecord,
-  holderName,
-  isHeldBy,
+  expiryOf,
   type LockRecord,
+  type OwnLockRecord,
 } from './lock-record.js';
 import {
   CLEANUP_TIMEOUT_MS,
@@ -70,7 +70,7 @@ export class Acquisition {
         if (leftMs > 0) await changes.wait(Math.min(outcome, leftMs, SLEEP_MAX_MS), signal);
       }
     } catch (error) {
-      await Promise.all([this.#queue.leave(false), this.#undoClaim()]);
+      await Promise.all([this.#queue.leave(), this.#undoClaim()]);
       throw error;
     } finally {
       changes.close();
@@ -83,7 +83,7 @@ export class Acquisition {
 
   /** Tries once to acquire the lock. Returns the lease, or the milliseconds to wait before the next attempt. */
   async #tryAcquire(): Promise<Lease | number> {
-    const { calls, clusterClock } = this.context;
+    const { calls } = this.context;
     const { key, signal, deadlineMs } = this.request;
     const [read] = await Promise.all([calls.get(key, { level: 'QUORUM', signal }), this.#queue.read({ signal })]);
     this.failure = undefined;
@@ -95,13 +95,8 @@ export class Acquisition {
         isFirst: this.#observedVersion === undefined,
       };
     const heldMs = record?.holder == null ? 0 : this.#remainingMs(record, this.#observedVersion);
-    if (isHeldBy(record, this.#holderId) || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
-    if (this.#nowMs < deadlineMs) {
-      await this.#queue.join();
-    } else if (record?.holder != null && record.expiresAtMs === undefined) {
-      const expiresAtMs = clusterClock.latestMs(this.#observedVersion.atMs) + record.ttlMs;
-      await this.#queue.infer({ version: read.version!, expiresAtMs });
-    }
+    if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
+    if (this.#nowMs < deadlineMs) await this.#queue.join();
     return heldMs > 0 ? heldMs : POLL_MS;
   }
 
@@ -114,10 +109,8 @@ export class Acquisition {
     const nowMs = this.#nowMs;
     const endMs = seen.atMs + record.ttlMs;
     if (endMs <= this.request.deadlineMs || !seen.isFirst) return endMs - nowMs;
-    const { inferred } = this.#queue;
-    const expiresAtMs = record.expiresAtMs ?? (inferred?.version === seen.version ? inferred?.expiresAtMs : undefined);
     const earliestMs = this.context.clusterClock.estimateMs(nowMs) - this.#clockMarginMs();
-    return Math.min(endMs - nowMs, (expiresAtMs ?? Infinity) - earliestMs);
+    return Math.min(endMs - nowMs, expiryOf(record, seen.version) - earliestMs);
   }
 
   /** Returns the allowed skew between nodes plus the error of this client's estimate of their time. */
@@ -143,8 +136,8 @@ export class Acquisition {
       clusterClock.estimateMs(sinceMs) * FENCING_TOKENS_PER_MS,
       tokenFloor(this.context, read.version),
     );
-    const record: LockRecord = {
-      holder: holderName(this.#holderId, read, previous),
+    const record: OwnLockRecord = {
+      holder: this.#holderId,
       token,
       ttlMs,
       expiresAtMs: clusterClock.latestMs(sinceMs) + ttlMs,
@@ -161,9 +154,9 @@ export class Acquisition {
     if (previous === undefined && token < tokenFloor(this.context, version))
       return this.#claim({ ...read, found: true, version }, record);
     // If the reply has shown a later time, contenders would take the lease for expired too soon. Claim it again.
-    if (clusterClock.estimateMs(sinceMs) + ttlMs > record.expiresAtMs! + SKEW_MARGIN_MS) return this.#tryAcquire();
+    if (clusterClock.estimateMs(sinceMs) + ttlMs > record.expiresAtMs + SKEW_MARGIN_MS) return this.#tryAcquire();
     const lease = new Lease(this.context, key, { record, version, sinceMs, sinceWall }, this.leases);
-    await this.#queue.leave(true);
+    await this.#queue.leave();
     if (!lease.signal.aborted) return lease;
     const message = `the lease of ${ttlMs} ms ended before the cluster's reply arrived`;
     throw new FulcrumError({ code: 'TIMEOUT', message, definite: true, retryable: true });
@@ -188,7 +181,7 @@ export class Acquisition {
     try {
       const read = await calls.get(this.request.key, { level: 'QUORUM', timeoutMs });
       const record = parseLockRecord(read);
-      if (!isHeldBy(record, this.#holderId)) return;
+      if (record?.holder !== this.#holderId) return;
       const release = { key: read.key, own: record, version: read.version!, next: toReleasedRecord(record), timeoutMs };
       await replaceRecord(calls, release);
     } catch {

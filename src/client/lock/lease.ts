@@ -1,7 +1,7 @@
 /** A held lock, which renews itself until it is released or lost. */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Timer } from '../../ports/clock.js';
-import { toReleasedRecord, replaceRecordIfHeld, type LockRecord } from './lock-record.js';
+import { toReleasedRecord, replaceRecordIfHeld, type LockRecord, type OwnLockRecord } from './lock-record.js';
 import type { LockContext } from './lock.js';
 
 /** The share of the TTL after which a lease is renewed. */
@@ -11,7 +11,7 @@ const WRITE_TIMEOUT_MS = 5_000;
 
 /** A successful write of the lock record. */
 interface Grant {
-  readonly record: LockRecord;
+  readonly record: OwnLockRecord;
   readonly version: string;
   /** When the write began, on the monotonic clock. The lease ends `ttlMs` later. */
   readonly sinceMs: number;
@@ -88,7 +88,7 @@ export class Lease implements AsyncDisposable {
     const { record, sinceMs, sinceWall } = this.#grant;
     const nowMs = clock.monotonicMs();
     const byWallMs = record.ttlMs - (clock.physicalMicros() - sinceWall) / 1_000;
-    const byClusterMs = (record.expiresAtMs ?? Infinity) - clusterClock.estimateMs(nowMs);
+    const byClusterMs = record.expiresAtMs - clusterClock.estimateMs(nowMs);
     return Math.min(sinceMs + record.ttlMs - nowMs, Math.max(byWallMs, byClusterMs));
   }
 
@@ -101,7 +101,7 @@ export class Lease implements AsyncDisposable {
 
   #schedule(): void {
     const { clock, clusterClock } = this.#context;
-    const { ttlMs, expiresAtMs = Infinity } = this.#grant.record;
+    const { ttlMs, expiresAtMs } = this.#grant.record;
     this.#expiryTimer?.cancel();
     this.#expiryTimer = clock.setTimer(Math.max(0, this.#remainingTtlMs), () => this.#expire());
     const leftMs = Math.min(this.#remainingTtlMs, expiresAtMs - clusterClock.estimateMs(clock.monotonicMs()));
@@ -121,7 +121,7 @@ export class Lease implements AsyncDisposable {
     const [sinceMs, sinceWall] = [clock.monotonicMs(), clock.physicalMicros()];
     const { record: held, sinceMs: heldSinceMs } = this.#grant;
     // A starting node may report a time in the past. An expiry based on that time would let a contender take the lock.
-    const extendedMs = (held.expiresAtMs ?? 0) + Math.floor(sinceMs - heldSinceMs);
+    const extendedMs = held.expiresAtMs + Math.floor(sinceMs - heldSinceMs);
     const record = { ...held, expiresAtMs: Math.max(extendedMs, clusterClock.latestMs(sinceMs) + held.ttlMs) };
     try {
       const version = await this.#write(record, Math.min(Math.max(1, this.#remainingTtlMs), WRITE_TIMEOUT_MS));

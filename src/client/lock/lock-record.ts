@@ -1,4 +1,4 @@
-/** The value of a lock's key. It changes only by compare-and-set, and SDKs of every release read and write it. */
+/** The value of a lock's key. It changes only by compare-and-set. */
 import { FulcrumError } from '../../core/errors.js';
 import { parseVersion } from '../../core/register/version.js';
 import { refuse } from '../calls/settings.js';
@@ -15,18 +15,19 @@ const RELEASED_TTL_MS = 24 * 3_600_000;
 const TOKEN_LEAD_MS = 2 * SKEW_MARGIN_MS;
 
 const TOKEN_BALLOT = { node: 'lock', incarnation: '0000000000000000', sub: 0 };
-/** Marks the holder of a lock that expires once it is released. */
-const EXPIRING_SUFFIX = '/expiring';
 
-/** No field can be added, because older SDKs recognize a lock by its field names (core/requests/lock-queue.ts). */
+/** No field can be added, because nodes and SDKs recognize a lock by its field names (core/requests/lock-queue.ts). */
 export interface LockRecord {
   /** The holder's random ID, or null if the lock is free. */
   readonly holder: string | null;
   readonly token: number;
   readonly ttlMs: number;
-  /** When the lease expires unless it is renewed, on the cluster's clock. Older SDKs omit and ignore this field. */
+  /** When the lease expires unless it is renewed, on the cluster's clock. See {@link expiryOf}. */
   readonly expiresAtMs?: number;
 }
+
+/** The record of a lock that this client has claimed. */
+export type OwnLockRecord = Required<LockRecord>;
 
 /** Returns undefined if the key has no value. Throws INVALID_ARGUMENT if the value is not a lock. */
 export function parseLockRecord({ key, found, value }: GetResult): LockRecord | undefined {
@@ -36,6 +37,11 @@ export function parseLockRecord({ key, found, value }: GetResult): LockRecord | 
   return isRecord
     ? (value as LockRecord)
     : refuse(`${JSON.stringify(key)} holds a value that is not a lock: use another key`);
+}
+
+/** Returns when a held lock expires. Release 0.1.0 stored no expiry, so its TTL counts from the record's version. */
+export function expiryOf({ expiresAtMs, ttlMs }: LockRecord, version: string | undefined): number {
+  return expiresAtMs ?? timeMsOf(version) + ttlMs;
 }
 
 export function toReleasedRecord({ token, ttlMs }: LockRecord): LockRecord {
@@ -58,26 +64,6 @@ function tokenAbove(version: string | undefined): number {
 
 function timeMsOf(version: string | undefined): number {
   return Math.ceil((parseVersion(version ?? '')?.time ?? 0) / 1_000);
-}
-
-/**
- * Returns the `holder` of the record that replaces `previous`. A lock that an older SDK has used never expires, because
- * release 0.1.0 would restart the tokens of a missing record at 1.
- */
-export function holderName(id: string, read: GetResult, previous: LockRecord | undefined): string {
-  const expires = previous === undefined || read.expiresAtMs !== undefined || expiresWhenReleased(previous);
-  return expires ? id + EXPIRING_SUFFIX : id;
-}
-
-export function isHeldBy(
-  record: LockRecord | undefined,
-  id: string,
-): record is LockRecord & { readonly holder: string } {
-  return record?.holder === id || record?.holder === id + EXPIRING_SUFFIX;
-}
-
-function expiresWhenReleased({ holder }: LockRecord): boolean {
-  return holder?.endsWith(EXPIRING_SUFFIX) === true;
 }
 
 interface LockRecordUpdate {
@@ -114,7 +100,7 @@ export async function replaceRecord(
   { key, own, version, next, timeoutMs }: LockRecordUpdate,
 ): Promise<string> {
   let expect = version;
-  if (next.holder === null && expiresWhenReleased(own)) {
+  if (next.holder === null) {
     // The owner path keeps the time of an old ballot, so ask for one that is about as late as the token.
     const above = { ...TOKEN_BALLOT, time: own.token - SKEW_MARGIN_MS * FENCING_TOKENS_PER_MS };
     try {

@@ -24,21 +24,14 @@ interface Waiter {
   readonly expiresAtMs: number;
 }
 
-/** The expiry of a lock record that has no `expiresAtMs`, counted from when a contender first saw that version. */
-interface InferredExpiry {
-  readonly version: string;
-  readonly expiresAtMs: number;
-}
-
 /**
  * Listings recognize a queue by the names and order of its fields, including nested ones (core/requests/lock-queue.ts).
  */
 interface QueueRecord {
   readonly waiters: readonly Waiter[];
-  readonly inferred: InferredExpiry | null;
+  /** Unused, but part of the stored format. This SDK writes null, and ignores any object. */
+  readonly inferred: object | null;
 }
-
-const EMPTY_QUEUE: QueueRecord = { waiters: [], inferred: null };
 
 export class WaitQueue {
   readonly #key: string;
@@ -47,7 +40,7 @@ export class WaitQueue {
    * queue.
    */
   readonly #isEnabled: boolean;
-  #record = EMPTY_QUEUE;
+  #waiters: readonly Waiter[] = [];
   #version = 'absent';
   #ticket: number | undefined;
   #refreshAtMs = 0;
@@ -66,16 +59,12 @@ export class WaitQueue {
     return this.#otherLiveWaiters().every(({ ticket }) => ticket >= (this.#ticket ?? Infinity));
   }
 
-  get inferred(): InferredExpiry | null {
-    return this.#record.inferred;
-  }
-
   async read(options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number }): Promise<void> {
     if (!this.#isEnabled) return;
     const { found, value, version } = await this.context.calls.get(this.#key, { level: 'QUORUM', ...options });
     if (found && !isQueue(value))
       refuse(`${JSON.stringify(this.#key)} holds a value that is not a lock queue: use another key for the lock`);
-    this.#record = found ? (value as QueueRecord) : EMPTY_QUEUE;
+    this.#waiters = found ? (value as QueueRecord).waiters : [];
     this.#version = found ? version! : 'absent';
   }
 
@@ -88,28 +77,20 @@ export class WaitQueue {
     const ttlMs = Math.min(ENTRY_TTL_MS + others.length * ENTRY_TTL_PER_WAITER_MS, ENTRY_TTL_MAX_MS);
     this.#ticket ??= Math.max(clusterMs, ...others.map(({ ticket }) => ticket + 1));
     const own: Waiter = { id: this.id, ticket: this.#ticket, expiresAtMs: clusterMs + ttlMs };
-    await this.#write({ waiters: [...others, own], inferred: this.inferred });
+    await this.#write([...others, own]);
     this.#refreshAtMs = nowMs + ttlMs / 4;
   }
 
-  /**
-   * Stores the estimated expiry time of a lock record that lacks one, so that later callers need not wait a full TTL.
-   */
-  async infer(inferred: InferredExpiry): Promise<void> {
-    if (this.inferred?.version !== inferred.version) await this.#write({ ...this.#record, inferred });
-  }
-
   /** Removes this caller from the lock's wait queue. Never rejects, because an entry that is left behind expires. */
-  async leave(hasLock: boolean): Promise<void> {
+  async leave(): Promise<void> {
     const { clock, random } = this.context;
-    const hasObsoleteExpiry = (): boolean => hasLock && this.inferred !== null;
-    if (this.#ticket === undefined && !hasObsoleteExpiry()) return;
+    if (this.#ticket === undefined) return;
     const deadlineMs = clock.monotonicMs() + CLEANUP_TIMEOUT_MS;
     while (clock.monotonicMs() < deadlineMs) {
       try {
         await this.read({ timeoutMs: CLEANUP_TIMEOUT_MS });
-        if (!this.#isInQueue && !hasObsoleteExpiry()) return;
-        return await this.#write({ waiters: this.#otherLiveWaiters(), inferred: hasLock ? null : this.inferred });
+        if (!this.#isInQueue) return;
+        return await this.#write(this.#otherLiveWaiters());
       } catch (error) {
         if (!isConflict(error)) return;
         await pause(clock, random.unit() * CONFLICT_BACKOFF_MS, undefined);
@@ -118,7 +99,7 @@ export class WaitQueue {
   }
 
   get #isInQueue(): boolean {
-    return this.#record.waiters.some(({ id }) => id === this.id);
+    return this.#waiters.some(({ id }) => id === this.id);
   }
 
   /**
@@ -128,25 +109,23 @@ export class WaitQueue {
   #otherLiveWaiters(): Waiter[] {
     const nowMs = this.context.clusterClock.estimateMs(this.context.clock.monotonicMs());
     const limitMs = nowMs + ENTRY_TTL_MAX_MS + SKEW_MARGIN_MS;
-    return this.#record.waiters.filter(
+    return this.#waiters.filter(
       ({ id, expiresAtMs }) => id !== this.id && expiresAtMs > nowMs && expiresAtMs <= limitMs,
     );
   }
 
-  async #write(record: QueueRecord): Promise<void> {
+  async #write(waiters: readonly Waiter[]): Promise<void> {
     if (!this.#isEnabled) return;
     const { calls } = this.context;
     const expect = this.#version;
-    if (record.waiters.length === 0 && record.inferred === null) {
+    if (waiters.length === 0) {
       await calls.delete(this.#key, { expect, timeoutMs: CLEANUP_TIMEOUT_MS });
       this.#version = 'absent';
     } else {
-      // A record that holds the lock's estimated expiry gets no TTL, because the next caller to need it may come weeks
-      // later.
-      const ttlMs = record.inferred === null ? ENTRY_TTL_MAX_MS : Infinity;
-      this.#version = (await calls.compareAndSet(this.#key, record, { expect, ttlMs })).version;
+      const record: QueueRecord = { waiters, inferred: null };
+      this.#version = (await calls.compareAndSet(this.#key, record, { expect, ttlMs: ENTRY_TTL_MAX_MS })).version;
     }
-    this.#record = record;
+    this.#waiters = waiters;
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import type { ValueReply } from './request.js';
 
-/** SDK 0.2.0 shares the queue, so its key and the order of its fields must not change. */
+/** The queue is stored, and shared with other SDKs, so its key and the order of its fields must not change. */
 export const LOCK_QUEUE_SUFFIX = '#lock-queue';
 
 export type StoredValue = Pick<ValueReply, 'value' | 'encoding'>;
@@ -20,6 +20,7 @@ function recordPrefixPattern(...names: readonly string[]): string {
 }
 
 const WAITER_LIST_PATTERN = `(?:[\x91-\x9f]|\xdc..)${recordPrefixPattern('id', 'ticket', 'expiresAtMs')}`;
+/** SDKs up to 0.6.0 stored such a queue, without a TTL, beside a lock record that has no expiry. */
 const NO_WAITERS_PATTERN = `\x90${recordPrefixPattern('version', 'expiresAtMs')}`;
 const QUEUE_VALUE_PATTERN = new RegExp(
   `^${recordPrefixPattern('waiters', 'inferred')}(?:${WAITER_LIST_PATTERN}|${NO_WAITERS_PATTERN})`,

@@ -32,14 +32,6 @@ async function takeTurn(db: Client): Promise<number> {
   return lease.token;
 }
 
-/** Acquires and releases the lock as release 0.1.0 does, which only counts. */
-async function takeCountedTurn(db: Client): Promise<number> {
-  const { found, value, version } = await db.get<{ token: number }>('job');
-  const token = (value?.token ?? 0) + 1;
-  await db.compareAndSet('job', { holder: null, token, ttlMs: 1_000 }, { expect: found ? version : 'absent' });
-  return token;
-}
-
 async function dieHolding(world: LockSimulation): Promise<number> {
   const host = new ClientHost();
   const { token } = await (await world.connect(host)).lock('job', { ttlMs: 1_000 });
@@ -94,14 +86,14 @@ simulate('a held lock does not expire when the clocks jump by days', async (t, w
 });
 
 simulate(
-  'a lock that an older SDK has used never expires, because its tokens may not follow the time',
+  'a lock that was stored without a TTL expires after its next release, and its tokens grow',
   async (t, world, db) => {
-    await takeTurn(db);
-    await takeCountedTurn(db);
-    await dieHolding(world);
+    await db.put('job', { holder: null, token: 7, ttlMs: 1_000 });
     const token = await takeTurn(db);
-    await shiftClocks(world, 3 * DAY_MS);
-    t.true((await takeCountedTurn(db)) > token);
+    t.true(token > 7);
+    await shiftClocks(world, DAY_MS + HOUR_MS);
+    t.false(await isStored(db));
+    t.true((await takeTurn(db)) > token);
   },
 );
 

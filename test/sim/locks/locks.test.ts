@@ -39,14 +39,25 @@ for (const waitMs of [0, 500])
     t.true((await takeTurn(await world.connect(), waitMs)) > lease.token);
   });
 
-simulate('a lock taken by an older SDK expires one TTL after any client first saw it', async (t, world, db) => {
-  for (let renewal = 0; renewal < 2; renewal += 1) {
-    await db.put('job', { holder: 'old', token: 7, ttlMs: 2_000 });
-    await t.throwsAsync(takeTurn(db, 0), HELD);
-    await world.sleep(70_000);
-  }
-  t.true((await takeTurn(await world.connect(), 0)) > 7);
-  t.false((await db.get(QUEUE)).found);
+for (const waitMs of [0, 5_000])
+  simulate(
+    `waitMs ${waitMs} acquires a lock that was stored without an expiry only after its TTL`,
+    async (t, world, db) => {
+      const { version } = await db.put('job', { holder: 'dead', token: 7, ttlMs: 8_000 });
+      await db.put(QUEUE, { waiters: [], inferred: { version, expiresAtMs: 1 } });
+      await t.throwsAsync(takeTurn(db, waitMs), HELD);
+      await world.sleep(10_000);
+      t.true((await takeTurn(await world.connect(), waitMs)) > 7);
+    },
+  );
+
+simulate('a waiter stores the queue in the form that release 0.6.0 reads', async (t, world, db) => {
+  const lease = await db.lock('job');
+  const waiting = takeTurn(await world.connect());
+  await world.sleep(500);
+  t.like((await db.get(QUEUE)).value, { waiters: { length: 1 }, inferred: null });
+  await lease.release();
+  await waiting;
 });
 
 simulate(
