@@ -42,8 +42,7 @@ export async function takeRestartRequest(folder: string): Promise<RestartRequest
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
-  // Releases before 0.4.0 write an empty file.
-  return content.length === 0 ? {} : (JSON.parse(content.toString()) as RestartRequest);
+  return JSON.parse(content.toString()) as RestartRequest;
 }
 
 /** Tells the requester that the node exited while it started. */

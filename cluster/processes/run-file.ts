@@ -30,7 +30,7 @@ type StoredRunFile = Omit<RunFile, 'folder'>;
 
 interface SupervisorFile extends ProcessIdentity {
   /** The program that the supervisor runs as a node. */
-  readonly nodeProgram?: string;
+  readonly nodeProgram: string;
 }
 
 /** A stuttering node runs for `runMs` of every `periodMs`. */
@@ -106,7 +106,7 @@ export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> 
 
 /** Returns the foreground `fulcrum up` process that supervises this cluster, if any. */
 export function runningSupervisor(cluster: ClusterFile): SupervisorFile | undefined {
-  return readLivePidFile(supervisorFile(cluster));
+  return readLivePidFile(supervisorFile(cluster)) as SupervisorFile | undefined;
 }
 
 function supervisorFile(cluster: ClusterFile): string {

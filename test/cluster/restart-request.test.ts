@@ -7,7 +7,7 @@ import { RESTART_REQUEST_FILE, takeRestartRequest } from '../../cluster/processe
 test('a restart request is taken once when several signals arrive together', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
   t.teardown(() => rm(folder, { recursive: true }));
-  await writeFile(join(folder, RESTART_REQUEST_FILE), '');
+  await writeFile(join(folder, RESTART_REQUEST_FILE), '{}');
   const taken = await Promise.all([1, 2, 3].map(() => takeRestartRequest(folder)));
   t.deepEqual(taken.filter(Boolean), [{}]);
 });

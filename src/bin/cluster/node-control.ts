@@ -45,9 +45,8 @@ export async function startLocalNode(
   request: RestartRequest = { wireVersion: process.env['FULCRUM_WIRE_VERSION'] ?? '' },
 ): Promise<number> {
   const supervisor = runningSupervisor(cluster);
-  // Spawn the node directly unless a `fulcrum up` of this installation is running. An older `up` would ignore the
-  // request's options, and another installation's would start its own release. Either one still stops this node on
-  // Ctrl-C.
+  // Spawn the node directly unless a `fulcrum up` of this installation is running. Another installation's would
+  // start its own release, but still stops this node on Ctrl-C.
   if (supervisor?.nodeProgram !== NODE_PROGRAM) {
     const child = spawnNode(cluster, node, { ...request, withParent: false });
     const problem = await awaitReady(child, START_TIMEOUT_MS, until, notReadyNotice(node));
