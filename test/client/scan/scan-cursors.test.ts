@@ -92,3 +92,12 @@ test('cursorSecret prevents forged cursors', async (t) => {
   await fails(t, secret.client.page({ cursor: await cursorOf(plain) }), 'INVALID_ARGUMENT');
   await t.throwsAsync(scannable([], { cursorSecret: '' }), { message: /cursorSecret must be a string/ });
 });
+
+test('a cursor whose signing key omits the cluster name is accepted only with the same cursorSecret', async (t) => {
+  // Commit ecadb32 created this cursor with the secret "hush", at the key page/a.
+  const saved = { prefix: 'page/', cursor: 'AQFl30mpcGFnZS9hVeThZq3rmFJ5iDB9jCUd8g' };
+  const keys = ['page/a', 'page/b'];
+  t.is(await firstOf(await scannable(keys, { cursorSecret: 'hush' }), saved), 'page/b');
+  for (const cursorSecret of ['other', undefined])
+    await fails(t, (await scannable(keys, { cursorSecret })).client.page(saved), 'INVALID_ARGUMENT');
+});
