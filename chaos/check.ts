@@ -31,7 +31,7 @@ export interface CheckOptions {
   /** Each node's records after healing and repair. If omitted, convergence is not checked. */
   readonly dumps?: readonly ReplicaDump[];
   /** Returns the node ids of a key's replicas. Default: every node in `dumps`. */
-  readonly homes?: (key: string) => readonly string[];
+  readonly replicasOf?: (key: string) => readonly string[];
 }
 
 const CHECK_OPTION_NAMES: OptionNames<CheckOptions> = {
@@ -40,7 +40,7 @@ const CHECK_OPTION_NAMES: OptionNames<CheckOptions> = {
   copies: true,
   discarded: true,
   dumps: true,
-  homes: true,
+  replicasOf: true,
 };
 
 export interface CheckResult {
@@ -90,7 +90,7 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
   if (options.replicas !== undefined) {
     verdicts.push(checkReceipts(operations, { replicas: options.replicas, copies: options.copies }));
   }
-  if (options.dumps !== undefined) verdicts.push(checkConvergence(options.dumps, options.homes));
+  if (options.dumps !== undefined) verdicts.push(checkConvergence(options.dumps, options.replicasOf));
   const result = {
     verdict: overallOutcome(verdicts),
     operations: operations.length,

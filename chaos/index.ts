@@ -1,36 +1,17 @@
 /** Entry point of `fulcrum-kv/chaos`: test clusters with fault injection, and consistency checkers. */
 export { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from './chaos-cluster.js';
-export { confirmed, type ChaosTarget, type Fault, type Processes } from './faults/fault.js';
+export type { ChaosTarget, Fault, Processes } from './faults/fault.js';
 export { flipBits, type BitFlips, type FlipBitsOptions } from './faults/bit-flips.js';
 export type { FlippedBit } from './faults/value-file-bits.js';
 export { loseDisk, rollbackDisk } from './faults/disk-losses.js';
-export { partition } from './faults/partition.js';
-export {
-  bandwidth,
-  latency,
-  resets,
-  type BandwidthOptions,
-  type LatencyOptions,
-  type ResetOptions,
-} from './faults/link-faults.js';
+export type { ResetOptions } from './faults/link-faults.js';
 export type { PlacedToxic } from './network.js';
 export type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
-export {
-  clockSkew,
-  fullDisk,
-  kill,
-  pause,
-  powerCut,
-  slowDisk,
-  stalledDisk,
-  stutter,
-  type ClockSkewOptions,
-} from './faults/node-faults.js';
+export { clockSkew, fullDisk, powerCut, slowDisk, stalledDisk, type ClockSkewOptions } from './faults/node-faults.js';
 export type { StutterOptions } from '../cluster/processes/stutter.js';
 export { check, renderVerdicts, type CheckOptions, type CheckResult } from './check.js';
-export { parseHistory, serializeHistory, type HistoryEvent, type HistoryItem } from './history.js';
+export type { HistoryEvent, HistoryItem } from './history.js';
 export { recordHistory, type RecordedClient, type RecordOptions } from './record-history.js';
 export { runScenario, type RunOptions, type RunResult, type RunWatcher } from './run/run-scenario.js';
-export { parseScenario } from './scenario/parse.js';
-export { findScenario, shippedScenarios } from './scenario/load.js';
+export { findScenario } from './scenario/load.js';
 export type { Scenario } from './scenario/scenario.js';

@@ -53,14 +53,13 @@ export type {
   LiveLink,
   LivePolicy,
   LiveRepair,
-  LiveSample,
   ReadTraffic,
   StalenessEstimate,
   Traffic,
 } from './core/live/live-sample.js';
 export type { ConditionalReadResult, GetResult, IncrementResult, MutateResult, ReadResult } from './client/results.js';
 export type { Entry } from './client/calls/batch.js';
-export type { PutEntry, PutRow } from './client/calls/put-entry.js';
+export type { PutRow } from './client/calls/put-entry.js';
 export type { ClientEvent, ClientListener } from './client/events.js';
 export type { CallMetrics, ClientMetrics, LatencySummary, NodeMetrics } from './client/metrics.js';
 export type { Attributes, CallEnd, CallHook, CallObserver, CallStart } from './client/telemetry.js';
@@ -100,7 +99,7 @@ export type {
   TransactionRead,
   TransactionResolution,
 } from './client/transaction/types.js';
-export type { Transaction, TransactionCollection, TransactionView } from './client/transaction/transaction.js';
+export type { Transaction, TransactionView } from './client/transaction/transaction.js';
 export type { Fate, Resolution } from './client/calls/resolve.js';
 export type { CacheStats } from './client/cache/cache-counters.js';
 export type {
@@ -112,7 +111,7 @@ export type {
 } from './client/cache/near-cache.js';
 export type { Session } from './client/session/session.js';
 export type { Change, UpdateResult } from './client/update/types.js';
-export type { Collection, CollectionChange, CollectionEntry } from './client/collections/collection.js';
+export type { Collection, CollectionChange } from './client/collections/collection.js';
 export type { CollectionWatcher } from './client/collections/collection-watcher.js';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './client/collections/standard-schema.js';
 export type {

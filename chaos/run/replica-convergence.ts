@@ -21,7 +21,7 @@ interface ReplicaReader {
 
 export interface ConvergenceResult {
   readonly dumps: readonly ReplicaDump[];
-  readonly homes: (key: string) => readonly string[];
+  readonly replicasOf: (key: string) => readonly string[];
   /** Time until the replicas converged, or undefined on timeout. */
   readonly tookMs: number | undefined;
 }
@@ -36,7 +36,7 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
     members?.placement ? members : { nodes: [...reader.clients.keys()], replicas: reader.replicas },
   );
   const { late = [] } = reader;
-  const homes = (key: string): readonly string[] => ring.replicasOf(key).filter((node) => !late.includes(node));
+  const replicasOf = (key: string): readonly string[] => ring.replicasOf(key).filter((node) => !late.includes(node));
   const startMs = historyTimeMs();
   for (;;) {
     const dumps = await Promise.all(
@@ -44,13 +44,13 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
         dumpReplica(
           node,
           client,
-          reader.keys.filter((key) => homes(key).includes(node)),
+          reader.keys.filter((key) => replicasOf(key).includes(node)),
         ),
       ),
     );
     const tookMs = historyTimeMs() - startMs;
-    if (checkConvergence(dumps, homes).verdict === 'valid') return { dumps, homes, tookMs };
-    if (tookMs > timeoutMs) return { dumps, homes, tookMs: undefined };
+    if (checkConvergence(dumps, replicasOf).verdict === 'valid') return { dumps, replicasOf, tookMs };
+    if (tookMs > timeoutMs) return { dumps, replicasOf, tookMs: undefined };
     await sleep(POLL_MS);
   }
 }

@@ -194,7 +194,7 @@ export function runAllCheckers(
   replicas: number,
   converged?: ConvergenceResult,
 ): CheckResult {
-  const result = check(history, { replicas, dumps: converged?.dumps, homes: converged?.homes });
+  const result = check(history, { replicas, dumps: converged?.dumps, replicasOf: converged?.replicasOf });
   return withVerdict(
     result,
     checkCounters(pairOperations(history), (key) => key.startsWith(COUNTER_PREFIX)),

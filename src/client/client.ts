@@ -9,7 +9,6 @@ import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ValueCodec } from '../ports/value-codec.js';
 import { NearCache } from './cache/near-cache.js';
 import { deleteMany, getMany, putMany, type Entry } from './calls/batch.js';
-import { adaptLegacyInterceptor, type LegacyCallInterceptor } from './calls/legacy-call-interceptor.js';
 import { type CallInterceptor, Dispatch } from './calls/dispatch.js';
 import { Engine, type EngineDeps } from './calls/engine.js';
 import type { KeyReader } from './calls/key-reader.js';
@@ -32,7 +31,7 @@ import {
   type UpdateOptions,
   type ReadOptions,
 } from './calls/options.js';
-import type { NullInCalls, PutRow } from './calls/put-entry.js';
+import type { PutRow } from './calls/put-entry.js';
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { type Settings, checkKey } from './calls/settings.js';
 import { UNCONDITIONAL, parseExpectOption, optionalExpectation } from './calls/writes.js';
@@ -95,25 +94,6 @@ import type { Watcher } from './watch/watcher.js';
 import { Watches } from './watch/watches.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
-
-/**
- * The names of the internal members of `Client`. Editors do not suggest a member whose name is computed from an
- * exported constant, yet `client.listKeys()` compiles and runs as usual. `private` or `stripInternal` would break such
- * callers.
- */
-export const INTERNAL = {
-  withTap: 'withTap',
-  localNodeId: 'localNodeId',
-  queuedCalls: 'queuedCalls',
-  clusterTimeMs: 'clusterTimeMs',
-  readLocal: 'readLocal',
-  subscribeToKeys: 'subscribeToKeys',
-  listKeys: 'listKeys',
-  tapped: 'tapped',
-  own: 'own',
-  atHand: 'atHand',
-  followKeys: 'followKeys',
-} as const;
 
 export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'processLoad'> {
   /** Default: the client is the only one in its process. */
@@ -363,11 +343,6 @@ export class Client {
     keys: readonly string[],
     options?: GetOptions,
   ): Promise<Entry<ConditionalReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
-  getMany<T = unknown, _Known extends string = ''>(
-    keys: readonly string[],
-    options?: GetOptions,
-  ): Promise<Entry<GetResult<T>>[]>;
   async getMany<T>(keys: readonly string[], options: GetOptions = NO_OPTIONS): Promise<Entry<GetResult<T>>[]> {
     return (await getMany(this.dispatch, keys, options)) as Entry<GetResult<T>>[];
   }
@@ -381,10 +356,7 @@ export class Client {
    * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
    * const failed = entries.filter(({ ok }) => !ok);
    */
-  async putMany<Known = ''>(
-    entries: readonly PutRow<unknown, NullInCalls<Known>>[],
-    options: PutManyOptions = NO_OPTIONS,
-  ): Promise<Entry<MutateResult>[]> {
+  async putMany(entries: readonly PutRow[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
     return putMany(this.dispatch, entries, options, this.#deps.seal);
   }
 
@@ -682,10 +654,10 @@ export class Client {
   }
 
   /**
-   * Internal, for `recordHistory`: returns versions of `update`, `lock` and transactions that report each request
+   * @internal For `recordHistory`: returns versions of `update`, `lock` and transactions that report each request
    * to `tap`. They share this client's connections and stop when it closes.
    */
-  [INTERNAL.withTap](
+  withTap(
     tap: CallInterceptor,
   ): Pick<Client, 'update' | 'lock' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
@@ -695,62 +667,42 @@ export class Client {
     return client;
   }
 
-  /** Internal: the ID of the node that embeds this client, if any. */
-  get [INTERNAL.localNodeId](): string | undefined {
+  /** @internal The ID of the node that embeds this client, if any. */
+  get localNodeId(): string | undefined {
     return this.#settings.localNodeId;
   }
 
-  /** Internal: the number of calls that wait for admission, which is cheaper to read than the metrics. */
-  get [INTERNAL.queuedCalls](): number {
+  /** @internal The number of calls that wait for admission, which is cheaper to read than the metrics. */
+  get queuedCalls(): number {
     return this.#engine.queuedCalls;
   }
 
-  /** Internal: the cluster's time, for converting between a TTL and an expiry time. */
-  [INTERNAL.clusterTimeMs](): number {
+  /** @internal The cluster's time, for converting between a TTL and an expiry time. */
+  clusterTimeMs(): number {
     return this.dispatch.clusterTimeMs();
   }
 
-  /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
-  [INTERNAL.readLocal](key: string, level?: Level): LocalReadResult | undefined {
+  /** @internal For the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
+  readLocal(key: string, level?: Level): LocalReadResult | undefined {
     const { readLocal, codec } = this.#deps;
     if (readLocal === undefined || (level ?? this.dispatch.level(NO_OPTIONS)) !== 'ONE') return undefined;
     const reply = readLocal(key);
     return reply && new LocalReadResult(reply, codec);
   }
 
-  /** Internal, for the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
-  [INTERNAL.subscribeToKeys](listener: KeyListener): () => void {
+  /** @internal For the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
+  subscribeToKeys(listener: KeyListener): () => void {
     return this.#watches.subscribeToUserKeys(listener);
   }
 
   /**
-   * Internal, for backups: yields pages of all keys that may have a value, in byte order. Fails if a key could be
+   * @internal For backups: yields pages of all keys that may have a value, in byte order. Fails if a key could be
    * missed because too many nodes are unreachable.
    */
-  [INTERNAL.listKeys](options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
+  listKeys(options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
     return listKeys(
       { engine: this.#engine, clock: this.#deps.clock, codec: this.#deps.codec },
       { timeoutMs: this.#settings.timeoutMs, ...options },
     );
-  }
-
-  /** @deprecated Internal. Use `recordHistory` from `fulcrum-kv/chaos` to record calls. */
-  [INTERNAL.tapped](tap: LegacyCallInterceptor): Pick<Client, 'update' | 'lock'> {
-    return this.withTap(adaptLegacyInterceptor(tap));
-  }
-
-  /** @deprecated Internal. Always undefined for a client from `connect`. */
-  get [INTERNAL.own](): string | undefined {
-    return this.localNodeId;
-  }
-
-  /** @deprecated Internal. Use {@link get} at level ONE. */
-  [INTERNAL.atHand](key: string, level?: Level): LocalReadResult | undefined {
-    return this.readLocal(key, level);
-  }
-
-  /** @deprecated Internal. Use {@link watch}. */
-  [INTERNAL.followKeys](listener: KeyListener): () => void {
-    return this.subscribeToKeys(listener);
   }
 }

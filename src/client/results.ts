@@ -9,7 +9,7 @@ import type { ValueCodec } from '../ports/value-codec.js';
 import { callerError } from '../core/requests/refusals.js';
 
 // `Found` appears only as the checked type of conditional types, which TypeScript compares bivariantly. A plain
-// GetResult<T> therefore stays assignable to a variable that was initialized by `get`, as released programs require.
+// GetResult<T> is therefore assignable to a ReadResult<T>, and code that builds a result needs no cast.
 /** The result of a read. {@link ReadResult} is the form in which `found` narrows the other fields. */
 export interface GetResult<T = unknown, Found extends boolean = boolean> {
   readonly key: string;

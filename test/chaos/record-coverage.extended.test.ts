@@ -1,14 +1,8 @@
 /** Checks that `recordHistory` records every SDK method, except those listed here as not reading or writing values. */
 import test from 'ava';
 import { pairOperations } from '../../chaos/checkers/operation.js';
-import {
-  check,
-  parseHistory,
-  recordHistory,
-  renderVerdicts,
-  serializeHistory,
-  type HistoryEvent,
-} from '../../chaos/index.js';
+import { parseHistory, serializeHistory } from '../../chaos/history.js';
+import { check, recordHistory, renderVerdicts, type HistoryEvent } from '../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import type { Collection } from '../../src/client/collections/collection.js';
@@ -120,8 +114,6 @@ covers(
     'clusterTimeMs',
     'queuedCalls',
     'transactionRunner',
-    // These members are deprecated aliases of internal ones.
-    ...['own', 'atHand', 'followKeys', 'tapped'],
   ],
 );
 covers<Session>('session', (db) => db.session(), { ...KEY_CALLS, ...COUNTER_CALLS }, [

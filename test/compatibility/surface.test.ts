@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
+/** Compares the public names with those of the latest release. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { COMMANDS } from '../../src/bin/commands.js';
@@ -7,15 +8,44 @@ import { CURRENT, RECORDINGS } from './release.js';
 import { commandsAndFlags, SURFACES } from './surface.js';
 import { TypeSurface, type ExportShape } from './type-surface.js';
 
+const LATEST_RELEASE = '0.6.0';
+
+const REMOVED_CHAOS_FUNCTIONS = `bandwidth confirmed kill latency parseHistory parseScenario partition pause resets
+  serializeHistory shippedScenarios stutter`.split(/\s+/);
+const REMOVED_CLIENT_MEMBERS = ['tapped', 'own', 'atHand', 'followKeys'];
+
+/**
+ * The deliberate differences from that release, by kind. A name that its manual shows needs an upgrade step in the
+ * changelog.
+ */
+const ACCEPTED_CHANGES: Readonly<Record<string, readonly string[]>> = {
+  exports: REMOVED_CHAOS_FUNCTIONS.map((name) => `./chaos ${name} function`),
+  commands: [
+    'fulcrum cassandra init --schema VALUE',
+    // Still accepted, but not in the help.
+    'fulcrum cassandra migrate --clients-upgraded',
+  ],
+  types: [
+    ...REMOVED_CLIENT_MEMBERS.map((name) => `. type Client.${name}`),
+    '. type ClusterWatch.isWhole',
+    '. type CollectionEntry',
+    '. type LiveSample',
+    '. type PutEntry',
+    '. type TransactionCollection',
+    './chaos type BandwidthOptions',
+    './chaos type CheckOptions.homes',
+    './chaos type LatencyOptions',
+    ...REMOVED_CLIENT_MEMBERS.map((name) => `./chaos type RecordedClient.${name}`),
+    ...REMOVED_CHAOS_FUNCTIONS.map((name) => `./chaos value ${name}`),
+  ],
+};
+
 const types = new TypeSurface(CURRENT.entries);
 
-/** Returns the public names of one kind that were recorded for these releases. */
-function recorded(file: string, releases = readdirSync(RECORDINGS)): string[] {
-  return releases.flatMap((name) =>
-    readFileSync(join(RECORDINGS, name, file), 'utf8')
-      .trim()
-      .split('\n'),
-  );
+function recorded(file: string): string[] {
+  return readFileSync(join(RECORDINGS, LATEST_RELEASE, file), 'utf8')
+    .trim()
+    .split('\n');
 }
 
 /** Formats each command's help in this process, because there are too many commands to start a process for each. */
@@ -29,35 +59,18 @@ async function currentCommands(): Promise<string[]> {
 const surfaces: typeof SURFACES = { ...SURFACES, commands: currentCommands };
 
 for (const [kind, list] of Object.entries(surfaces)) {
-  test(`${kind}: every public name from an earlier release still exists`, async (t) => {
+  test(`${kind}: every public name of the latest release still exists, except the listed ones`, async (t) => {
     const current = new Set(await list(CURRENT));
     t.deepEqual(
       recorded(`${kind}.txt`).filter((line) => !current.has(line)),
-      [],
+      ACCEPTED_CHANGES[kind] ?? [],
     );
   });
 }
 
-/** Changes that cannot be undone without breaking the programs of another release. */
-const ACCEPTED_TYPE_CHANGES = [
-  // `Parameters` shows an entry's options as `any`, which fits the programs of every release. See released-rows.txt.
-  /^0\.[345]\.0: \. type (Client|Collection)\.putMany\(0\)<0>\.(ttlMs|opId|expect|keepExpiry)(\+=unknown|=null)$/,
-  // `Parameters` shows the null cursor of 0.3.0.
-  /^(fd80d53|0\.2\.0): \. type (Client|Collection)\.page\(0\)\.cursor\+=null$/,
-  // Programs get these objects from the chaos package, and later releases read the new members.
-  /^(fd80d53|0\.2\.0): \.\/chaos type RecordedClient\+\.\w+$/,
-  /^fd80d53: \.\/chaos value \w+Scenarios?\(\)(<0>)*\+\.(zones|zoneLatency|clients|late)$/,
-];
-
-test('types: every released type, member and parameter still exists, and none is wider', (t) => {
-  const changes = readdirSync(RECORDINGS).flatMap((release) => {
-    const shapes = recorded('types.jsonl', [release]).map((line) => JSON.parse(line) as ExportShape);
-    return types.breakingChanges(shapes).map((change) => `${release}: ${change}`);
-  });
-  t.deepEqual(
-    changes.filter((change) => !ACCEPTED_TYPE_CHANGES.some((accepted) => accepted.test(change))),
-    [],
-  );
+test('types: every type, member and parameter of the latest release is unchanged, except the listed ones', (t) => {
+  const shapes = recorded('types.jsonl').map((line) => JSON.parse(line) as ExportShape);
+  t.deepEqual(types.breakingChanges(shapes), ACCEPTED_CHANGES['types'] ?? []);
 });
 
 test('the type check reports a missing export, option or literal, a changed type and a private member', (t) => {

@@ -1,13 +1,12 @@
 /** Runs the workload of the `increments` scenario on real processes. Each fault lasts until it has had an effect. */
 import test from 'ava';
 import { pairOperations, type Operation } from '../../chaos/checkers/operation.js';
+import { parseHistory, serializeHistory } from '../../chaos/history.js';
 import {
   check,
   findScenario,
-  parseHistory,
   recordHistory,
   renderVerdicts,
-  serializeHistory,
   startChaosCluster,
   type HistoryEvent,
 } from '../../chaos/index.js';

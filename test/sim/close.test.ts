@@ -1,7 +1,7 @@
 /** Closes a client during each kind of call, and compares the outcome with that of an undisturbed call. */
 import test from 'ava';
 import type { ClientOptions } from '../../src/client/calls/options.js';
-import { INTERNAL, type Client } from '../../src/client/client.js';
+import type { Client } from '../../src/client/client.js';
 import type { Collection } from '../../src/client/collections/collection.js';
 import type { Session } from '../../src/client/session/session.js';
 import { FulcrumError } from '../../src/core/errors.js';
@@ -134,9 +134,10 @@ test('the tests of close() cover every method that sends requests', async (t) =>
   const db = await new WatchedCluster(1).connect();
   // `close()` ends watches and waiting locks. The other members send nothing.
   const exempt = `constructor close watch lock cluster breakers metrics onEvent session collection token keys forget`;
+  const internal = 'withTap localNodeId queuedCalls clusterTimeMs readLocal subscribeToKeys listKeys';
   const untested = (target: object, calls: object): string[] =>
     Object.getOwnPropertyNames(Object.getPrototypeOf(target)).filter(
-      (name) => !(name in calls || name in INTERNAL || exempt.split(' ').includes(name)),
+      (name) => !(name in calls || `${exempt} ${internal}`.split(' ').includes(name)),
     );
   t.deepEqual(untested(db, CLIENT_CALLS), []);
   t.deepEqual(untested(checked(db), STORE_CALLS), []);

@@ -207,7 +207,7 @@ export class NearCache {
     return this.#counters.report(this.#values, this.#settings);
   }
 
-  /** Internal: called when this client starts a write. The write's outcome must be passed to the returned waiter. */
+  /** @internal Called when this client starts a write. The write's outcome must be passed to the returned waiter. */
   watch(
     key: string,
     mutation: Mutation,
@@ -247,7 +247,7 @@ export class NearCache {
     };
   }
 
-  /** Internal: called when this client starts to commit writes of these keys. Call the result when the commit ends. */
+  /** @internal Called when this client starts to commit writes of these keys. Call the result when the commit ends. */
   watchCommit(keys: readonly string[]): () => void {
     const writes = keys.map((key) => ({ key, writing: this.#startWrite(key) }));
     return () => {

@@ -24,6 +24,4 @@ export interface KeyReader {
     key: string,
     options?: GetOptions,
   ): Promise<ConditionalReadResult<T> | OrPlain<GetResult<T>, Known>>;
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
-  get<T = unknown, _Known extends string = ''>(key: string, options?: GetOptions): Promise<GetResult<T>>;
 }

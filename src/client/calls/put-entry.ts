@@ -8,38 +8,24 @@ import type { PutManyOptions } from './options.js';
 import { refuse } from './settings.js';
 import { optionalExpectation, ttlOf } from './writes.js';
 
-export interface PutEntry<Value = unknown> {
+/** An entry of `putMany`. Entries are often database rows, so null counts as not set. */
+export interface PutRow<Value = unknown> {
   readonly key: string;
   readonly value: Value;
   /**
    * The value's time to live in milliseconds, or `Infinity` or -1 for no expiry. A fraction is rounded up, and any
    * other negative time deletes the key. Default, also for 0: the batch's `ttlMs`.
    */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: number | null | undefined;
   /** The idempotency key of this entry's write, as in `put`. Entries may share one: each key is written once. */
-  readonly opId?: string | undefined;
+  readonly opId?: string | null | undefined;
   /** The version that the key must have, or `absent`, as in `compareAndSet`. Default: no condition. */
-  readonly expect?: string | undefined;
+  readonly expect?: string | null | undefined;
   /** With `expect`, keeps the expiry time of the replaced value instead of applying the batch's `ttlMs`. */
-  readonly keepExpiry?: boolean | undefined;
+  readonly keepExpiry?: boolean | null | undefined;
 }
 
-type EntryOptions = Omit<PutEntry, 'key' | 'value'>;
-type Nullable<Fields, Unset> = { readonly [Name in keyof Fields]: Fields[Name] | Unset };
-
-/** What `putMany` accepts as a {@link PutEntry}. Entries are often database rows, so null counts as not set. */
-export interface PutRow<Value = unknown, Unset = null | undefined>
-  extends Pick<PutEntry<Value>, 'key' | 'value'>, Nullable<EntryOptions, Unset> {}
-
-/**
- * The unset value of an entry's options. A call uses the default of the method's type parameter, '', and accepts null.
- * `Parameters`, `call` and mocks use its constraint. Some of them pass null and others read a {@link PutEntry}, which
- * only `any` allows. The parameter is unconstrained, so that a union with an application's `putMany<T>` stays callable.
- */
-// oxlint-disable-next-line typescript/no-explicit-any
-export type NullInCalls<Known> = ({ readonly '': null | undefined } & Record<string, any>)[Known & string];
-
-export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutEntry> = {
+export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutRow> = {
   key: true,
   value: true,
   ttlMs: true,
@@ -49,11 +35,12 @@ export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutEntry> = {
 };
 
 /** The value and options that apply to an entry. An entry that has already expired is a delete. */
-type EntryPlan =
-  | ({ readonly kind: 'put' } & Omit<PutEntry, 'key'>)
-  | ({ readonly kind: 'delete' } & Pick<PutEntry, 'expect' | 'opId'>);
+type EntryPlan = { readonly expect: string | undefined; readonly opId: string | undefined } & (
+  | { readonly kind: 'put'; readonly value: unknown; readonly ttlMs: number | undefined; readonly keepExpiry: boolean }
+  | { readonly kind: 'delete' }
+);
 
-type ReportIgnored = (name: keyof PutEntry, advice: string) => void;
+type ReportIgnored = (name: keyof PutRow, advice: string) => void;
 
 export interface EntryWrite {
   readonly mutation: Mutation;

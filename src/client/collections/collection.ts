@@ -34,7 +34,7 @@ import { tagWithStoredKey } from './prefixed-key-lookup.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
-import { PUT_ENTRY_FIELD_NAMES, type NullInCalls, type PutEntry, type PutRow } from '../calls/put-entry.js';
+import { PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
 import {
   deletePrefix,
   type DeletePrefixOptions,
@@ -67,11 +67,6 @@ export type CollectionChange<Input, Output> = (
   value: Output | undefined,
   read: GetResult<Output>,
 ) => Input | undefined | Promise<Input | undefined>;
-
-export interface CollectionEntry<Input = unknown> extends PutEntry<Input> {
-  /** The key without the collection's prefix. */
-  readonly key: string;
-}
 
 /** The smallest key suffix. Starting a range at `prefix + MIN_SUFFIX` excludes the key that equals the prefix. */
 const MIN_SUFFIX = '\0';
@@ -216,10 +211,7 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.putMany`. An invalid value fails only its own entry, and the others are written. */
-  async putMany<Known = ''>(
-    entries: readonly PutRow<Input, NullInCalls<Known>>[],
-    options?: PutManyOptions,
-  ): Promise<Entry<MutateResult>[]> {
+  async putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
     return this.#withSchema(() => this.#putMany(entries, options));
   }
 

@@ -2,19 +2,14 @@
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
 import { tagWithStoredKey } from '../collections/prefixed-key-lookup.js';
-import type { OrPlain } from '../results.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 
 /** A collection's keys within a transaction. Keys have no prefix, and the collection's schema validates the values. */
-export interface TransactionCollection<Input = unknown, Output = Input> {
+export interface TransactionView<Input = unknown, Output = Input> {
   get(key: string): Promise<TransactionRead<Output>>;
   put(key: string, value: Input, options?: AtomicPutOptions): void;
   delete(key: string): void;
-}
-
-/** The result of `tx.collection`. A separate type, because applications implement {@link TransactionCollection}. */
-export interface TransactionView<Input = unknown, Output = Input> extends TransactionCollection<Input, Output> {
   /** The schema does not validate the sum. Use `min` and `max`. */
   increment(key: string, by?: number, options?: AtomicIncrementOptions): void;
 }
@@ -61,13 +56,11 @@ export class Transaction {
    * @example
    * const { value: user } = await tx.collection(users).get('1');
    */
-  collection<Input, Output, Known extends string = ''>(
-    collection: Collection<Input, Output>,
-  ): TransactionView<Input, Output> | OrPlain<TransactionCollection<Input, Output>, Known> {
+  collection<Input, Output>(collection: Collection<Input, Output>): TransactionView<Input, Output> {
     if (!(collection instanceof Collection)) refuse('tx.collection takes the result of client.collection(prefix)');
     const { storedKey, check } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
-    const view: TransactionView<Input, Output> = {
+    return {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
           if (!read.found) return tagWithStoredKey(read.key, { ...read, key });
@@ -82,6 +75,5 @@ export class Transaction {
       increment: (key, by, options) => this.increment(storedKey(key), by, options),
       delete: (key) => buffer.delete(storedKey(key)),
     };
-    return view;
   }
 }

@@ -1,19 +1,23 @@
 import test from 'ava';
+import { confirmed } from '../../../chaos/faults/fault.js';
+import { bandwidth, latency, resets } from '../../../chaos/faults/link-faults.js';
+import { kill, pause } from '../../../chaos/faults/node-faults.js';
+import { partition } from '../../../chaos/faults/partition.js';
 import * as chaos from '../../../chaos/index.js';
 import { StepPlayer } from '../../../chaos/run/step-player.js';
 import { untilAnswered } from '../../integration/calls/client-helpers.js';
 
 const FAULTS: readonly ((cluster: chaos.ChaosCluster, id: string) => chaos.Fault)[] = [
-  (cluster, id) => chaos.partition(cluster, `isolate ${id}`),
-  (cluster, id) => chaos.latency(cluster, { from: id, to: '*', ms: 20 }),
-  (cluster, id) => chaos.bandwidth(cluster, { from: '*', to: id, kbPerSecond: 100 }),
-  (cluster, id) => chaos.resets(cluster, { from: id, to: '*' }),
+  (cluster, id) => partition(cluster, `isolate ${id}`),
+  (cluster, id) => latency(cluster, { from: id, to: '*', ms: 20 }),
+  (cluster, id) => bandwidth(cluster, { from: '*', to: id, kbPerSecond: 100 }),
+  (cluster, id) => resets(cluster, { from: id, to: '*' }),
   (cluster, id) => chaos.clockSkew(cluster, id, { offsetMs: 100 }),
   (cluster, id) => chaos.slowDisk(cluster, id, 5),
   chaos.stalledDisk,
-  chaos.pause,
+  pause,
   chaos.powerCut,
-  chaos.kill,
+  kill,
   chaos.rollbackDisk,
   chaos.loseDisk,
 ];
@@ -24,9 +28,9 @@ test.serial('faults can still be injected after nodes are removed, added and rep
   const client = await cluster.connect();
   await client.put('k', 'kept');
 
-  await cluster.inject(chaos.latency(cluster, { from: 'n4', to: '*', ms: 5 }));
+  await cluster.inject(latency(cluster, { from: 'n4', to: '*', ms: 5 }));
   await cluster.inject(chaos.rollbackDisk(cluster, 'n4'));
-  await cluster.inject(chaos.kill(cluster, 'n4'));
+  await cluster.inject(kill(cluster, 'n4'));
   await cluster.remove('n4');
   t.deepEqual(await cluster.toxics(), [], 'removing a node clears its faults');
   await cluster.partition('isolate n1');
@@ -55,7 +59,7 @@ test.serial('faults can still be injected after nodes are removed, added and rep
 
   for (const make of FAULTS) {
     const fault = make(cluster, 'n5');
-    await t.notThrowsAsync(chaos.confirmed(fault), fault.description);
+    await t.notThrowsAsync(confirmed(fault), fault.description);
     await fault.heal();
   }
   await cluster.heal();

@@ -2,17 +2,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import {
-  bandwidth,
-  kill,
-  latency,
-  partition,
-  pause,
-  resets,
-  startChaosCluster,
-  type ChaosCluster,
-  type Fault,
-} from '../../../chaos/index.js';
+import { bandwidth, latency, resets } from '../../../chaos/faults/link-faults.js';
+import { kill, pause } from '../../../chaos/faults/node-faults.js';
+import { partition } from '../../../chaos/faults/partition.js';
+import { startChaosCluster, type ChaosCluster, type Fault } from '../../../chaos/index.js';
 import { probeLink } from '../../../chaos/faults/connectivity-probe.js';
 import { loseDisk } from '../../../chaos/faults/disk-losses.js';
 import { confirmed } from '../../../chaos/faults/fault.js';

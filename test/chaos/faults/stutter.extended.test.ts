@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
-import { startChaosCluster, stutter, type ChaosCluster } from '../../../chaos/index.js';
+import { stutter } from '../../../chaos/faults/node-faults.js';
+import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { isAlive, runningStutter, stutterFile, type ProcessIdentity } from '../../../cluster/processes/run-file.js';
 import { until } from '../../until.js';

@@ -1,5 +1,7 @@
 import test from 'ava';
 import { probeLink } from '../../../chaos/faults/connectivity-probe.js';
+import { confirmed } from '../../../chaos/faults/fault.js';
+import { kill, pause } from '../../../chaos/faults/node-faults.js';
 import * as chaos from '../../../chaos/index.js';
 import { ClusterProxies } from '../../../chaos/toxiproxy/cluster-proxies.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -100,14 +102,14 @@ test.serial('every node fault can name a zone', async (t) => {
     (target, name) => chaos.clockSkew(target, name, { offsetMs: 100 }),
     (target, name) => chaos.slowDisk(target, name, 5),
     chaos.stalledDisk,
-    chaos.pause,
+    pause,
     chaos.powerCut,
-    chaos.kill,
+    kill,
     chaos.loseDisk,
   ];
   for (const make of faults) {
     const fault = make(cluster, 'us');
-    await chaos.confirmed(fault);
+    await confirmed(fault);
     const problems = await Promise.all(cluster.nodes.map(({ id }) => make(cluster, id).probe()));
     t.deepEqual(
       problems.map((problem) => problem === undefined),

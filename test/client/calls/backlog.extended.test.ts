@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { PutEntry } from '../../../src/client/calls/put-entry.js';
+import type { PutRow } from '../../../src/client/calls/put-entry.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
 import { answersAfter, connected, fails, goodReply, settled, type ClientFixture } from '../client-fixture.js';
 
@@ -15,7 +15,7 @@ function serveAtRate({ cluster, clock }: ClientFixture, count: number): void {
   clock.setTimer(10, serve);
 }
 
-function rows(length: number): PutEntry[] {
+function rows(length: number): PutRow[] {
   return Array.from({ length }, (_, value) => ({ key: `row/${value}`, value }));
 }
 

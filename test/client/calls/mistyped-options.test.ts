@@ -1,13 +1,6 @@
 import test from 'ava';
-import {
-  bandwidth,
-  check,
-  clockSkew,
-  latency,
-  recordHistory,
-  resets,
-  startChaosCluster,
-} from '../../../chaos/index.js';
+import { bandwidth, latency, resets } from '../../../chaos/faults/link-faults.js';
+import { check, clockSkew, recordHistory, startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { connect, connectAdmin, systemClock, watchCluster } from '../../../src/index.js';
 import * as resilience from '../../../src/client/resilience/index.js';

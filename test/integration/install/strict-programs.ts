@@ -17,7 +17,7 @@ const COMPILER_OPTIONS = {
 export const FULL_PROGRAM = `
 import { connect, FulcrumError, systemClock, type Client, type GetResult, type Level, type Receipt } from 'fulcrum-kv';
 import { startCluster, type LocalCluster } from 'fulcrum-kv/cluster';
-import { check, latency, recordHistory, startChaosCluster, type ChaosCluster, type Fault } from 'fulcrum-kv/chaos';
+import { check, clockSkew, recordHistory, startChaosCluster, type ChaosCluster, type Fault } from 'fulcrum-kv/chaos';
 import { CircuitBreaker, Throttle, type BreakerState } from 'fulcrum-kv/resilience';
 
 const breaker = new CircuitBreaker({ callsMin: 1 });
@@ -41,8 +41,9 @@ await client.close();
 
 await using hurt: ChaosCluster = await startChaosCluster({ nodes: 2, toxiproxy: 'embedded' });
 const recorded = recordHistory(await hurt.connect());
-const slow: Fault = latency(hurt, { from: 'n1', to: 'n2', ms: 20, jitterMs: 5 });
-await hurt.inject(slow);
+const skew: Fault = clockSkew(hurt, 'n2', { offsetMs: 200 });
+await hurt.inject(skew);
+await hurt.latency('n1', 'n2', 20, 5);
 await recorded.put('slow', 1, { level: 'ALL' });
 await hurt.partition('n1 | n2');
 const cuts = (await hurt.toxics()).filter(({ label }) => label === 'partition').length;

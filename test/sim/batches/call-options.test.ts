@@ -1,6 +1,6 @@
 /** Every data call against every option name: an option takes effect, is refused, or causes a warning. */
 import test, { type ExecutionContext } from 'ava';
-import type { Client, Entry, FulcrumError, PutEntry } from '../../../src/index.js';
+import type { Client, Entry, FulcrumError, PutRow } from '../../../src/index.js';
 import { WatchedCluster } from '../watch/watched-cluster.js';
 
 const CALL = 'level timeoutMs signal';
@@ -169,7 +169,7 @@ test("an entry's options override the batch's and fail only that entry", simulat
     { key: 'taken', value: 1, expect: 'absent' },
     { key: 'kept', value: 1, expect: version, keepExpiry: true },
     { key: 'forever', value: 1, ttlMs: Infinity },
-    { key: 'row', value: 1, opId: null } as unknown as PutEntry,
+    { key: 'row', value: 1, opId: null },
   ];
   const codes = (await db.putMany(entries, { ttlMs: 60_000 })).map(({ error }) => error?.code);
   t.deepEqual(codes, ['CONDITION_FAILED', undefined, undefined, undefined]);
@@ -194,7 +194,7 @@ for (const [title, fields, level] of [
     const [name] = Object.keys(fields);
     const keys = level === undefined ? ['a', 'b', 'c'] : ['a'];
     for (const [value, target, ttlMs] of [[1, db, undefined] as const, [2, db.collection(''), 60_000] as const]) {
-      const rows = keys.map((key) => ({ key, value, ...fields }) as PutEntry);
+      const rows = keys.map((key) => ({ key, value, ...fields }) as PutRow);
       for (const { error } of await target.putMany(rows, { ttlMs, level })) t.is(error, undefined);
       for (const key of keys) {
         const read = await db.get(key, { level: 'ALL' });
@@ -233,4 +233,23 @@ test('inherited options take effect', simulated, async (t, db) => {
   await db.create('a', 1, options);
   await db.collection('').put('b', 1, options);
   for (const key of 'ab') t.truthy((await db.get(key)).expiresAtMs);
+});
+
+test('one options object works for reads, writes and scans', simulated, async (t, db) => {
+  const shared = { timeoutMs: 30_000, ttlMs: 3_600_000, allowStale: true, attempts: 5, prefix: 'shared/', limit: 9 };
+  await db.create('shared/a', 0, shared);
+  await db.putMany([{ key: 'shared/b', value: 0 }], shared);
+  await db.put('shared/a', 1, shared);
+  await db.update<number>('shared/a', (value = 0) => value + 1, shared);
+  await db.delete('shared/b', shared);
+  const { version, expiresAtMs } = await db.get('shared/a', shared);
+  t.is(typeof expiresAtMs, 'number');
+  const conditional = { ...shared, expect: version!, opId: 'shared' };
+  await db.compareAndSet('shared/a', 3, conditional);
+  t.is((await db.session().get('shared/a', conditional)).value, 3);
+  t.is((await db.nearCache!.get('shared/a', conditional)).value, 3);
+  t.deepEqual(
+    (await db.page(shared)).items.map(({ key }) => key),
+    ['shared/a'],
+  );
 });

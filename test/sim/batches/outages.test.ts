@@ -4,7 +4,7 @@ import type { Entry } from '../../../src/client/calls/batch.js';
 import type { MutateResult } from '../../../src/client/results.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import { SdkSimulation } from '../updates/sdk-simulation.js';
-import type { PutEntry } from '../../../src/client/calls/put-entry.js';
+import type { PutRow } from '../../../src/client/calls/put-entry.js';
 
 const OUTAGE_MS = 180_000;
 const BATCH_SIZE = 1_000;
@@ -43,7 +43,7 @@ for (const [outage, begin] of Object.entries(OUTAGES)) {
       const reported: Entry<MutateResult>[] = [];
       const write = async (): Promise<Entry<MutateResult>[]> => {
         const startedMs = cluster.scheduler.nowMs;
-        const rows: PutEntry[] = [];
+        const rows: PutRow[] = [];
         for (let value = reported.length; rows.length < BATCH_SIZE; value += 1) rows.push({ key: `k${value}`, value });
         const batch = client.putMany(rows, { timeoutMs: 5_000 });
         rows.length = 0;

@@ -1,7 +1,7 @@
 /** `putMany` with database rows: TTLs that `put` refuses, and one `opId` on several entries. */
 import test, { type ExecutionContext } from 'ava';
 import { TTL_MS_MAX } from '../../../src/core/limits/key-value-limits.js';
-import type { Client, PutEntry } from '../../../src/index.js';
+import type { Client, PutRow } from '../../../src/index.js';
 import { WatchedCluster } from '../watch/watched-cluster.js';
 
 type Scenario = (t: ExecutionContext, db: Client, other: Client, warnings: string[]) => Promise<void>;
@@ -11,12 +11,12 @@ const simulated = test.macro(async (t, scenario: Scenario) => {
   await cluster.settle(scenario(t, await cluster.connect(), await cluster.connect(), cluster.warnings));
 });
 
-function rowsOf(keys: string, opId = 'import-7'): PutEntry[] {
+function rowsOf(keys: string, opId = 'import-7'): PutRow[] {
   return keys.split('').map((key) => ({ key, value: 'old', opId }));
 }
 
 /** Returns `stored`, `replayed` or the error code of each entry. */
-async function outcomes(db: Pick<Client, 'putMany'>, rows: readonly PutEntry[]): Promise<string[]> {
+async function outcomes(db: Pick<Client, 'putMany'>, rows: readonly PutRow[]): Promise<string[]> {
   const entries = await db.putMany(rows);
   return entries.map(({ result, error }) => error?.code ?? (result!.receipt.replayed ? 'replayed' : 'stored'));
 }
@@ -74,7 +74,7 @@ for (const given of [-1, '-1', -1n]) {
 test('an expired entry obeys its condition and its opId', simulated, async (t, db) => {
   const { version } = await db.put('a', 0);
   await db.put('b', 0);
-  const expired = (key: string, expect: string): PutEntry => ({ key, value: 1, ttlMs: -2, expect, opId: key });
+  const expired = (key: string, expect: string): PutRow => ({ key, value: 1, ttlMs: -2, expect, opId: key });
   const rows = [expired('a', version), expired('b', 'absent'), expired('c', 'absent')];
   t.deepEqual(await outcomes(db, rows), ['stored', 'CONDITION_FAILED', 'stored']);
   t.false((await db.get('a')).found);

@@ -114,11 +114,6 @@ export class ClusterWatch {
     return this.#subscriptions.every(({ sample }) => sample !== undefined);
   }
 
-  /** @deprecated Use {@link isComplete}. */
-  get isWhole(): boolean {
-    return this.isComplete;
-  }
-
   /** The UNAUTHENTICATED or PERMISSION_DENIED error, if a node denies access and no other node sends statistics. */
   get accessError(): FulcrumError | undefined {
     if (this.#subscriptions.some(({ sample }) => sample !== undefined)) return undefined;

@@ -1,12 +1,11 @@
-/** Released programs may still use these deprecated members of `Client`. */
-/* oxlint-disable typescript/no-deprecated */
+/** The internal members of `Client` that a node's Redis endpoint uses. */
 import test from 'ava';
 import { hmacCursorSigner } from '../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import { settingsOf } from '../../src/client/calls/settings.js';
 import { Client } from '../../src/client/client.js';
 import type { ChangeListener, ChangeTransport } from '../../src/ports/changes.js';
-import { connected, createFixture, goodReply, HALF, NO_CHANGES, settled, type Connected } from './client-fixture.js';
+import { connected, createFixture, HALF, NO_CHANGES, settled, type Connected } from './client-fixture.js';
 import { valueReply } from './fake-cluster.js';
 
 const VALUE = Uint8Array.of(1, 2, 3);
@@ -27,40 +26,19 @@ async function embedded(changes: ChangeTransport = NO_CHANGES): Promise<Connecte
   return { ...here, client: await settled(here, opening) };
 }
 
-test('own is the ID of the embedding node, if there is one', async (t) => {
-  t.is((await embedded()).client.own, 'n1');
-  t.is((await connected()).client.own, undefined);
+test('localNodeId is the ID of the embedding node, if there is one', async (t) => {
+  t.is((await embedded()).client.localNodeId, 'n1');
+  t.is((await connected()).client.localNodeId, undefined);
 });
 
-test('atHand reads the local replica, at level ONE only', async (t) => {
+test('readLocal reads the local replica, at level ONE only', async (t) => {
   const { client } = await embedded();
-  t.deepEqual(client.atHand('local', 'ONE')?.value, VALUE);
-  t.is(client.atHand('local', 'QUORUM'), undefined);
-  t.is(client.atHand('remote', 'ONE'), undefined);
+  t.deepEqual(client.readLocal('local', 'ONE')?.value, VALUE);
+  t.is(client.readLocal('local', 'QUORUM'), undefined);
+  t.is(client.readLocal('remote', 'ONE'), undefined);
 });
 
-test('tapped reports the read and the write of an update', async (t) => {
-  const here = await connected();
-  here.cluster.script = goodReply;
-  const calls: string[] = [];
-  const tapped = here.client.tapped({
-    read: (key, waiter) => {
-      calls.push(`read ${key}`);
-      return waiter;
-    },
-    write: (key, { form, name }, waiter) => {
-      calls.push(`write ${key} ${form} ${name}`);
-      return waiter;
-    },
-  });
-  await settled(
-    here,
-    tapped.update('k', () => 1),
-  );
-  t.deepEqual(calls, ['read k', 'write k consensus null']);
-});
-
-test('followKeys reports changed keys until it is stopped', async (t) => {
+test('subscribeToKeys reports changed keys until it is stopped', async (t) => {
   const streams = new Map<string, ChangeListener>();
   const { client, clock } = await embedded({
     follow: (address, _range, _since, listener) => {
@@ -76,7 +54,7 @@ test('followKeys reports changed keys until it is stopped', async (t) => {
     await clock.pass(100);
   };
   const keys = new Set<string>();
-  const stop = client.followKeys({
+  const stop = client.subscribeToKeys({
     changed: (changes) => changes.forEach(({ key }) => keys.add(key)),
     missed: () => undefined,
   });
