@@ -1,6 +1,6 @@
 /** Records a scan or page as one read for each key that it returned, and one for each key that it omitted. */
 import type { Client } from '../../src/client/client.js';
-import { rangeOf, type PageArguments, type ScanItem, type ScanArguments } from '../../src/client/scan/scan-options.js';
+import { rangeOf, type PageOptions, type ScanItem, type ScanOptions } from '../../src/client/scan/scan-options.js';
 import type { Level } from '../../src/core/level.js';
 import { decodeCursor, type Cursor } from '../../src/core/scan/cursor.js';
 import { splitMac } from '../../src/core/scan/mac.js';
@@ -30,7 +30,7 @@ export function recordedScans(
   const deps = { client, writer, expected: new ExpectedKeys(history) };
   async function* record<T>(
     items: AsyncIterable<ScanItem<T>>,
-    options: PageArguments,
+    options: PageOptions,
   ): AsyncGenerator<ScanItem<T>, void, undefined> {
     const recording = new ScanRecording(deps, options);
     let level = options.level ?? cursorOf(options.cursor)?.level;
@@ -45,8 +45,8 @@ export function recordedScans(
       recording.passed(null, level ?? (await defaultLevelOf(client)));
   }
   return {
-    scan: <T>(options?: ScanArguments) => record(client.scan<T>(options), { ...options }),
-    async page<T>(options?: PageArguments) {
+    scan: <T>(options?: ScanOptions) => record(client.scan<T>(options), { ...options }),
+    async page<T>(options?: PageOptions) {
       const recording = new ScanRecording(deps, { ...options });
       const page = await client.page<T>(options);
       for (const item of page.items) recording.returned(item);
@@ -70,7 +70,7 @@ class ScanRecording {
 
   constructor(
     private readonly deps: ScanRecordingDeps,
-    options: PageArguments,
+    options: PageOptions,
   ) {
     const [range, cursor] = [rangeOf(options), cursorOf(options.cursor)];
     this.#range = cursor === undefined ? range : rangeAfterKey(range, cursor.position);

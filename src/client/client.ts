@@ -64,9 +64,9 @@ import {
   type CountOptions,
   type KeysPage,
   type Page,
-  type PageArguments,
+  type PageOptions,
   type ScanItem,
-  type ScanArguments,
+  type ScanOptions,
 } from './scan/scan-options.js';
 import { ProcessLoad } from './process-load.js';
 import { Scanner } from './scan/scan.js';
@@ -496,7 +496,7 @@ export class Client {
    * @example
    * for await (const { key, value } of client.scan({ prefix: 'user/' })) console.log(key, value);
    */
-  scan<T = unknown>(options: ScanArguments = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
+  scan<T = unknown>(options: ScanOptions = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
     checkOptions('scan', options, SCAN_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.scan(options) as AsyncGenerator<ScanItem<T>, void, undefined>;
   }
@@ -517,7 +517,7 @@ export class Client {
    * const { items, pagination } = await client.page({ prefix: 'user/', limit: 20 });
    * if (pagination.hasMore) await client.page({ prefix: 'user/', limit: 20, cursor: pagination.nextCursor });
    */
-  async page<T = unknown>(options: PageArguments = {}): Promise<Page<T>> {
+  async page<T = unknown>(options: PageOptions = {}): Promise<Page<T>> {
     checkOptions('page', options, PAGE_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.page(options) as Promise<Page<T>>;
   }
@@ -528,7 +528,7 @@ export class Client {
    * @example
    * for await (const key of client.scanKeys({ prefix: 'user/' })) console.log(key);
    */
-  scanKeys(options: ScanArguments = {}): AsyncGenerator<string, void, undefined> {
+  scanKeys(options: ScanOptions = {}): AsyncGenerator<string, void, undefined> {
     checkOptions('scanKeys', options, SCAN_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.scanKeys(options);
   }
@@ -539,7 +539,7 @@ export class Client {
    * @example
    * const { keys, pagination } = await client.pageKeys({ prefix: 'user/', limit: 20 });
    */
-  async pageKeys(options: PageArguments = {}): Promise<KeysPage> {
+  async pageKeys(options: PageOptions = {}): Promise<KeysPage> {
     checkOptions('pageKeys', options, PAGE_OPTION_NAMES, this.dispatch.warn);
     return this.#scanner.pageKeys(options);
   }

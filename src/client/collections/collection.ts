@@ -25,10 +25,10 @@ import {
   type CountOptions,
   type KeysPage,
   type Page,
-  type PageArguments,
+  type PageOptions,
   type RangeOptions,
   type ScanItem,
-  type ScanArguments,
+  type ScanOptions,
 } from '../scan/scan-options.js';
 import { tagWithStoredKey } from './prefixed-key-lookup.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
@@ -55,9 +55,9 @@ export interface CollectionStore extends PrefixStore {
   update(key: string, change: Change<unknown>, options?: UpdateOptions): Promise<UpdateResult>;
   getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult>[]>;
   putMany(entries: readonly PutRow[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
-  scan(options?: ScanArguments): AsyncGenerator<ScanItem, void, undefined>;
-  page(options?: PageArguments): Promise<Page>;
-  scanKeys(options?: ScanArguments): AsyncGenerator<string, void, undefined>;
+  scan(options?: ScanOptions): AsyncGenerator<ScanItem, void, undefined>;
+  page(options?: PageOptions): Promise<Page>;
+  scanKeys(options?: ScanOptions): AsyncGenerator<string, void, undefined>;
   count(options?: CountOptions): Promise<number>;
   watch(options?: WatchOptions): Watcher;
 }
@@ -246,7 +246,7 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */
-  scan(options?: ScanArguments): AsyncGenerator<ScanItem<Output>, void, undefined> {
+  scan(options?: ScanOptions): AsyncGenerator<ScanItem<Output>, void, undefined> {
     const items = this.#validateScanItems(this.#store.scan(this.#prefixedRange(options)));
     const next = items.next.bind(items);
     items.next = () => this.#withSchema(next);
@@ -254,7 +254,7 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.page`, within the collection. Rejects if any value is invalid. */
-  async page(options?: PageArguments): Promise<Page<Output>> {
+  async page(options?: PageOptions): Promise<Page<Output>> {
     return this.#withSchema(async () => {
       const { items, pagination } = await this.#store.page(this.#prefixedRange(options));
       return { items: await Promise.all(items.map((item) => this.#validateScanItem(item))), pagination };
@@ -262,12 +262,12 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.scanKeys`, within the collection. Values are not validated. */
-  scanKeys(options?: ScanArguments): AsyncGenerator<string, void, undefined> {
+  scanKeys(options?: ScanOptions): AsyncGenerator<string, void, undefined> {
     return this.#stripKeyPrefixes(this.#store.scanKeys(this.#prefixedRange(options)));
   }
 
   /** Like `client.pageKeys`, within the collection. Values are not validated. */
-  async pageKeys(options?: PageArguments): Promise<KeysPage> {
+  async pageKeys(options?: PageOptions): Promise<KeysPage> {
     const { keys, pagination } = await this.#store.pageKeys(this.#prefixedRange(options));
     return { keys: keys.map((key) => key.slice(this.prefix.length)), pagination };
   }

@@ -7,7 +7,7 @@ import { CallGate } from '../calls/call-gate.js';
 import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { MutateResult } from '../results.js';
-import { checkOnProgress, type KeysPage, type PageArguments } from './scan-options.js';
+import { checkOnProgress, type KeysPage, type PageOptions } from './scan-options.js';
 
 /** The options of `deletePrefix`. `timeoutMs` applies to each page and each batch of deletes, not to the whole call. */
 export interface DeletePrefixOptions extends CallOptions {
@@ -24,7 +24,7 @@ export interface DeletePrefixResult {
 
 /** The methods of a client or collection that a deletion by prefix uses. */
 export interface PrefixStore {
-  pageKeys(options?: PageArguments): Promise<KeysPage>;
+  pageKeys(options?: PageOptions): Promise<KeysPage>;
   deleteMany(keys: readonly string[], options?: CallOptions): Promise<Entry<MutateResult>[]>;
 }
 

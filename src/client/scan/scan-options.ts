@@ -20,28 +20,25 @@ export interface RangeOptions {
 }
 
 /** The options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
-export interface ScanOptions<Cursor extends string | null = string> extends RangeOptions, CallOptions {
+export interface ScanOptions extends RangeOptions, CallOptions {
   /** The maximum number of items. Default: unlimited. */
   readonly limit?: number | undefined;
   /** Starts after the page that had this `nextCursor`. The range and level must be the same as for that page. */
-  readonly cursor?: Cursor | undefined;
+  readonly cursor?: string | null | undefined;
 }
 
-/** The options of `page`, which takes `PageOptions<string | null>`: a null cursor selects the first page. */
-export interface PageOptions<Cursor extends string | null = string> extends RangeOptions, CallOptions {
+/** The options of `page`. A null cursor selects the first page. */
+export interface PageOptions extends RangeOptions, CallOptions {
   /** The maximum number of items in the page, 1 to 1000. Default: 50. */
   readonly limit?: number | undefined;
   /** The `nextCursor` of the previous page. The range and level must be the same as for that page. */
-  readonly cursor?: Cursor | undefined;
+  readonly cursor?: string | null | undefined;
   /**
    * The number of items to skip, 0 to 100000. Skipped keys are still fetched, so large offsets are slow. Cannot be
    * combined with `cursor`.
    */
   readonly offset?: number | undefined;
 }
-
-export type ScanArguments = ScanOptions<string | null>;
-export type PageArguments = PageOptions<string | null>;
 
 /** The options of `count`. `timeoutMs` applies to each page of keys, not to the whole count. */
 export interface CountOptions extends Omit<RangeOptions, 'reverse'>, CallOptions {
@@ -112,19 +109,19 @@ export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: Ra
 }
 
 /** Returns the validated `limit` of a page. Throws INVALID_ARGUMENT. */
-export function parsePageLimit({ limit = PAGE_ITEMS }: PageArguments): number {
+export function parsePageLimit({ limit = PAGE_ITEMS }: PageOptions): number {
   return checkInteger('limit', limit, 1, PAGE_ITEMS_MAX, 'to get more items, follow nextCursor or use scan');
 }
 
 /** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
-export function parseScanLimit({ limit = Infinity }: ScanArguments): number {
+export function parseScanLimit({ limit = Infinity }: ScanOptions): number {
   return limit === Infinity
     ? limit
     : checkInteger('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit the limit to scan all keys');
 }
 
 /** Returns the validated `offset`, or undefined if there is none. Throws INVALID_ARGUMENT. */
-export function offsetOf({ offset, cursor }: PageArguments): number | undefined {
+export function offsetOf({ offset, cursor }: PageOptions): number | undefined {
   if (offset === undefined) return undefined;
   if (cursor !== undefined && cursor !== null) refuse('a page begins at a cursor or at an offset: give one of them');
   return checkInteger('offset', offset, 0, PAGE_OFFSET_MAX, 'to reach later items, pass a cursor instead of an offset');

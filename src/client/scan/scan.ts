@@ -21,9 +21,9 @@ import {
   type KeysPage,
   type Page,
   type Pagination,
-  type PageArguments,
+  type PageOptions,
   type ScanItem,
-  type ScanArguments,
+  type ScanOptions,
 } from './scan-options.js';
 import { decodeItems, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
 import { Prefetch } from './prefetch.js';
@@ -67,20 +67,20 @@ export class Scanner {
     private readonly deps: ScannerDeps,
   ) {}
 
-  page(options: PageArguments): Promise<Page> {
+  page(options: PageOptions): Promise<Page> {
     return this.deps.engine.gate.run('page', () => this.#page(options, ITEM_PROJECTION));
   }
 
-  async pageKeys(options: PageArguments): Promise<KeysPage> {
+  async pageKeys(options: PageOptions): Promise<KeysPage> {
     const { items, pagination } = await this.deps.engine.gate.run('page', () => this.#page(options, KEY_PROJECTION));
     return { keys: items, pagination };
   }
 
-  scan(options: ScanArguments): AsyncGenerator<ScanItem, void, undefined> {
+  scan(options: ScanOptions): AsyncGenerator<ScanItem, void, undefined> {
     return this.#iterate(options, ITEM_PROJECTION);
   }
 
-  scanKeys(options: ScanArguments): AsyncGenerator<string, void, undefined> {
+  scanKeys(options: ScanOptions): AsyncGenerator<string, void, undefined> {
     return this.#iterate(options, KEY_PROJECTION);
   }
 
@@ -102,7 +102,7 @@ export class Scanner {
    * Each `next` is a call of its own, because `close()` cannot know whether the caller will ask for more. A later `next`
    * fails only if it needs another page.
    */
-  #iterate<Item>(options: ScanArguments, projection: Projection<Item>): AsyncGenerator<Item, void, undefined> {
+  #iterate<Item>(options: ScanOptions, projection: Projection<Item>): AsyncGenerator<Item, void, undefined> {
     let refusal: FulcrumError | undefined;
     const read: PageReader = (plan, bounds) =>
       refusal === undefined ? this.#read(plan, bounds) : Promise.reject(refusal);
@@ -115,7 +115,7 @@ export class Scanner {
   }
 
   async #page<Item>(
-    options: PageArguments,
+    options: PageOptions,
     { returns, itemsOf }: Projection<Item>,
   ): Promise<{ readonly items: readonly Item[]; readonly pagination: Pagination }> {
     const range = rangeOf(options);
@@ -140,7 +140,7 @@ export class Scanner {
 
   /** Not a generator itself, so that invalid options throw synchronously. */
   #scan<Item>(
-    options: ScanArguments,
+    options: ScanOptions,
     projection: Projection<Item>,
     reader = this.#read,
   ): AsyncGenerator<readonly Item[], void, undefined> {
@@ -153,7 +153,7 @@ export class Scanner {
   }
 
   /** Returns the part of the range that follows the cursor, and the level at which to read it. */
-  #applyCursor(range: KeyRange, options: ScanArguments): { readonly rest: KeyRange; readonly level: Level } {
+  #applyCursor(range: KeyRange, options: ScanOptions): { readonly rest: KeyRange; readonly level: Level } {
     const given = options.level === undefined ? undefined : checkLevel(options.level);
     if (options.cursor === undefined || options.cursor === null)
       return { rest: range, level: given ?? this.#defaultLevel() };

@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events';
 import test from 'ava';
 import { connected, fails, goodReply, keyOf, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
+import { scannable } from '../scan/scan-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 const REASON = new Error('the user left');
@@ -171,8 +172,8 @@ test('an update can be aborted between attempts', async (t) => {
   t.is(cluster.received.length, sent);
 });
 
-test('page and scan can be aborted while listing keys or reading values', async (t) => {
-  const { client, cluster, clock } = await connected();
+test('on Cassandra, page and scan can be aborted while listing keys or reading values', async (t) => {
+  const { client, cluster, clock } = await scannable();
   for (const scan of [
     (signal: AbortSignal) => client.page({ signal }),
     (signal: AbortSignal) => client.scan({ signal }).next(),
