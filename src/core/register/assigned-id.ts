@@ -4,10 +4,7 @@
  */
 import { isTentative, isTransactional, type Operation } from './operation.js';
 
-/**
- * The timestamp of a placeholder operation id. Placeholders are sent only after a TOO_OLD refusal, so an older node,
- * which assigns no ids, refuses this very early timestamp too instead of applying the write.
- */
+/** The timestamp of a placeholder operation id, which no real id has. */
 const PLACEHOLDER_TIME = 1;
 const UNASSIGNED_ID_MARKER = 'ffffffffffffffff';
 const UNTRACEABLE_ID_MARKER = 'fffffffffffffffe';
@@ -22,7 +19,7 @@ interface AttemptOperations {
 /**
  * Returns the operations to send for a write without an idempotency key that has been restarted `restarts` times after
  * TOO_OLD errors. Every second restart asks the coordinator to assign the operation id. The other restarts keep the
- * sender's id, because older nodes cannot assign one.
+ * sender's id, because only then can a retry find the outcome.
  */
 export function operationsAfterRestarts(restarts: number, operation: Operation): AttemptOperations {
   const { form, mutation } = operation;
