@@ -112,6 +112,7 @@ class PlanRun {
       of: (key) => (plan.initialMembers === undefined ? this.#ring.replicasOf(key) : plan.nodes),
       keeps: (node, key) => plan.initialMembers === undefined || this.#cluster.node(node).keeps(key),
       reaches: (node, peer) => this.#cluster.node(node).reaches(peer),
+      now: (node) => this.#cluster.node(node).now(),
     });
     this.#recorder = new Recorder(this.#cluster.scheduler);
     this.#faults = new Faults(this.#cluster, plan.faults, this.#trace);

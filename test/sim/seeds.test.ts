@@ -148,7 +148,16 @@ test('the checker tells apart two operations of a restarted client that have the
   t.is(runPlan(withPinnedSettings(drawClockPlan(9_970_605), PRODUCTION_SETTINGS)).violation, undefined);
 });
 
-test("a node restored from a learner's disk copy checks its WAL before it records that the cluster is not new", (t) => {
+test("a node restored from a learner's disk copy checks its WAL before it appends to it", (t) => {
   const settings = { ...PRODUCTION_SETTINGS, counterfactualShare: 0.2 };
   t.is(runPlan(withPinnedSettings(drawPlan(31_004_195), settings)).violation, undefined);
 });
+
+for (const [seed, draw] of [
+  [49_200_866, drawPlan],
+  [32_000_190, drawMemberPlan],
+] as const)
+  test(`the checker exempts the ballot of a write whose key has a floor in the future (seed ${seed})`, (t) => {
+    const plan = withPinnedSettings(draw(seed), { ...PRODUCTION_SETTINGS, firstWrites: true });
+    t.is(runPlan(plan).violation, undefined);
+  });

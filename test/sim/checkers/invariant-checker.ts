@@ -177,7 +177,10 @@ export class InvariantChecker implements Observer {
     this.#epochs.policyStateChanged(node, policyState, this.#diskOf);
   }
 
-  requested(_from: string, _to: string, frame: RequestFrame | Heartbeat): void {
+  requested(from: string, _to: string, frame: RequestFrame | Heartbeat): void {
+    if (frame.kind === 'prepare')
+      for (const message of frame.messages)
+        this.#writeOrder.prepared(message, this.#diskOf(from), this.#placement.now?.(from) ?? Infinity);
     if (frame.kind === 'ownerWrite') for (const message of frame.messages) this.lineage.ownerWriteSent(message);
     if (frame.kind === 'write')
       for (const { key, operation, base } of frame.messages)

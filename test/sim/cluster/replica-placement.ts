@@ -10,6 +10,8 @@ export interface ReplicaPlacement {
   keeps(node: string, key: string): boolean;
   /** Whether `node` considers `peer` reachable. Default: always. */
   readonly reaches?: (node: string, peer: string) => boolean;
+  /** The node's time, in microseconds. Without it, no floor counts as being in the future. */
+  readonly now?: (node: string) => number;
 }
 
 export const NO_PLACEMENT: ReplicaPlacement = { nodes: [], keys: [], of: () => [], keeps: () => true };
