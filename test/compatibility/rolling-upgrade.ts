@@ -84,11 +84,12 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   try {
     await load.start();
     await large.write(oldClient);
-    await advance(0);
+    // The first transaction runs on mixed releases, where either may have to enable transactions.
+    await load.advance(operations);
     for (const [index, { id, verb, release }] of steps.entries()) {
       progress(`${index + 1}/${steps.length} ${verb} ${id}`);
       await cluster.restart([id], release);
-      await advance(index + 1);
+      await advance(index);
       if (index === IDS.length - 1) await large.writeToValueFiles(newClient);
       await large.check(oldClient);
     }
