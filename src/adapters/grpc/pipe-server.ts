@@ -82,7 +82,8 @@ export class PipeServer {
     const tooOld = oldSdkProblem(wireVersion);
     if (tooOld !== undefined) {
       log.warn(served.remote, {}, 'Refused a client whose SDK is too old');
-      return served.refuse(refusal('INVALID_ARGUMENT', tooOld));
+      // An SDK takes any other code for an outage, during which its watches stay silent.
+      return served.refuse(refusal('UNAUTHENTICATED', tooOld));
     }
     guard.watch(call, () => {
       if (who.grants === undefined) served.refuse(refusal('UNAUTHENTICATED', ACCESS_REVOKED_MESSAGE));

@@ -94,8 +94,8 @@ async function status(given: NodesOptions, output: Output): Promise<ExitCode> {
 async function printNotes(nodes: readonly ProcessStatus[], options: NodesOptions, output: Output): Promise<void> {
   const client = await locateNodes(options).catch(() => undefined);
   for (const warning of expiryWarnings(nodes, client?.tls, Date.now())) output.warning(warning);
-  for (const { id, state, phase, reason } of nodes)
-    if (state === 'starting' || phase === 'asking') output.note(`${id}: ${reason}`);
+  for (const { id, state, ready, reason } of nodes)
+    if (state === 'starting' || (state === 'up' && !ready && reason)) output.note(`${id}: ${reason}`);
   if (nodes.every(({ state }) => state === 'down'))
     output.note(`${withStartAdvice('No node of the cluster answers', nodes)}.`);
 }

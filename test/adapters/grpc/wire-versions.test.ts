@@ -5,7 +5,8 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { PIPE_PATH, WIRE_VERSION_HEADER } from '../../../src/adapters/grpc/frame-stream.js';
 import { decodeNodeFrame, encodeClientHello, encodeNodeHello } from '../../../src/adapters/wire/pipe-frames.js';
 import { readFrame } from '../../../src/adapters/wire/frame-reader.js';
-import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
+import { withStartAdvice } from '../../../src/core/cluster-file/start-advice.js';
+import { oldNodeProblem, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { ending, PROCESS, RawClient, startWire } from '../transport-harness.js';
 import { until } from '../../until.js';
 import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
@@ -88,7 +89,7 @@ test('a client gets the highest common wire version, unless it is too old', asyn
   }
   for (const said of [undefined, 'fifteen', ...TOO_OLD.map(String)]) {
     const { code, details } = await ending(open(said));
-    t.is(code, status.INVALID_ARGUMENT);
+    t.is(code, status.UNAUTHENTICATED);
     t.regex(details, /SDK is too old.*Upgrade fulcrum-kv or fulcrum-client to the 0\.6\.0 build/);
   }
   raw.close();
@@ -122,4 +123,9 @@ test('the admin client refuses a node that is too old', async (t) => {
   await t.throwsAsync(client.status(60_000), { message: REMEDY });
   client.close();
   await server.stop();
+});
+
+test('an error about a node that is too old does not advise starting it', (t) => {
+  const failed = [{ address: '127.0.0.1:1', reason: `closed: ${oldNodeProblem('n1', OLD - 1)}` }];
+  t.is(withStartAdvice('No node answers', failed), 'No node answers');
 });
