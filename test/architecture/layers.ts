@@ -21,7 +21,6 @@ const wire = [
   'grpc-health-check',
   'protobufjs',
   'level',
-  'crc-32',
   'snappyjs',
   'msgpackr',
   'prom-client',

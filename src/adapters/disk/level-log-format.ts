@@ -1,6 +1,11 @@
 /** Parses LevelDB's log files. LevelDB's db/log_format.h and db/write_batch.cc define the format. */
+import { crc32c } from 'node:zlib';
 import protobuf from 'protobufjs';
-import { crc32c } from './crc32c.js';
+
+// Node.js has this function, but @types/node does not declare it.
+declare module 'node:zlib' {
+  function crc32c(data: NodeJS.ArrayBufferView, value?: number): number;
+}
 
 /** A LevelDB log consists of fixed-size blocks. Records are split into fragments that never cross a block boundary. */
 export const LOG_BLOCK_BYTES = 32 * 1024;

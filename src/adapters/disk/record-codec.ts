@@ -6,6 +6,7 @@
  *
  * Empty ballots are omitted. So is the promised ballot if it equals the accepted one, which is the usual case.
  */
+import { crc32 } from 'node:zlib';
 import { BALLOT_SUB_MAX, isNoBallot, NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
 import { INCARNATION_BYTES, readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
@@ -31,7 +32,6 @@ import {
   writeState,
 } from '../wire/state-codec.js';
 import { readIncarnation } from '../../core/register/interned-incarnations.js';
-import { crc32OfBytes } from './crc32.js';
 
 const FORMAT = 1;
 
@@ -203,7 +203,7 @@ function verify(bytes: Uint8Array): void {
 }
 
 function checksum(bytes: Uint8Array): number {
-  return crc32OfBytes(bytes, FLAGS_OFFSET, bytes.length);
+  return crc32(bytes.subarray(FLAGS_OFFSET));
 }
 
 function ballotBytes(ballot: Ballot): number {

@@ -5,8 +5,8 @@
  */
 import { open, readdir, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
+import { crc32c } from 'node:zlib';
 import { endOfPrefix } from '../../core/scan/key-range.js';
-import { crc32c } from './crc32c.js';
 import { isDiskError, isUnreadable } from './disk-errors.js';
 import { formatEntry, VALUE_FILE_PREFIX, type LevelDatabase } from './level-database.js';
 import type { LevelChange } from './level-writer.js';

@@ -13,7 +13,6 @@ import { headerOf } from '../../core/register/damaged-record.js';
 import { readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
 import { HeaderState } from '../../core/register/header-only-state.js';
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
-import { crc32OfBytes } from './crc32.js';
 import { checksumInRecord, recordCodec } from './record-codec.js';
 import { damagedRecord } from './store-failures.js';
 import { recordOfEntry, type EntryLocation } from './value-entry.js';
@@ -151,6 +150,6 @@ function encodePointerPrefix(
 }
 
 function checksumOf(key: string, pointer: Uint8Array): number {
-  const ofLocation = crc32OfBytes(pointer, 0, CHECKSUM_OFFSET, crc32(key));
-  return crc32OfBytes(pointer, RECORD_CHECKSUM_OFFSET, pointer.length, ofLocation);
+  const ofLocation = crc32(pointer.subarray(0, CHECKSUM_OFFSET), crc32(key));
+  return crc32(pointer.subarray(RECORD_CHECKSUM_OFFSET), ofLocation);
 }

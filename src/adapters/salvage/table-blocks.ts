@@ -1,7 +1,7 @@
 /** Reads the intact data blocks of a damaged LevelDB table. LevelDB's table/block_builder.cc defines their format. */
+import { crc32c } from 'node:zlib';
 import protobuf from 'protobufjs';
 import snappy from 'snappyjs';
-import { crc32c } from '../disk/crc32c.js';
 import { checksumAt, maskChecksum } from '../disk/level-log-format.js';
 import { blockAt, blockHandlesIn, footerOf, SNAPPY, TRAILER_BYTES } from '../disk/level-table-check.js';
 import type { ByteKey } from './byte-keys.js';

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
-import { crc32OfBytes } from '../../../src/adapters/disk/crc32.js';
 import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
 import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
 import { isDamaged } from '../../../src/core/register/damaged-record.js';
@@ -65,12 +64,4 @@ test('a read returns the values in the order of its keys, also for repeated and 
     sums,
     keys.map((key) => (key === 'absent' ? undefined : crc32(noise(key, 5_000)))),
   );
-});
-
-test("the checksums of short inputs equal zlib's", (t) => {
-  const bytes = noise('crc', 400);
-  for (let end = 7; end <= bytes.length; end += 1) {
-    const [start, previous] = [end % 8, crc32(String(end))];
-    t.is(crc32OfBytes(bytes, start, end, previous), crc32(bytes.subarray(start, end), previous));
-  }
 });

@@ -1,7 +1,6 @@
 /** Runs a workload on a new store for each folder that it is sent. The parent injects errors during the workload. */
 import { createHash } from 'node:crypto';
 import { on } from 'node:events';
-import { crc32c } from '../../../src/adapters/disk/crc32c.js';
 import { messageOf } from '../../../src/core/errors.js';
 import type { Store } from '../../../src/ports/store.js';
 import { openedNodeStore } from '../../adapters/disk/opened-node-store.js';
@@ -33,9 +32,6 @@ async function wrongKeys(store: Store, keys: readonly string[]): Promise<string[
   const records = await read(store, keys);
   return keys.filter((key, at) => textOf(records[at]) !== textAt(key));
 }
-
-// Loading the checksum's library opens files, which would take the errors that are meant for the WAL.
-crc32c(new Uint8Array());
 
 // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- process is an EventEmitter
 const messages = on(process, 'message');
