@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
-import { openLevelStore } from '../../src/adapters/disk/level-store.js';
 import { clusterLibraryOf } from '../compare/checkout.js';
 import { EtcdGo } from '../compare/etcd-go.js';
 import { IncompressibleValues, scatteredKey } from '../load/random-data.js';
@@ -108,13 +107,7 @@ export async function gets(context: StepContext): Promise<void> {
   if (baseline === undefined) return;
   await cluster.stop();
   const library = await clusterLibraryOf(baseline);
-  const folder = copyCluster(data, join(scratch, 'baseline'));
-  // Releases before 0.3.0 cannot read value files.
-  const converted = cluster.nodes.map(({ id }) =>
-    openLevelStore({ folder: join(folder, id, 'store'), valueFiles: 'remove' }),
-  );
-  for (const store of await Promise.all(converted)) await store.close();
-  await using other = await library.startCluster({ folder });
+  await using other = await library.startCluster({ folder: copyCluster(data, join(scratch, 'baseline')) });
   const otherRates = await uncachedRates(other, context);
   const ratios = rates.map((rate, at) => rate / otherRates[at]!);
   reportEach('uncached gets per second, baseline', otherRates);

@@ -25,8 +25,8 @@ export interface StoreChange {
 
 /**
  * The namespaces of a node's metadata entries, each sorted by name: `meta` (node state), `hint` (hinted handoff),
- * `conflict` (conflict ledger), `place` (Merkle leaf index and tombstone index), `tombstone` (deleted keys, as releases
- * up to 0.2.0 list them) and `log` (WAL checkpoint, key filter and record summary).
+ * `conflict` (conflict ledger), `place` (Merkle leaf index and tombstone index), `tombstone` (empty once a store is
+ * migrated) and `log` (WAL checkpoint, key filter and record summary). Stored data names a space by its index.
  */
 export const METADATA_SPACES = ['meta', 'hint', 'conflict', 'place', 'tombstone', 'log'] as const;
 export type MetadataSpace = (typeof METADATA_SPACES)[number];

@@ -94,6 +94,8 @@ export const recordKinds: readonly (readonly [string, ReplicaRecord])[] = [
   ['a state owned by another node', recordOf({ owner: { node: 'knöt-東', incarnation: 'ffffffffffffffff' } })],
   ['an empty deduplication window', recordOf({ window: OpWindow.EMPTY })],
   ['a full deduplication window', recordOf({ window: windowOf(16) })],
+  ['a tombstone with retained outcomes', recordOf({ value: null, retained: retainedOf(2) })],
+  ['a large value with retained outcomes', recordOf({ value: new Uint8Array(600), retained: retainedOf(2) })],
   ['a msgpack value', recordOf({ encoding: 'msgpack' })],
   ['an empty value', recordOf({ value: new Uint8Array(0) })],
   ['a value of one mebibyte', recordOf({ value: new Uint8Array(randomBytes(1024 * 1024)) })],

@@ -8,9 +8,8 @@ import { MemoryDisk, MemoryStore } from '../adapters/disk/memory-store.js';
 import { openedNodeStore } from '../adapters/disk/opened-node-store.js';
 import { systemClock } from '../../src/adapters/system/system-clock.js';
 import type { Store } from '../../src/ports/store.js';
-import { checkHeaders } from './headers.js';
 import type { OpenedStore } from './opened-store.js';
-import { checkOn, describeStore } from './store.js';
+import { describeStore } from './store.js';
 
 /** A store that may be closed and opened again, always over the same data. */
 async function opened(open: () => Promise<Store>, remove: () => Promise<void>): Promise<OpenedStore> {
@@ -52,20 +51,6 @@ describeStore(test, {
     );
   },
 });
-
-for (const format of [4, 5])
-  checkHeaders(
-    checkOn(test, {
-      name: `node store in format ${format}`,
-      open: async () => {
-        const folder = await mkdtemp(join(tmpdir(), 'fulcrum-store-'));
-        return opened(
-          () => openedNodeStore(folder, { recordHeaders: () => format === 5 }),
-          () => rm(folder, { recursive: true }),
-        );
-      },
-    }),
-  );
 
 describeStore(test, {
   name: 'memory store',

@@ -16,7 +16,7 @@ export interface StoreHarness {
   readonly open: () => Promise<OpenedStore>;
 }
 
-export function checkOn(test: TestFn, harness: StoreHarness): Check {
+function checkOn(test: TestFn, harness: StoreHarness): Check {
   return (title, body) => {
     test(`${harness.name}: ${title}`, async (t) => {
       const opened = await harness.open();

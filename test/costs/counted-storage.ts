@@ -59,7 +59,7 @@ export async function openCountedStore(folder: string, loop: EventLoop, counts: 
     new Promise((resolve, reject) => loop.onDisk(() => operation().then(resolve, reject)));
   const run = <T>(done: Done<T>, start: (ended: Done<T>) => void): void =>
     loop.onDisk(async () => done(...(await new Promise<Parameters<Done<T>>>((end) => start((...all) => end(all))))));
-  const store = await onDisk(() => openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true }));
+  const store = await onDisk(() => openLevelStore({ folder }));
   return {
     read: (keys, done) => run(done, (ended) => store.read(keys, ended)),
     readHeaders: (keys, done) => run(done, (ended) => store.readHeaders(keys, ended)),

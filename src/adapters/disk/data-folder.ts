@@ -34,7 +34,7 @@ interface DataFolderOptions {
 interface Identity {
   readonly cluster: string;
   readonly node: string;
-  /** The identity file's inode, which earlier releases use to detect a copy. Absent in old files. */
+  /** The identity file's inode, which detects a copy if the file has no `stamp`. Absent in old files. */
   readonly inode?: string | undefined;
   /** Hash of the cluster and node names. Absent in old files. */
   readonly fingerprint?: string | undefined;

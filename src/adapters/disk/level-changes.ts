@@ -8,13 +8,7 @@ import { readValues } from './level-verified-reads.js';
 import type { LevelChange } from './level-writer.js';
 import { recordCodec } from './record-codec.js';
 import type { ValueFiles } from './value-files.js';
-import {
-  headerAsDamagedRecord,
-  decodePointer,
-  pointerWithHeader,
-  pointerWithNewerHeader,
-  pointerWithoutHeader,
-} from './value-pointer.js';
+import { headerAsDamagedRecord, decodePointer, encodePointer, pointerWithNewerHeader } from './value-pointer.js';
 
 const EMPTY_VALUE = new Uint8Array(0);
 
@@ -22,7 +16,7 @@ const EMPTY_VALUE = new Uint8Array(0);
 export async function toLevelChanges(
   batch: StoreBatch,
   database: LevelDatabase,
-  values: ValueFiles | undefined,
+  values: ValueFiles,
 ): Promise<Iterable<LevelChange>> {
   const damaged = batch.records.filter(({ record }) => isDamaged(record ?? undefined)).map(({ key }) => key);
   const stored =
@@ -39,7 +33,7 @@ export async function toLevelChanges(
 function* changesOf(
   { records, metadata }: StoreBatch,
   stored: ReadonlyMap<string, Uint8Array | undefined>,
-  values: ValueFiles | undefined,
+  values: ValueFiles,
 ): Generator<LevelChange> {
   for (const { key, record } of records) {
     if (record === null) yield { key: RECORD_PREFIX + key, value: null };
@@ -56,11 +50,10 @@ export function metadataKey(space: MetadataSpace, name: string): string {
   return `${METADATA_ENTRY_PREFIX}${METADATA_SPACES.indexOf(space)}${name}`;
 }
 
-function changeForIntactRecord(key: string, record: ReplicaRecord, values: ValueFiles | undefined): LevelChange {
+function changeForIntactRecord(key: string, record: ReplicaRecord, values: ValueFiles): LevelChange {
   const encoded = recordCodec.encode(record);
-  if (values === undefined || !hasLargeValue(record)) return { key: RECORD_PREFIX + key, value: encoded };
-  const location = values.add(key, encoded);
-  const value = values.hasHeaders ? pointerWithHeader(key, location, record, encoded) : pointerWithoutHeader(location);
+  if (!hasLargeValue(record)) return { key: RECORD_PREFIX + key, value: encoded };
+  const value = encodePointer(key, values.add(key, encoded), record, encoded);
   return { key: RECORD_PREFIX + key, value, encodedBytes: encoded.length };
 }
 
@@ -70,7 +63,7 @@ function changeForIntactRecord(key: string, record: ReplicaRecord, values: Value
  */
 function encodeDamagedRecord(key: string, stored: Uint8Array | undefined, record: ReplicaRecord): Uint8Array {
   const pointer = decodePointer(key, stored);
-  return pointer?.hasHeader === true && sameBallot(headerAsDamagedRecord(pointer).accepted, record.accepted)
+  return pointer !== undefined && sameBallot(headerAsDamagedRecord(pointer).accepted, record.accepted)
     ? pointerWithNewerHeader(key, pointer, record)
     : recordCodec.encode(record);
 }

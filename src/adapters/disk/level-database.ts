@@ -32,19 +32,9 @@ export const VALUE_FILE_PREFIX = 'o';
 const METADATA_PREFIX = 'm';
 
 export const FORMAT_KEY = `${METADATA_PREFIX}format`;
-const FORMAT = '3';
-/** The format of a store that has value files. Releases before 0.3.0 refuse it. */
-const FORMAT_WITH_VALUE_FILES = '4';
-/** The format of a store whose pointers have record headers. Releases before 0.4.0 refuse it. */
-const FORMAT_WITH_HEADERS = '5';
-const FORMATS = { plain: FORMAT, valueFiles: FORMAT_WITH_VALUE_FILES, headers: FORMAT_WITH_HEADERS };
-/** Present while a store of format 5 may still have pointers of format 4. */
-export const OLD_POINTERS_KEY = `${METADATA_PREFIX}old-pointers`;
-/**
- * The previous store format, which had no write-ahead log. Opening such a store raises its format number, so that old
- * releases refuse the store instead of ignoring its log.
- */
-const FORMAT_WITHOUT_WAL = '2';
+export const FORMAT = '5';
+/** See migrations/store-migration.ts. */
+const EARLIER_FORMATS = ['2', '3', '4'];
 
 const MEBIBYTE = 1024 * 1024;
 export const BLOCK_CACHE_BYTES = 64 * MEBIBYTE;
@@ -52,7 +42,7 @@ export const WRITE_BUFFER_BYTES = 16 * MEBIBYTE;
 export const TABLE_BYTES = 16 * MEBIBYTE;
 
 export interface LevelTuning {
-  /** Reports how many tables, and then how many value files, have been verified while the database opens. */
+  /** Reports how many tables have been verified while the database opens. */
   readonly onVerified?: ((done: number, total: number) => void) | undefined;
   /** LevelDB block cache size; default 64 MiB. The node has a separate cache for frequently used records. */
   readonly cacheBytes?: number | undefined;
@@ -168,8 +158,7 @@ function openProvisionally(folder: string, tuning: LevelTuning, isNew: boolean):
       isConfirmed = true;
       await discardUndo(folder);
       database.tables.keepLinks();
-      if ([undefined, FORMAT_WITHOUT_WAL].includes(formatOf(database)))
-        await database.put(FORMAT_KEY, Buffer.from(FORMAT), { sync: true });
+      if (formatOf(database) === undefined) await database.put(FORMAT_KEY, Buffer.from(FORMAT), { sync: true });
     },
     close: async () => {
       await database.close();
@@ -189,24 +178,17 @@ function reserveKeyBuffer(database: LevelDatabase): void {
   database.getSync(METADATA_PREFIX.repeat(64 * KEY_BYTES_MAX));
 }
 
-export function formatEntry(format: keyof typeof FORMATS): { readonly key: string; readonly value: Uint8Array } {
-  return { key: FORMAT_KEY, value: Buffer.from(FORMATS[format]) };
-}
-
-export function hasHeaderFormat(database: LevelDatabase): boolean {
-  return formatOf(database) === FORMAT_WITH_HEADERS;
-}
-
-function formatOf(database: LevelDatabase): string | undefined {
+/** Returns undefined for a new database. */
+export function formatOf(database: LevelDatabase): string | undefined {
   const found = database.getSync(FORMAT_KEY);
   return found && new TextDecoder().decode(found);
 }
 
 export function checkFormat(format: string | undefined, folder: string): void {
-  if (format === undefined || [FORMAT_WITHOUT_WAL, ...Object.values(FORMATS)].includes(format)) return;
+  if (format === undefined || [...EARLIER_FORMATS, FORMAT].includes(format)) return;
   throw permanentRefusal(
     'UNAVAILABLE',
-    `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT} to ${FORMAT_WITH_HEADERS}. ` +
+    `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${EARLIER_FORMATS[0]} to ${FORMAT}. ` +
       'Nothing was changed. Start the version that wrote it.',
   );
 }

@@ -114,7 +114,7 @@ function createSelector(bounds: Bounds, { limit, selects, mergedKeys = [] }: Hea
 }
 
 function pointerToFollow({ pointer, isSelected }: StoredEntry): ValuePointer | undefined {
-  return isSelected || pointer?.hasHeader === false ? pointer : undefined;
+  return isSelected ? pointer : undefined;
 }
 
 function decodeRecordOfKey(key: string, bytes: Uint8Array, decode: Decode): ReplicaRecord {

@@ -2,11 +2,9 @@
 import { storeClosedError } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { endOfPrefix, type KeyRange } from '../../core/scan/key-range.js';
-import { isDamaged } from '../../core/register/damaged-record.js';
 import type { RecordHeader, ReplicaRecord } from '../../core/register/register.js';
 import {
   type Done,
-  hasLargeValue,
   type Expiry,
   type HeaderEntry,
   type HeaderQuery,
@@ -40,38 +38,30 @@ import { LevelRecords } from './level-records.js';
 import { readEntries } from './level-verified-reads.js';
 import { LevelWriter, type MakeChanges } from './level-writer.js';
 import { syncFolder } from './private-files.js';
-import { HeaderConversion } from './store-format-migration.js';
+import { prepareMigration, type Migration, type MigrationOptions } from './migrations/store-migration.js';
 import { toLevelChanges, metadataKey } from './level-changes.js';
 import { DamagedStore, isDiskFull, openFailure, readFailure, writeFailure } from './store-failures.js';
 import { LevelStoreFiles } from './store-files.js';
 import { ValueFileGc } from './value-file-gc.js';
 import { ValueFiles } from './value-files.js';
 import { ValueReader } from './value-reader.js';
-import { withoutRetained } from '../../core/register/state.js';
 
 export interface LevelStoreOptions extends LevelTuning {
   /** The folder reserved for LevelDB's files. It is created if missing. */
   readonly folder: string;
   /** Enables background compaction. */
   readonly compaction?: CompactionOptions | undefined;
-  /**
-   * Returns whether the store may start to use value files; a store that has some keeps using them. `remove` moves
-   * their records back into LevelDB while the store opens.
-   */
-  readonly valueFiles?: (() => boolean) | 'remove' | undefined;
-  /**
-   * Like `valueFiles`, for format 5: record headers and retained outcomes. Removing the value files removes these too.
-   */
-  readonly recordHeaders?: (() => boolean) | 'remove' | undefined;
   /** Set once read errors are known to persist. An unreadable value then damages only its record, also during the start. */
   readonly allowsUnreadableValues?: boolean | undefined;
-  /** Called before the value files are removed. Resolving with false cancels the removal. */
-  readonly mayConvert?: (store: Store) => Promise<boolean>;
+  readonly migration?: MigrationOptions | undefined;
 }
 
-/** A store that may only be read until {@link confirm} resolves. Closing it before then leaves its files unchanged. */
+/**
+ * A store that allows only `read` and `metadata` until {@link confirm} resolves. Closing it before that call leaves its
+ * files unchanged.
+ */
 interface ProvisionalStore extends Store {
-  /** Declares the store complete, which lets it delete and compact files. */
+  /** Declares the store complete, which lets it migrate its format, and delete and compact files. */
   confirm(): Promise<void>;
 }
 
@@ -113,11 +103,10 @@ class LevelStore implements ProvisionalStore {
   readonly #writer: LevelWriter;
   readonly #valueFiles: ValueFiles;
   readonly #valueReader: ValueReader;
-  readonly #headerConversion: HeaderConversion;
-  readonly #mayStartValueFiles: () => boolean;
-  readonly #mayStartHeaders: () => boolean;
   /** Reads in flight, which may hold pointers into any value file. */
   readonly #readsInFlight = new Set<Promise<unknown>>();
+  /** Set while the store has the format of an earlier release. */
+  #migration: Migration | undefined;
   #compactor: LevelCompactor | undefined;
   /** Resolves when all queued writes have completed. */
   #writeQueueTail = Promise.resolve();
@@ -125,7 +114,7 @@ class LevelStore implements ProvisionalStore {
   #closing: Promise<void> | undefined;
 
   constructor(opened: OpenedDatabase, options: LevelStoreOptions) {
-    const [{ database }, { folder, valueFiles, recordHeaders }] = [opened, options];
+    const [{ database }, { folder }] = [opened, options];
     this.#openedDatabase = opened;
     this.#options = options;
     this.#database = database;
@@ -135,36 +124,25 @@ class LevelStore implements ProvisionalStore {
     this.#valueReader = new ValueReader(this.#valueFiles);
     this.#valueReader.isStrict = options.allowsUnreadableValues !== true;
     this.#records = new LevelRecords(database, this.#valueReader);
-    this.#mayStartValueFiles = typeof valueFiles === 'function' ? valueFiles : () => false;
-    this.#mayStartHeaders = typeof recordHeaders === 'function' ? recordHeaders : () => false;
-    const write: EnqueueWrite = (make) => this.#enqueueWriteAsync(make);
-    this.#headerConversion = new HeaderConversion({
-      database,
-      values: this.#valueFiles,
-      reader: this.#valueReader,
-      write,
-    });
   }
 
-  /**
-   * Opens the value files. Verifies their content only if pointers without headers may remain, because a damaged entry
-   * then also loses its record's ballots.
-   */
   async open(): Promise<void> {
-    let damaged = await this.#valueFiles.open(this.#database, this.#options.allowsUnreadableValues);
-    if (await this.#headerConversion.mayHaveOldPointers()) {
-      damaged = await this.#valueFiles.verify(this.#options.onVerified);
-      if (damaged.size > 0) await this.#headerConversion.checkOldPointers(damaged);
-    }
-    this.mayBeDamaged = damaged.size > 0;
+    const { folder, allowsUnreadableValues, migration } = this.#options;
+    const [database, values] = [this.#database, this.#valueFiles];
+    const isIncomplete = await values.open(database, allowsUnreadableValues);
+    const write: EnqueueWrite = (make) => this.#enqueueWriteAsync(make);
+    this.#migration = await prepareMigration({ ...migration, folder, database, values, write });
+    this.mayBeDamaged = isIncomplete || this.#migration?.foundDamage === true;
   }
 
   async confirm(): Promise<void> {
-    const { folder, compaction, valueFiles, onVerified, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
+    const { folder, compaction, writeBufferBytes = WRITE_BUFFER_BYTES } = this.#options;
     const [database, values] = [this.#database, this.#valueFiles];
     await this.#openedDatabase.confirm();
     this.#valueReader.isStrict = false;
     await values.deleteUnlisted();
+    await this.#migration?.run().catch((error: unknown) => Promise.reject(openFailure(folder, error)));
+    this.#migration = undefined;
     const write: EnqueueWrite = (make) => this.#enqueueWriteAsync(make);
     const collector = new ValueFileGc({
       database,
@@ -173,11 +151,6 @@ class LevelStore implements ProvisionalStore {
       write,
       readsEnded: () => Promise.allSettled(this.#readsInFlight),
     });
-    const isVetoed = valueFiles === 'remove' && (await this.#options.mayConvert?.(this)) === false;
-    if (!isVetoed && [valueFiles, this.#options.recordHeaders].includes('remove'))
-      await this.#headerConversion.removeHeaders();
-    if (!isVetoed && valueFiles === 'remove') await collector.removeFiles(onVerified);
-    if (compaction !== undefined) this.#headerConversion.start(this.#mayStartHeaders, compaction);
     const sizes = { writeBufferBytes, tableBytes: this.#options.tableBytes ?? TABLE_BYTES };
     this.#compactor = compaction && new LevelCompactor({ ...compaction, ...sizes, database, folder, write, collector });
     const rewrite = (id: number): Promise<unknown> => this.#compactor?.rewrite(id) ?? collector.collect(id);
@@ -185,21 +158,20 @@ class LevelStore implements ProvisionalStore {
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
-    this.#runRead(() => this.#records.read(keys), done, []);
+    this.#runRead(
+      () => this.#migration?.read(keys, (current) => this.#records.read(current)) ?? this.#records.read(keys),
+      done,
+      [],
+    );
   }
 
   readHeaders(keys: readonly string[], done: Done<readonly (RecordHeader | undefined)[]>): void {
     this.#runRead(() => this.#records.readHeaders(keys), done, []);
   }
 
-  write(given: StoreBatch, done: (error: Error | null) => void): void {
-    // After a conversion, the write-ahead log can still hold retained outcomes.
-    const batch = this.#options.recordHeaders === 'remove' ? withoutRetainedOutcomes(given) : given;
-    const values = this.#valueFiles.files.size > 0 || this.#mayStartValueFiles() ? this.#valueFiles : undefined;
-    // If this write fails, the batch is stored without headers or fails too.
-    if (this.#shouldStartHeaders(batch, values)) this.#headerConversion.enable().catch(() => undefined);
+  write(batch: StoreBatch, done: (error: Error | null) => void): void {
     this.#enqueueWrite(
-      () => toLevelChanges(batch, this.#database, values),
+      () => toLevelChanges(batch, this.#database, this.#valueFiles),
       (error) => {
         if (error === null) this.#compactor?.changed(batch);
         done(error);
@@ -236,26 +208,15 @@ class LevelStore implements ProvisionalStore {
 
   /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
-    this.#closing ??= Promise.all([this.#writeQueueTail, this.#compactor?.stop(), this.#headerConversion.stop()]).then(
-      async () => {
-        await Promise.allSettled(this.#readsInFlight);
-        const inUse = isDiskFull(this.#failure) ? tablesInUse(this.#database) : undefined;
-        await this.#openedDatabase.close();
-        await this.#valueFiles.close();
-        // If this fails, the next opening deletes them.
-        if (inUse !== undefined) await deleteLeftoverTables(this.#folder, inUse).catch(() => undefined);
-      },
-    );
+    this.#closing ??= Promise.all([this.#writeQueueTail, this.#compactor?.stop()]).then(async () => {
+      await Promise.allSettled(this.#readsInFlight);
+      const inUse = isDiskFull(this.#failure) ? tablesInUse(this.#database) : undefined;
+      await this.#openedDatabase.close();
+      await this.#valueFiles.close();
+      // If this fails, the next opening deletes them.
+      if (inUse !== undefined) await deleteLeftoverTables(this.#folder, inUse).catch(() => undefined);
+    });
     return this.#closing;
-  }
-
-  #shouldStartHeaders({ records }: StoreBatch, values: ValueFiles | undefined): boolean {
-    if (this.#valueFiles.hasHeaders) return false;
-    const isAllowed = values !== undefined && this.#mayStartHeaders();
-    return records.some(
-      ({ record }) =>
-        isDamaged(record ?? undefined) || record?.state?.retained != null || (isAllowed && hasLargeValue(record)),
-    );
   }
 
   #enqueueWriteAsync(make: MakeChanges): Promise<void> {
@@ -324,13 +285,6 @@ class LevelStore implements ProvisionalStore {
     if (error instanceof CodecError || error instanceof DamagedStore) return error;
     return this.#closing === undefined ? readFailure(this.#folder, error) : storeClosedError();
   }
-}
-
-function withoutRetainedOutcomes(batch: StoreBatch): StoreBatch {
-  return {
-    ...batch,
-    records: batch.records.map((one) => ({ ...one, record: one.record && withoutRetained(one.record) })),
-  };
 }
 
 function boundsOf({ from, to, reverse }: KeyRange): Bounds {

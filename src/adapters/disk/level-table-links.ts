@@ -1,7 +1,7 @@
 /**
  * Hard links to the tables of an open LevelDB database. They let the next start, or a salvage, verify the inputs of a
  * compaction that this process did not. They use the undo folder, which is free once the opening is confirmed, and
- * which every start empties, also that of an older release after a rollback.
+ * which every start empties.
  */
 import { existsSync, linkSync, mkdirSync } from 'node:fs';
 import { readdir, rm, rmdir } from 'node:fs/promises';

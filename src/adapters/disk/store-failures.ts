@@ -36,6 +36,14 @@ export class UnreplayableWrites extends FulcrumError {
   }
 }
 
+/** Reports a node that was told to stop while it migrated its store. */
+export class StoppedMigration extends FulcrumError {
+  constructor(folder: string) {
+    const message = `The node was stopped while it migrated the store in ${folder}. No data was lost. The next start continues the migration.`;
+    super({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
+  }
+}
+
 /** Creates the error for damage that a scrub or an earlier process has described. */
 export function recordedDamageError(message: string, cause?: unknown): DamagedStore {
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
@@ -43,8 +51,8 @@ export function recordedDamageError(message: string, cause?: unknown): DamagedSt
 
 /** Creates the error for a store or folder that failed to open. The data is unchanged. */
 export function openFailure(folder: string, cause: unknown): FulcrumError {
-  if (cause instanceof DamagedStore || cause instanceof TruncatedLog || cause instanceof UnreplayableWrites)
-    return cause;
+  for (const explained of [DamagedStore, TruncatedLog, UnreplayableWrites, StoppedMigration])
+    if (cause instanceof explained) return cause;
   if (isStoreDamage(cause)) return damagedStore(folder, cause);
   return permanentRefusal('UNAVAILABLE', openFailureMessage(folder, cause), cause);
 }
@@ -85,14 +93,6 @@ export function readFailure(folder: string, cause: unknown): FulcrumError {
 export function damagedRecord(key: string, cause: unknown): CodecError {
   const message = `The record of key ${JSON.stringify(key)} on this node's disk is damaged: ${messageOf(cause)}.`;
   return new CodecError(message, { cause });
-}
-
-/** Creates the error for a rollback to a store format that cannot hold a damaged record. */
-export function unconvertibleRecord(key: string): Error {
-  return new Error(
-    `the record of key ${JSON.stringify(key)} is damaged, so the store cannot return to an older format. ` +
-      'Start the node without FULCRUM_WIRE_VERSION, and run `npx fulcrum scrub` first',
-  );
 }
 
 export function storeInUse(folder: string): FulcrumError {

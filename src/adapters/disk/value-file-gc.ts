@@ -4,22 +4,18 @@
  * leaves every pointer valid. A file stays for as long as it has a live entry that is damaged, which may be the last
  * copy.
  */
+import { isDamaged } from '../../core/register/damaged-record.js';
 import { isUnreadable } from './disk-errors.js';
-import { formatEntry, RECORD_PREFIX } from './level-database.js';
+import { RECORD_PREFIX, type LevelDatabase } from './level-database.js';
 import { readValues } from './level-verified-reads.js';
-import type { LevelChange } from './level-writer.js';
-import {
-  intactRecord,
-  rewritePointers,
-  WRITE_BATCH_BYTES,
-  WRITE_BATCH_ENTRIES,
-  type PointerScanDeps,
-} from './pointer-scan.js';
+import type { LevelChange, MakeChanges } from './level-writer.js';
+import { pointerBatches, WRITE_BATCH_BYTES, WRITE_BATCH_ENTRIES } from './pointer-scan.js';
 import { readAhead } from './read-ahead.js';
-import { unconvertibleRecord } from './store-failures.js';
-import { ENTRY_HEAD_BYTES, entryAt, keyEndOf, keyOfEntry, recordOfEntry } from './value-entry.js';
+import { decodeRecord } from './record-codec.js';
+import { ENTRY_HEAD_BYTES, entryAt, keyEndOf, keyOfEntry } from './value-entry.js';
 import { valueFileListKey, verifiedContent, type ValueFile, type ValueFiles } from './value-files.js';
-import { movedPointer, decodePointer, type ValuePointer } from './value-pointer.js';
+import { movedPointer, decodePointer, recordAt, type ValuePointer } from './value-pointer.js';
+import type { ValueReader } from './value-reader.js';
 
 /** The active value file is garbage collected only once it has reached this fraction of the full file size. */
 const ACTIVE_SHARE_MIN = 1 / 8;
@@ -28,8 +24,12 @@ const GROWTH_SHARE = 1 / 8;
 /** One sample in this many is read first. If those are all live, the file is kept. */
 const FIRST_SAMPLES_STRIDE = 4;
 
-interface ValueFileGcDeps extends PointerScanDeps {
+interface ValueFileGcDeps {
+  readonly database: LevelDatabase;
   readonly values: ValueFiles;
+  readonly reader: ValueReader;
+  /** Writes through the store's queue. No other write runs between the call of `make` and the commit. */
+  readonly write: (make: MakeChanges) => Promise<void>;
   /** Resolves once the reads that are now in flight have ended. */
   readonly readsEnded: () => Promise<unknown>;
 }
@@ -39,8 +39,8 @@ interface KeyAndOffset {
   readonly offset: number;
 }
 
-/** Returns what LevelDB should hold in place of a pointer to this entry. */
-type RelocateEntry = (key: string, entry: Buffer, pointer: ValuePointer) => Uint8Array;
+/** Stages a copy of the entry, and returns the change that points to it. */
+type RelocateEntry = (key: string, entry: Buffer, pointer: ValuePointer) => LevelChange;
 
 /** Rejects if a write of this size would not fit on the disk. */
 type RequireSpace = (bytes: number) => Promise<void>;
@@ -82,38 +82,21 @@ export class ValueFileGc {
   }
 
   /** Moves a file's live entries to the newest file, and returns the number of bytes freed. */
-  collect(id: number, requireSpace?: RequireSpace): Promise<number> {
-    const { values } = this.deps;
-    const move: RelocateEntry = (key, entry, pointer) =>
-      movedPointer(key, pointer, values.copy(entry, pointer.recordBytes));
-    return this.#emptyAndDeleteFile(id, move, requireSpace);
-  }
-
-  /** Moves every record back into LevelDB, so that releases before 0.3.0 can open the store. It must have format 4. */
-  async removeFiles(onProgress?: (done: number, total: number) => void): Promise<void> {
-    const ids = [...this.deps.values.files.keys()];
-    for (const [done, id] of ids.entries()) {
-      await this.#emptyAndDeleteFile(id, recordOfEntry);
-      if (this.#damagedEntryByFile.has(id)) throw unconvertibleRecord(this.#damagedEntryByFile.get(id)!.key);
-      onProgress?.(done + 1, ids.length);
-    }
-    await this.deps.write(() => [formatEntry('plain')]);
-  }
-
-  async #emptyAndDeleteFile(id: number, move: RelocateEntry, requireSpace?: RequireSpace): Promise<number> {
+  async collect(id: number, requireSpace?: RequireSpace): Promise<number> {
     const { values, write, readsEnded } = this.deps;
     await this.#runInWriteQueue(() => values.seal(id));
     const file = values.files.get(id);
     if (file === undefined) return 0;
     let freed = file.bytes;
-    const counted: RelocateEntry = (key, entry, pointer) => {
+    const move: RelocateEntry = (key, entry, pointer) => {
       freed -= pointer.length;
-      return move(key, entry, pointer);
+      const value = movedPointer(key, pointer, values.copy(entry, pointer.recordBytes));
+      return { key: RECORD_PREFIX + key, value };
     };
     this.#damagedEntryByFile.delete(id);
     const content = verifiedContent(file, await contentOf(values.pathOf(id)));
-    if (content === undefined) await this.#moveByPointers(file, counted, requireSpace);
-    else await this.#moveByEntries(id, content, counted, requireSpace);
+    if (content === undefined) await this.#moveByPointers(file, move, requireSpace);
+    else await this.#moveByEntries(id, content, move, requireSpace);
     if (this.#damagedEntryByFile.has(id)) return 0;
     await write(() => [{ key: valueFileListKey(id), value: null }]);
     await readsEnded();
@@ -123,8 +106,7 @@ export class ValueFileGc {
 
   async #moveByEntries(id: number, content: Buffer, move: RelocateEntry, requireSpace?: RequireSpace): Promise<void> {
     const moved = function* (live: ReadonlyMap<KeyAndOffset, ValuePointer>): Generator<LevelChange> {
-      for (const [{ key, offset }, pointer] of live)
-        yield { key: RECORD_PREFIX + key, value: move(key, entryAt(content, offset), pointer) };
+      for (const [{ key, offset }, pointer] of live) yield move(key, entryAt(content, offset), pointer);
     };
     // A dead entry stays dead. A live one is checked again in the queue, because a write may replace it meanwhile.
     for await (const live of this.#liveEntryBatches(id, content)) {
@@ -137,21 +119,31 @@ export class ValueFileGc {
    * Moves the live entries out of a damaged value file. The file cannot be parsed reliably, so they are found by
    * scanning LevelDB's pointers.
    */
-  #moveByPointers({ id, bytes }: ValueFile, move: RelocateEntry, requireSpace?: RequireSpace): Promise<void> {
-    const write: ValueFileGcDeps['write'] = async (make) => {
-      await requireSpace?.(Math.min(bytes, WRITE_BATCH_BYTES));
-      await this.deps.write(make);
+  async #moveByPointers({ id, bytes }: ValueFile, move: RelocateEntry, requireSpace?: RequireSpace): Promise<void> {
+    const { database, reader, write } = this.deps;
+    const damagedEntryByFile = this.#damagedEntryByFile;
+    const moved = function* (
+      live: ReadonlyMap<KeyAndOffset, ValuePointer>,
+      entries: readonly (Buffer | undefined)[],
+    ): Generator<LevelChange> {
+      for (const [at, [found, pointer]] of [...live].entries()) {
+        if (isDamaged(recordAt(found.key, pointer, entries[at], decodeRecord))) damagedEntryByFile.set(id, found);
+        else yield { ...move(found.key, entries[at]!, pointer), encodedBytes: pointer.recordBytes };
+      }
     };
-    return rewritePointers(
-      { ...this.deps, write },
-      ({ file }) => file === id,
-      (found) => {
-        const { key, entry, pointer } = found;
-        if (intactRecord(found) !== undefined) return move(key, entry!, pointer);
-        this.#damagedEntryByFile.set(id, { key, offset: pointer.offset });
-        return undefined;
-      },
-    );
+    const selectInFile = (key: string, stored: Uint8Array): ValuePointer | undefined => {
+      const pointer = decodePointer(key, stored);
+      return pointer?.file === id ? pointer : undefined;
+    };
+    for await (const { pointers } of pointerBatches(database, selectInFile)) {
+      if (pointers.length === 0) continue;
+      await requireSpace?.(Math.min(bytes, WRITE_BATCH_BYTES));
+      const found = pointers.map(({ key, location }) => ({ key, offset: location.offset }));
+      await write(async () => {
+        const live = await this.#findLiveEntries(id, found);
+        return moved(live, await reader.read([...live.values()]));
+      });
+    }
   }
 
   /**

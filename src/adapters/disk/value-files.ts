@@ -8,10 +8,9 @@ import { join } from 'node:path';
 import { crc32c } from 'node:zlib';
 import { endOfPrefix } from '../../core/scan/key-range.js';
 import { isDiskError, isUnreadable } from './disk-errors.js';
-import { formatEntry, VALUE_FILE_PREFIX, type LevelDatabase } from './level-database.js';
+import { VALUE_FILE_PREFIX, type LevelDatabase } from './level-database.js';
 import type { LevelChange } from './level-writer.js';
 import { PRIVATE_FILE, syncFolder } from './private-files.js';
-import { readAhead } from './read-ahead.js';
 import { EntryBuffer, type EntryLocation } from './value-entry.js';
 
 /** Verification and collection hold a whole file in memory. */
@@ -40,8 +39,6 @@ export class ValueFiles {
   #stagedFile = this.#activeFile;
   /** Bytes appended since the store opened. */
   appendedBytes = 0;
-  /** Whether the store has format 5, in which new pointers have a header. */
-  hasHeaders = false;
 
   /** @param fileBytes - the size from which a file takes no further appends */
   constructor(
@@ -70,10 +67,10 @@ export class ValueFiles {
     return join(this.folder, nameOf(id));
   }
 
-  /** Opens the files that the database lists. Returns those that are missing, too short, or unreadable if allowed. */
-  async open(database: LevelDatabase, allowsUnreadable = false): Promise<Set<number>> {
+  /** Opens the files that the database lists. Returns whether any is missing, too short, or unreadable if allowed. */
+  async open(database: LevelDatabase, allowsUnreadable = false): Promise<boolean> {
     const stored = await database.values({ gt: VALUE_FILE_PREFIX, lt: endOfPrefix(VALUE_FILE_PREFIX) }).all();
-    const incomplete = new Set<number>();
+    let isIncomplete = false;
     for (const bytes of stored) {
       const file = JSON.parse(Buffer.from(bytes).toString()) as ValueFile;
       const handle = await open(this.pathOf(file.id)).catch((error: unknown) => {
@@ -82,23 +79,9 @@ export class ValueFiles {
       if (handle !== undefined) this.#handles.set(file.id, handle);
       this.#files.set(file.id, file);
       if (file.id >= this.#activeFile.id) this.#activeFile = emptyFile(file.id + 1);
-      if (handle === undefined || (await handle.stat()).size < file.bytes) incomplete.add(file.id);
+      if (handle === undefined || (await handle.stat()).size < file.bytes) isIncomplete = true;
     }
-    return incomplete;
-  }
-
-  /** Reads every file, and returns those that do not match their checksums. */
-  async verify(onProgress?: (done: number, total: number) => void): Promise<Set<number>> {
-    const listed = [...this.#files.values()];
-    const damaged = new Set<number>();
-    let done = 0;
-    for await (const content of readAhead(listed.map(({ id }) => this.pathOf(id)))) {
-      const file = listed[done]!;
-      if (verifiedContent(file, content) === undefined) damaged.add(file.id);
-      done += 1;
-      onProgress?.(done, listed.length);
-    }
-    return damaged;
+    return isIncomplete;
   }
 
   /** Deletes the remainders of interrupted writes and collections. The list must be known to be complete. */
@@ -142,7 +125,6 @@ export class ValueFiles {
     const { id, bytes, checksum } = this.#activeFile;
     this.#stagedFile = { ...this.#stagedFile, bytes: bytes + added.length, checksum: crc32c(added, checksum) };
     yield { key: valueFileListKey(id), value: Buffer.from(JSON.stringify(this.#stagedFile)) };
-    if (bytes === 0) yield formatEntry(this.hasHeaders ? 'headers' : 'valueFiles');
   }
 
   /** Makes the staged entries durable. No write may follow a failure. */

@@ -1,8 +1,7 @@
 /**
  * The pointer that LevelDB holds in place of a record in a value file. Numbers are sizes in bytes.
  *
- *   format 4: marker 1 | location
- *   format 5: marker 1 | location | checksum 4 | the record's checksum 4 | header
+ *   pointer:  marker 1 | location | checksum 4 | the record's checksum 4 | header
  *   location: file 4 | offset 4 | entry length 4 | uncompressed record length 4
  *
  * The header is the record without its content, so a node keeps its ballots if the entry is damaged. The checksum covers
@@ -18,8 +17,8 @@ import { damagedRecord } from './store-failures.js';
 import { recordOfEntry, type EntryLocation } from './value-entry.js';
 
 /** The markers differ from the format byte with which an encoded record starts. */
-const WITHOUT_HEADER = 0xf0;
-const WITH_HEADER_TAG = 0xf1;
+const MARKER_MIN = 0xf0;
+const WITH_HEADER = 0xf1;
 /** The header has changed since the entry was written, because the node made a promise while the entry was damaged. */
 const WITH_NEWER_HEADER = 0xf2;
 const CHECKSUM_OFFSET = 17;
@@ -27,7 +26,6 @@ const RECORD_CHECKSUM_OFFSET = 21;
 const HEADER_OFFSET = 25;
 
 export interface ValuePointer extends EntryLocation {
-  readonly hasHeader: boolean;
   readonly bytes: Uint8Array;
 }
 
@@ -35,29 +33,29 @@ type Decode = (bytes: Uint8Array) => ReplicaRecord;
 
 /** Returns undefined if LevelDB holds the record itself, or nothing. Throws a CodecError if the pointer is damaged. */
 export function decodePointer(key: string, stored: Uint8Array | undefined): ValuePointer | undefined {
-  if (stored === undefined || !(stored[0]! >= WITHOUT_HEADER && stored[0]! <= WITH_NEWER_HEADER)) return undefined;
+  if (stored === undefined || stored[0]! < MARKER_MIN) return undefined;
   const bytes = new Uint8Array(stored.buffer, stored.byteOffset, stored.length);
-  const hasHeader = bytes[0] !== WITHOUT_HEADER;
-  const isIntact = hasHeader
-    ? bytes.length > HEADER_OFFSET && readUint32(bytes, CHECKSUM_OFFSET) === checksumOf(key, bytes)
-    : bytes.length === CHECKSUM_OFFSET;
-  if (!isIntact) throw damagedRecord(key, 'the checksum of its pointer is wrong');
+  if (bytes.length <= HEADER_OFFSET || readUint32(bytes, CHECKSUM_OFFSET) !== checksumOf(key, bytes))
+    throw damagedRecord(key, 'the checksum of its pointer is wrong');
+  const { file, offset, length, recordBytes } = locationIn(bytes);
+  return { file, offset, length, recordBytes, bytes };
+}
+
+export function locationIn(pointer: Uint8Array): EntryLocation {
   return {
-    file: readUint32(bytes, 1),
-    offset: readUint32(bytes, 5),
-    length: readUint32(bytes, 9),
-    recordBytes: readUint32(bytes, 13),
-    hasHeader,
-    bytes,
+    file: readUint32(pointer, 1),
+    offset: readUint32(pointer, 5),
+    length: readUint32(pointer, 9),
+    recordBytes: readUint32(pointer, 13),
   };
 }
 
-/** Returns the pointer's header as a damaged record. The pointer must have a header. */
+/** Returns the pointer's header as a damaged record. */
 export function headerAsDamagedRecord({ bytes }: ValuePointer): ReplicaRecord {
   return recordCodec.read(bytes, HEADER_OFFSET, bytes.length, 'lent');
 }
 
-/** Returns what the pointer says about a record whose entry is not read. The pointer must have a header. */
+/** Returns what the pointer says about a record whose entry is not read. */
 export function recordHeaderIn(pointer: ValuePointer): RecordHeader {
   const { promised, accepted, state, maxOpTime } = headerAsDamagedRecord(pointer);
   // A newer header may be longer than the one in the entry.
@@ -67,41 +65,36 @@ export function recordHeaderIn(pointer: ValuePointer): RecordHeader {
 
 /**
  * Returns the record in the entry that a pointer names. If the entry is damaged or missing, returns the header as a
- * damaged record, or throws a CodecError if the pointer has no header.
+ * damaged record.
  */
 export function recordAt(key: string, pointer: ValuePointer, entry: Buffer | undefined, decode: Decode): ReplicaRecord {
   let record: ReplicaRecord;
   try {
     const encoded = recordOfEntry(key, entry, pointer);
-    if (pointer.hasHeader && checksumInRecord(encoded) !== readUint32(pointer.bytes, RECORD_CHECKSUM_OFFSET))
+    if (checksumInRecord(encoded) !== readUint32(pointer.bytes, RECORD_CHECKSUM_OFFSET))
       throw new Error('its value file has another record at that position');
     record = decode(encoded);
-  } catch (cause) {
-    if (pointer.hasHeader) return headerAsDamagedRecord(pointer);
-    throw damagedRecord(key, cause);
+  } catch {
+    return headerAsDamagedRecord(pointer);
   }
   return hasNewerHeader(pointer) ? { ...headerAsDamagedRecord(pointer), state: record.state } : record;
 }
 
 /** Whether the entry lacks a promise that the header has. */
-export function hasNewerHeader({ bytes }: ValuePointer): boolean {
+function hasNewerHeader({ bytes }: ValuePointer): boolean {
   return bytes[0] === WITH_NEWER_HEADER;
 }
 
 // The results of the encoders below are valid until the next call of any of them.
 
-export function pointerWithoutHeader(location: EntryLocation): Uint8Array {
-  return encodePointerPrefix(WITHOUT_HEADER, location, CHECKSUM_OFFSET);
-}
-
 /** @param encoded - The record as it is stored at `location`. */
-export function pointerWithHeader(
+export function encodePointer(
   key: string,
   location: EntryLocation,
   record: ReplicaRecord,
   encoded: Uint8Array,
 ): Uint8Array {
-  return encodeWithHeader(key, WITH_HEADER_TAG, location, headerOf(record), checksumInRecord(encoded));
+  return encodeWithHeader(key, WITH_HEADER, location, headerOf(record), checksumInRecord(encoded));
 }
 
 /** Replaces the header and keeps the entry, which may become readable again. The accepted ballot must be the same. */
@@ -112,7 +105,6 @@ export function pointerWithNewerHeader(key: string, pointer: ValuePointer, heade
 /** Returns the pointer to a copy of the entry. */
 export function movedPointer(key: string, pointer: ValuePointer, location: EntryLocation): Uint8Array {
   const bytes = encodePointerPrefix(pointer.bytes[0]!, location, pointer.bytes.length);
-  if (!pointer.hasHeader) return bytes;
   bytes.set(pointer.bytes.subarray(RECORD_CHECKSUM_OFFSET), RECORD_CHECKSUM_OFFSET);
   writeUint32(bytes, CHECKSUM_OFFSET, checksumOf(key, bytes));
   return bytes;

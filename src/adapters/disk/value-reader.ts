@@ -18,8 +18,6 @@ const POOL_READS_MAX = 8;
 
 const readInPool = promisify(read);
 
-type Location = EntryLocation & { readonly hasHeader?: boolean };
-
 /** Adjacent entries of one file. Checkpoints append in key order, so a page of keys has many of them. */
 interface CoalescedRead {
   readonly fd: number;
@@ -31,7 +29,7 @@ interface CoalescedRead {
 interface RequestedEntry {
   /** The position in the caller's list. */
   readonly index: number;
-  readonly location: Location;
+  readonly location: EntryLocation;
 }
 
 type Entries = (Buffer | undefined)[];
@@ -52,7 +50,7 @@ export class ValueReader {
   /**
    * Returns the unverified entry at each location, or undefined if its file is missing, too short or unreadable there.
    */
-  async read(locations: readonly (Location | undefined)[]): Promise<Entries> {
+  async read(locations: readonly (EntryLocation | undefined)[]): Promise<Entries> {
     const entries: Entries = new Array<Buffer | undefined>(locations.length);
     const deferred: CoalescedRead[] = [];
     let blockedMs = 0;
@@ -75,7 +73,7 @@ export class ValueReader {
   }
 
   /** Returns the spans in file order, which also lets the kernel read ahead. */
-  #coalesceReads(locations: readonly (Location | undefined)[]): CoalescedRead[] {
+  #coalesceReads(locations: readonly (EntryLocation | undefined)[]): CoalescedRead[] {
     const members: RequestedEntry[] = [];
     locations.forEach((location, index) => location && members.push({ index, location }));
     members.sort((a, b) => a.location.file - b.location.file || a.location.offset - b.location.offset);
@@ -101,7 +99,7 @@ export class ValueReader {
     try {
       return readSync(span.fd, bytes, 0, span.length, span.offset);
     } catch (error) {
-      return this.#rethrowUnlessDamage(span, error);
+      return this.#rethrowUnlessDamage(error);
     }
   }
 
@@ -109,19 +107,15 @@ export class ValueReader {
     const bytes = Buffer.allocUnsafe(span.length);
     const bytesRead = await readInPool(span.fd, bytes, 0, span.length, span.offset).then(
       (result) => result.bytesRead,
-      (error: unknown) => this.#rethrowUnlessDamage(span, error),
+      (error: unknown) => this.#rethrowUnlessDamage(error),
     );
     if (bytesRead === span.length) sliceIntoEntries(span, bytes, entries);
     else for (const part of splitPerEntry(span)) await this.#readInPool(part, entries);
   }
 
-  /**
-   * An unreadable sector damages its entries until a later read succeeds. A pointer without a header cannot stand in
-   * for its record, so the error then fails the whole call, like any other error.
-   */
-  #rethrowUnlessDamage({ members }: CoalescedRead, error: unknown): 0 {
-    const lacksHeader = members.length === 1 && members[0]!.location.hasHeader === false;
-    if (!isUnreadable(error) || this.isStrict || lacksHeader) throw error;
+  /** An unreadable sector damages its entries until a later read succeeds. Any other error fails the whole call. */
+  #rethrowUnlessDamage(error: unknown): 0 {
+    if (!isUnreadable(error) || this.isStrict) throw error;
     return 0;
   }
 }

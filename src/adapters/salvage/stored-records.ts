@@ -5,6 +5,7 @@ import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { isDiskError, isUnreadable } from '../disk/disk-errors.js';
+import { decodeOldPointer } from '../disk/migrations/old-pointers.js';
 import { decodeRecord, decodeStoredRecord } from '../disk/record-codec.js';
 import {
   ENTRY_HEAD_BYTES,
@@ -37,12 +38,14 @@ export class StoredRecords {
   /** `stored` is the key's value in LevelDB. */
   read(key: ByteKey, stored: Uint8Array): StoredRecord {
     const pointer = tryDecode(() => decodePointer(textKey(key), stored));
-    const entry = pointer && this.#entryAt(pointer);
-    const record = tryDecode(() =>
-      pointer === undefined ? decodeStoredRecord(stored) : recordAt(textKey(key), pointer, entry, decodeRecord),
-    );
+    const location = pointer ?? decodeOldPointer(stored);
+    const entry = location && this.#entryAt(location);
+    const record = tryDecode(() => {
+      if (pointer !== undefined) return recordAt(textKey(key), pointer, entry, decodeRecord);
+      return location ? decodeRecord(recordOfEntry(textKey(key), entry, location)) : decodeStoredRecord(stored);
+    });
     if (record !== undefined && !isDamaged(record)) return { record };
-    const file = pointer === undefined ? '' : valueFileName(pointer.file);
+    const file = location === undefined ? '' : valueFileName(location.file);
     this.unreadByFile.set(file, (this.unreadByFile.get(file) ?? 0) + 1);
     return { unread: record?.accepted ?? NO_BALLOT };
   }

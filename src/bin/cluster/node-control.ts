@@ -72,7 +72,7 @@ export async function awaitNode(
       const run = runningNode(folder);
       const failure = run === undefined ? await takeRestartFailure(folder) : undefined;
       if (failure !== undefined) throw retryableRefusal('UNAVAILABLE', failure);
-      // A node has no run file while it opens its store, which takes minutes if it converts the store for a rollback.
+      // A node has no run file while it opens its store, which can take minutes if it migrates the store.
       const said = await readinessAt(node.http);
       progress = progressOf(said);
       if (run === undefined) return undefined;

@@ -241,13 +241,8 @@ export class NodeAssembly {
     const dataFolder = await this.#onDisk(() => this.#disk.withSpace(() => openDataFolder(owner)));
     const { onWait, signal } = this.#outageOptions;
     await this.#onDisk(() => this.#options.secondCluster.check(onWait, signal));
-    const system = {
-      clock: systemClock,
-      random: systemRandom,
-      valueFiles: () => true,
-      recordHeaders: () => true,
-      ...this.#storeOptions(),
-    };
+    const migration = { log, signal, onProgress: (progress: string) => this.#startup.migrated(progress) };
+    const system = { clock: systemClock, random: systemRandom, migration, ...this.#storeOptions() };
     const directory = this.#directory;
     await directory.load();
     const { replicas, nodes } = directory.layout;

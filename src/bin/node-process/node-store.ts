@@ -5,6 +5,7 @@ import type { FreeSpace } from '../../adapters/disk/free-space.js';
 import type { CompactionOptions } from '../../adapters/disk/level-compactor.js';
 import type { LevelTuning } from '../../adapters/disk/level-database.js';
 import { openProvisionalStore, type LevelStoreOptions } from '../../adapters/disk/level-store.js';
+import { migrateMetadataChange } from '../../adapters/disk/migrations/old-tombstone-index.js';
 import { exists } from '../../adapters/disk/private-files.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
@@ -34,8 +35,7 @@ export interface NodeStoreOptions extends Pick<
   /** Makes writes wait for disk space instead of failing. */
   readonly space?: FreeSpace | undefined;
   readonly tuning?: LevelTuning | undefined;
-  readonly valueFiles?: LevelStoreOptions['valueFiles'];
-  readonly recordHeaders?: LevelStoreOptions['recordHeaders'];
+  readonly migration?: LevelStoreOptions['migration'];
   readonly allowsUnreadableValues?: LevelStoreOptions['allowsUnreadableValues'];
   /** Whether no other node has this node's keys. A truncated WAL then needs an operator's decision. */
   readonly isOnlyCopy?: boolean | undefined;
@@ -52,31 +52,22 @@ const WAL_WARNINGS = {
 } as const;
 
 /**
- * Opens a node's store. Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer
- * format, and then leaves its files as they were.
+ * Opens a node's store, and migrates it if an earlier release wrote it. Throws {@link FulcrumError} if the folder is
+ * locked, not writable, corrupt or in a newer format, and then leaves its files as they were.
  */
 export async function openNodeStore({
   folder,
   compaction,
   space,
   tuning,
-  valueFiles,
-  recordHeaders,
+  migration,
   allowsUnreadableValues,
   isOnlyCopy = false,
   ...options
 }: NodeStoreOptions): Promise<WalStore> {
   const [storeFolder, logFolder, marker] = [join(folder, 'store'), join(folder, 'log'), join(folder, ACCEPT_LOSS_FILE)];
-  const levelOptions = {
-    ...tuning,
-    folder: storeFolder,
-    compaction,
-    valueFiles,
-    recordHeaders,
-    allowsUnreadableValues,
-    mayConvert: mayDowngradeFormat,
-  };
-  const first = await openProvisionalStore(levelOptions);
+  const levelOptions = { ...tuning, folder: storeFolder, compaction, allowsUnreadableValues };
+  const first = await openProvisionalStore({ ...levelOptions, migration });
   const requireSpace = space && ((): Promise<void> => requireSpaceToReopen(space, storeFolder));
   const store = new ReopeningStore(first, { folder: storeFolder, reopen: () => reopen(levelOptions), requireSpace });
   const confirmStore = async (end: WalEnd, unreplayed: readonly string[]): Promise<void> => {
@@ -95,16 +86,13 @@ export async function openNodeStore({
     const disk = space === undefined ? files : walWaitingForSpace(files, space);
     const backing = space === undefined ? store : storeWaitingForSpace(store, space, storeFolder);
     const probePeriodMs = compaction && PROBE_PERIOD_MS;
-    const walStore = await new Promise<WalStore>((resolve, reject) => {
-      openWalStore({ probePeriodMs, ...options, store: backing, disk, codec: recordCodec, confirm }, (opened) => {
+    const recovery = { codec: recordCodec, confirm, migrateMetadataChange };
+    return await new Promise<WalStore>((resolve, reject) => {
+      openWalStore({ probePeriodMs, ...options, ...recovery, store: backing, disk }, (opened) => {
         if (opened instanceof Error) reject(opened);
         else resolve(opened);
       });
     });
-    // Checkpoint before a rollback, because an older release cannot replay the operation outcomes retained in the WAL.
-    // Skip this if the WAL may have lost entries, to preserve the evidence of that loss.
-    if (recordHeaders === 'remove' && walStore.isIntact) await walStore.checkpointReplayed();
-    return walStore;
   } catch (error) {
     await store.close();
     files?.close();
@@ -129,14 +117,6 @@ async function reopen(options: LevelStoreOptions): Promise<Store> {
     await store.close();
     throw openFailure(options.folder, error);
   }
-}
-
-/**
- * Whether to convert the store to an older format for a rollback. False once transactions are enabled: no older release
- * can open such a store, and the node will refuse to start anyway.
- */
-async function mayDowngradeFormat(store: Store): Promise<boolean> {
-  return !(await readNodeMetadata(store, 'PC/EC')).membershipConfig.transactions;
 }
 
 /** Reads the node's persistent metadata about itself and its peers. */

@@ -21,6 +21,10 @@ export class StartupReporter {
     this.reached(done < total ? { step: 'verifying the store', done, total } : { step: 'replaying the log' });
   }
 
+  migrated(progress: string): void {
+    this.reached({ step: `migrating the store (${progress})` });
+  }
+
   reached(progress: StartupProgress): void {
     this.progress = progress;
     const nowMs = this.clock.monotonicMs();

@@ -29,12 +29,8 @@ export class StoreBuilder {
     this.#index = new LeafIndexSpool(`${folder}-index`);
   }
 
-  /** The store gets the format that a cluster of this release would use. */
   static async open(folder: string): Promise<StoreBuilder> {
-    return new StoreBuilder(
-      folder,
-      await openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true }),
-    );
+    return new StoreBuilder(folder, await openLevelStore({ folder }));
   }
 
   /** Resolves once the next call may follow. If the write fails, a later call rejects. */

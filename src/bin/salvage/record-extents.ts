@@ -6,6 +6,7 @@ import { EXPIRY_PREFIX, RECORD_PREFIX } from '../../adapters/disk/level-database
 import { isIntactInSteps, TRAILER_BYTES } from '../../adapters/disk/level-table-check.js';
 import { UNDO_FOLDER } from '../../adapters/disk/level-undo.js';
 import { metadataCodec } from '../../adapters/disk/metadata-codec.js';
+import { decodeOldPointer } from '../../adapters/disk/migrations/old-pointers.js';
 import { decodeRecord, decodeStoredRecord, recordCodec } from '../../adapters/disk/record-codec.js';
 import { entryAt, keyOfEntry, recordOfEntry } from '../../adapters/disk/value-entry.js';
 import { VALUE_FILE_BYTES } from '../../adapters/disk/value-files.js';
@@ -115,10 +116,11 @@ function recordsInEntry(name: string, value: Uint8Array | undefined): SizedRecor
   }
   if (!name.startsWith(RECORD_PREFIX)) return undefined;
   if (value === undefined) return [];
+  if (decodeOldPointer(value) !== undefined) return undefined;
   const key = name.slice(RECORD_PREFIX.length);
   const pointer = decodePointer(key, value);
   if (pointer === undefined) return oldRecords(key, decodeStoredRecord(value));
-  return pointer.hasHeader ? oldRecords(key, headerAsDamagedRecord(pointer), pointer.recordBytes) : undefined;
+  return oldRecords(key, headerAsDamagedRecord(pointer), pointer.recordBytes);
 }
 
 /** A record without a state holds only a promise, which ended with the node's vote. */

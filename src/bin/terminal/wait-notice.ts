@@ -11,8 +11,8 @@ export function createWaitReporter(): (reason: string) => void {
   let current = '';
   let printAtMs = Infinity;
   return (reason) => {
-    // A changed percentage is not a new reason.
-    const kind = reason.replaceAll(/\d+ %/g, '');
+    // A changed percentage, or a count in parentheses, is not a new reason.
+    const kind = reason.replaceAll(/\d+ %|\(\d+ [^)]*\)/g, '');
     if (kind !== current) printAtMs = performance.now() + NOTICE_DELAY_MS;
     current = kind;
     if (reason === '' || performance.now() < printAtMs) return;

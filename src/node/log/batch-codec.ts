@@ -1,6 +1,6 @@
 /**
  * Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. An
- * optional summary delta follows, which releases before 0.3.0 neither read nor write.
+ * optional summary delta follows.
  */
 import { type PayloadReader, type PayloadWriter } from '../../core/log/payload.js';
 import type { RecordCodec } from '../../ports/codecs.js';

@@ -5,7 +5,7 @@
 import type { MetadataChange, Store } from '../../ports/store.js';
 import type { LoggedBatch } from './batch-codec.js';
 
-/** Both names sort after "checkpoint", because every release takes the first `log` entry as the checkpoint. */
+/** Both names sort after "checkpoint", because recovery takes the first `log` entry as the checkpoint. */
 export const STORED_COPY_ENTRY_NAME = 'copy-stored';
 const EXPECTED_COPY_ENTRY_NAME = 'copy-expected';
 

@@ -2,8 +2,8 @@
  * Persists state that is derived from the records, as a snapshot followed by deltas. A checkpoint appends the new
  * deltas. A new snapshot is due only once the deltas outweigh the last one, so the cost follows the amount of change.
  *
- * The bytes are stored in numbered chunks, which count only once a checkpoint entry refers to them. Releases without
- * journals write checkpoint entries without that reference, which marks the chunks as stale.
+ * The bytes are stored in numbered chunks, which count only once a checkpoint entry refers to them. A checkpoint
+ * entry without that reference marks the chunks as stale.
  */
 import { hashText } from '../../core/util/hash.js';
 import type { Checksum } from '../../core/log/entry.js';
@@ -45,7 +45,7 @@ export class Journal {
   /** The bytes of deltas that may still be added before a snapshot is due. */
   #deltaBudgetBytes = 0;
 
-  /** `prefix` must sort after "checkpoint", because every release takes the first `log` entry as the checkpoint. */
+  /** `prefix` must sort after "checkpoint", because recovery takes the first `log` entry as the checkpoint. */
   constructor(
     private readonly prefix: string,
     private readonly checksum: Checksum,

@@ -9,7 +9,7 @@ import type { Log } from '../../ports/log.js';
 import type { WalDisk } from '../../ports/wal-disk.js';
 import type { Random } from '../../ports/random.js';
 import type { RecordCodec } from '../../ports/codecs.js';
-import type { FrameReplay, Store } from '../../ports/store.js';
+import type { FrameReplay, MetadataChange, Store } from '../../ports/store.js';
 import { readBatch, type LoggedBatch } from './batch-codec.js';
 import {
   decodeCheckpoint,
@@ -42,6 +42,8 @@ export interface WalStoreOptions extends Pick<WalStoreDeps, 'probePeriodMs' | 't
   readonly log: Log;
   /** Replays logged replication frames. May be omitted if the WAL contains none. */
   readonly frames?: FrameReplay | undefined;
+  /** Translates the logged metadata changes of an earlier release. Must return all others as they are. */
+  readonly migrateMetadataChange?: ((change: MetadataChange) => MetadataChange) | undefined;
   /** Size of a WAL segment. Default: 32 MiB. */
   readonly segmentBytes?: number | undefined;
   /**
@@ -129,7 +131,7 @@ function writeFirstCheckpoint(
 function replay(
   batches: readonly LoggedBatch[],
   { id }: Checkpoint,
-  { store, frames, codec }: WalStoreOptions,
+  { store, frames, codec, migrateMetadataChange = (change) => change }: WalStoreOptions,
   done: (replayed: PendingChanges | Error, unreplayed?: readonly string[]) => void,
 ): void {
   const pending = new PendingChanges(codec, hashText(id));
@@ -146,7 +148,7 @@ function replay(
     };
     for (const { records: changed, metadata, frames: ofBatch } of batches) {
       for (const bytes of ofBatch) pending.add({ records: frames!.replay(bytes, recordOf), metadata: [] });
-      pending.add({ records: changed, metadata });
+      pending.add({ records: changed, metadata: metadata.map(migrateMetadataChange) });
     }
     const isUnreplayed = (key: string): boolean =>
       isDamaged(behind.get(key)) && isDamaged(pending.record(key) ?? undefined);

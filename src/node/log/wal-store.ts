@@ -85,7 +85,7 @@ export class WalStore implements LoggedStore {
   #probeTimer: Timer | undefined;
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
-  /** Set while a caller waits for a checkpoint. Called after each write or checkpoint. */
+  /** Set while `close` waits for the final checkpoint. Called after each write or checkpoint. */
   #onEnd: (() => void) | undefined;
 
   constructor(deps: WalStoreDeps) {
@@ -197,22 +197,6 @@ export class WalStore implements LoggedStore {
     this.#deps.store.forgetExpiries(expiries, (error) => {
       if (error !== null && !(error instanceof TransientFailure)) this.#fail(error);
       done(error);
-    });
-  }
-
-  /** Takes a checkpoint if the start has replayed any entries. Call before the first write, and before `close`. */
-  checkpointReplayed(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#onEnd = () => {
-        if (this.#failure === undefined && this.#deps.log.isAhead) {
-          if (!this.#checkpoints.isRunning) this.#checkpoints.begin();
-          return;
-        }
-        this.#onEnd = undefined;
-        if (this.#failure === undefined) resolve();
-        else reject(this.#failure);
-      };
-      this.#onEnd();
     });
   }
 

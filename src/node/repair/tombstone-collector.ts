@@ -4,12 +4,7 @@
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { findPurgeableBallot, inspect } from '../../core/repair/tombstone-gc.js';
-import {
-  CLOCK_BOUND_MS,
-  TOMBSTONE_GC_BATCH_SIZE,
-  TOMBSTONE_GC_PERIOD_MS,
-  SWEEP_BUSY_PAUSE_MS,
-} from '../../core/defaults.js';
+import { CLOCK_BOUND_MS, TOMBSTONE_GC_BATCH_SIZE, TOMBSTONE_GC_PERIOD_MS } from '../../core/defaults.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { Store } from '../../ports/store.js';
@@ -39,7 +34,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   readonly #index = new TombstoneIndex(this.deps.store, this.deps.context.replica, (time) => this.#passes.added(time));
 
   protected begin(): void {
-    this.later(TOMBSTONE_GC_PERIOD_MS, () => this.#migrate(''));
+    this.later(TOMBSTONE_GC_PERIOD_MS, () => this.#run());
   }
 
   changed(step: RecordStep): void {
@@ -79,16 +74,6 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
     const { context, graceMs } = this.deps;
     const ownBefore = context.links.clocks.discardTime(graceMs) - graceMs * 1_000 + 2 * CLOCK_BOUND_MS * 1_000;
     context.replica.collect(key, accepted, Math.min(before, ownBefore), done);
-  }
-
-  /** Indexes the tombstones that an older release wrote, and then starts collecting. */
-  #migrate(after: string): void {
-    this.#index.migrate(after, (error, next) => {
-      if (this.isStopped) return;
-      if (error !== null) this.#warn(error);
-      if (next === undefined) this.#run();
-      else this.later(error === null ? SWEEP_BUSY_PAUSE_MS : TOMBSTONE_GC_PERIOD_MS, () => this.#migrate(next));
-    });
   }
 
   #run(): void {

@@ -1,16 +1,11 @@
 /**
- * Lists a node's tombstones by the time of their accepted ballot.
- *
- * Releases up to 0.2.0 list tombstones by key in the `tombstone` metadata space, and cannot replay a write-ahead log
- * with a space that they do not know. This index therefore uses a prefix of the `place` space, which they never read.
- * They do not update it either, so an entry may be outdated after a rollback.
+ * Lists a node's tombstones by the time of their accepted ballot, under a prefix of the `place` metadata space. The
+ * entries of a migrated store may be outdated or have a wrong time.
  */
-import { SWEEP_BATCH } from '../../core/defaults.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Done, MetadataEntry, Store } from '../../ports/store.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { Replica } from '../replica/replica.js';
-import { forEachLimited } from '../../core/util/for-each-limited.js';
 
 export interface IndexedTombstone {
   readonly time: Micros;
@@ -51,21 +46,6 @@ export class TombstoneIndex {
       this.#remove(entry);
       if (time !== undefined) this.#add({ time, key: entry.key });
       done(false);
-    });
-  }
-
-  /** Moves one page of an older release's entries into this index. `done` receives the next cursor, if any. */
-  migrate(after: string, done: Done<string | undefined>): void {
-    const move = ({ name: key }: MetadataEntry, moved: () => void): void =>
-      this.replica.newest(key, (record) => {
-        const time = tombstoneTime(record);
-        if (time !== undefined) this.#add({ time, key });
-        this.replica.writeMetadata({ space: 'tombstone', name: key, bytes: null });
-        moved();
-      });
-    this.store.metadata('tombstone', '', after, SWEEP_BATCH, (error, metadata) => {
-      if (error !== null) return done(error, after);
-      forEachLimited(metadata, Infinity, move, () => done(null, metadata[SWEEP_BATCH - 1]?.name));
     });
   }
 

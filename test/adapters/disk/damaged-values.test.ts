@@ -11,9 +11,8 @@ import {
   openProvisionalStore,
   type LevelStoreOptions,
 } from '../../../src/adapters/disk/level-store.js';
-import { LevelWriter } from '../../../src/adapters/disk/level-writer.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
-import { DamagedStore, UnreplayableWrites } from '../../../src/adapters/disk/store-failures.js';
+import { UnreplayableWrites } from '../../../src/adapters/disk/store-failures.js';
 import { decodePointer } from '../../../src/adapters/disk/value-pointer.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
@@ -40,10 +39,8 @@ const RECORDS: Record<string, ReplicaRecord> = {
 };
 const KEYS = Object.keys(RECORDS);
 const INTACT = KEYS.map((key) => plain(RECORDS[key]));
-const OLD_FORMAT = { recordHeaders: undefined };
 
-const open = (folder: string, options: Partial<LevelStoreOptions> = {}) =>
-  openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true, ...options });
+const open = (folder: string, options: Partial<LevelStoreOptions> = {}) => openLevelStore({ folder, ...options });
 const filesIn = (folder: string) => readdirSync(folder).filter((name) => name.endsWith('.val'));
 const firstFile = (folder: string) => join(folder, '000001.val');
 const headerBytes = (record: ReplicaRecord) => Buffer.from(encodeRecord(headerOf(record)));
@@ -83,28 +80,9 @@ async function inLevel<T>(folder: string, use: (level: Level<string, Buffer>) =>
   }
 }
 
-/** Returns the store's format, whether it is marked as having old pointers, and the markers of its pointers. */
-const formatOf = (folder: string) =>
-  inLevel(folder, async (level) => {
-    const [format, marker, ...pointers] = await level.getMany([
-      'mformat',
-      'mold-pointers',
-      ...KEYS.map((key) => `r${key}`),
-    ]);
-    return [String(format), marker !== undefined, ...new Set(pointers.map((bytes) => bytes[0]!.toString(16)))];
-  });
-
-/** Opens the store until its background conversion has removed the marker. */
-const converted = (folder: string) =>
-  until(async () => {
-    await using(folder, compacting(), (store) => scan(store).then(() => new Promise((done) => setTimeout(done, 20))));
-    const [format, isMarked] = await formatOf(folder);
-    return format === '5' && isMarked === false;
-  });
-
-async function filled(options: Partial<LevelStoreOptions> = {}): Promise<string> {
+async function filled(): Promise<string> {
   const folder = mkdtempSync(join(root, 'store-'));
-  await using(folder, options, putAll);
+  await using(folder, {}, putAll);
   return folder;
 }
 
@@ -168,7 +146,6 @@ test.serial('a damaged state has no content to read, and no peer or backup accep
 
 test.serial('a store opens with a missing or truncated value file, and reports the possible damage', async (t) => {
   const folder = await filled();
-  await converted(folder);
   t.false(await using(folder, {}, async (store) => store.mayBeDamaged));
   truncateSync(firstFile(folder), readFileSync(firstFile(folder)).length - 1);
   t.deepEqual(await using(folder, {}, async (store) => [store.mayBeDamaged, await damagedKeys(store)]), [
@@ -195,7 +172,6 @@ test.serial('a value file that is put back restores its records, with the promis
   writeFileSync(firstFile(folder), content);
   const expected = KEYS.map((key) => plain({ ...RECORDS[key]!, promised }));
   t.deepEqual((await using(folder, {}, (store) => read(store, KEYS))).map(plain), expected);
-  t.deepEqual((await using(folder, { valueFiles: 'remove' }, (store) => read(store, KEYS))).map(plain), expected);
 });
 
 test.serial('a changed pointer, or the pointer of another key, is an error', async (t) => {
@@ -208,13 +184,13 @@ test.serial('a changed pointer, or the pointer of another key, is an error', asy
   for (const bytes of changed) t.throws(() => decodePointer('expiring', bytes), { instanceOf: CodecError });
 });
 
-test.serial('one failed read is damage only in a running store with headers; other errors fail the call', async (t) => {
+test.serial('one failed read is damage only in a running store; other errors fail the call', async (t) => {
   const { readSync } = fs;
   t.teardown(() => (Object.assign(fs, { readSync }), syncBuiltinESMExports()));
-  const folders = [await filled(), await filled(), await filled(OLD_FORMAT)] as const;
+  const folders = [await filled(), await filled()] as const;
   const valueFiles = folders.map((folder) => fs.statSync(firstFile(folder)).ino);
   const provisional = await openProvisionalStore({ folder: folders[0] });
-  const [running, old] = [await open(folders[1]), await open(folders[2], OLD_FORMAT)];
+  const running = await open(folders[1]);
   const failWith = (code: string) => {
     fs.readSync = ((fd: number, ...rest: [Buffer, number, number, number]) => {
       if (!valueFiles.includes(fs.fstatSync(fd).ino)) return readSync(fd, ...rest);
@@ -224,13 +200,12 @@ test.serial('one failed read is damage only in a running store with headers; oth
   };
   failWith('EIO');
   t.true(isDamaged((await read(running, ['expiring']))[0]));
-  for (const store of [provisional, old])
-    await t.throwsAsync(read(store, ['expiring']), { message: /could not be read: EIO/ });
+  await t.throwsAsync(read(provisional, ['expiring']), { message: /could not be read: EIO/ });
   failWith('ENOMEM');
   await t.throwsAsync(read(running, ['expiring']), { message: /could not be read/ });
   Object.assign(fs, { readSync });
   syncBuiltinESMExports();
-  for (const store of [provisional, running, old]) await store.close();
+  for (const store of [provisional, running]) await store.close();
 });
 
 test.serial(
@@ -238,7 +213,7 @@ test.serial(
   async (t) => {
     const [live, folder] = [mkdtempSync(join(root, 'live-')), mkdtempSync(join(root, 'killed-'))];
     const start = (at: string, isOnlyCopy = true) =>
-      openedNodeStore(at, { recordHeaders: () => true, frames: createFrameReplay(replicationCodec), isOnlyCopy });
+      openedNodeStore(at, { frames: createFrameReplay(replicationCodec), isOnlyCopy });
     const [key, parent] = ['compressed', RECORDS['compressed']!];
     const first = await start(live);
     await putAll(first);
@@ -296,58 +271,4 @@ test.serial('the collector keeps a damaged file until its damaged records are re
     t.deepEqual((await read(store, KEYS)).map(plain), INTACT);
   });
   t.deepEqual(seen.failures, []);
-});
-
-test.serial(
-  'without headers, damage in garbage is harmless, and other damage keeps the store from opening',
-  async (t) => {
-    const folder = await filled(OLD_FORMAT);
-    await using(folder, OLD_FORMAT, (store) => putAll(store, ['expiring']));
-    flipIn(folder, 'expiring');
-    t.deepEqual((await using(folder, OLD_FORMAT, (store) => read(store, KEYS))).map(plain), INTACT);
-    flipIn(folder, 'é/東');
-    await t.throwsAsync(open(folder), { instanceOf: DamagedStore, message: /000001\.val/ });
-  },
-);
-
-test.serial('old pointers get headers in the background, and lose them for a rollback', async (t) => {
-  const folder = await filled(OLD_FORMAT);
-  const content = readFileSync(firstFile(folder));
-  t.deepEqual(await formatOf(folder), ['4', false, 'f0']);
-  await converted(folder);
-  t.deepEqual(await formatOf(folder), ['5', false, 'f1']);
-  t.deepEqual((await using(folder, { recordHeaders: 'remove' }, (store) => read(store, KEYS))).map(plain), INTACT);
-  t.deepEqual(await formatOf(folder), ['4', false, 'f0']);
-  t.deepEqual([filesIn(folder), readFileSync(firstFile(folder))], [['000001.val'], content]);
-});
-
-test.serial('a crash after any write of a conversion leaves no old pointer unmarked', async (t) => {
-  const folder = await filled(OLD_FORMAT);
-  const commit = Reflect.get(LevelWriter.prototype, 'commit');
-  t.teardown(() => Object.assign(LevelWriter.prototype, { commit }));
-  const cuts: string[] = [];
-  LevelWriter.prototype.commit = async function () {
-    await commit.call(this);
-    cpSync(folder, cuts[cuts.push(mkdtempSync(join(root, 'cut-'))) - 1]!, { recursive: true });
-  };
-  // Repeated openings could start a compaction while the folder is copied.
-  const isConverted = async () => cuts.length > 0 && (await formatOf(cuts.at(-1)!)).join() === '5,false,f1';
-  await using(folder, compacting(), () => until(isConverted));
-  await using(folder, { recordHeaders: 'remove' }, async () => undefined);
-  LevelWriter.prototype.commit = commit;
-  const seen = new Set<string>();
-  for (const cut of cuts) {
-    seen.add((await formatOf(cut)).join());
-    t.deepEqual((await using(cut, {}, (store) => read(store, KEYS))).map(plain), INTACT);
-  }
-  t.deepEqual([...seen].sort(), ['4,false,f0', '5,false,f1', '5,true,f0', '5,true,f1']);
-});
-
-test.serial('a store with a damaged record refuses a rollback, and keeps its headers', async (t) => {
-  const folder = await filled();
-  await converted(folder);
-  flipIn(folder, 'é/東');
-  for (const options of [{ recordHeaders: 'remove' }, { valueFiles: 'remove' }] as const)
-    await t.throwsAsync(open(folder, options), { message: /"é\/東" is damaged.*fulcrum scrub/ });
-  t.deepEqual(await formatOf(folder), ['5', false, 'f1']);
 });

@@ -32,7 +32,6 @@ const UNFINISHED_COPIES: Record<string, (folder: string) => void> = {
   "LevelDB's log is missing": (folder) => rmSync(firstOf(folder, '.log')),
   "LevelDB's log is incomplete": (folder) => halve(firstOf(folder, '.log')),
   'a table is missing': (folder) => rmSync(firstOf(folder, '.ldb')),
-  'a value file is incomplete': (folder) => halve(firstOf(folder, '.val')),
   'the store is missing': (folder) => rmSync(join(folder, 'store'), { recursive: true }),
   'the WAL is missing': (folder) => rmSync(join(folder, 'log'), { recursive: true }),
   'the older of two logs is missing': (folder) => {
@@ -50,8 +49,7 @@ for (const [title, damage] of Object.entries(UNFINISHED_COPIES))
     const folder = copyOf(fixture);
     damage(folder);
     const before = filesOf(folder);
-    // A rollback to store format 3 must not begin either.
-    await t.throwsAsync(start(folder, { valueFiles: 'remove' }), { instanceOf: DamagedStore });
+    await t.throwsAsync(start(folder), { instanceOf: DamagedStore });
     t.deepEqual(filesOf(folder), before);
   });
 

@@ -1,6 +1,4 @@
-/**
- * Checks that the disk format matches wire version 8 nodes (test/fixtures/README.md), so a downgrade stays possible.
- */
+/** Checks that records and WAL entries keep the encoding of wire version 8 nodes (test/fixtures/README.md). */
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

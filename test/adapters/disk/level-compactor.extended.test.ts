@@ -14,6 +14,7 @@ import type { Store } from '../../../src/ports/store.js';
 import { textOf, textRecord } from '../../conformance/records.js';
 import { read, write } from '../../conformance/store-calls.js';
 import { until } from '../../until.js';
+import { putInLevel } from './migrations/old-store.js';
 
 const MEBIBYTE = 2 ** 20;
 /** With `largeText` as their values, these keys hold 12 MiB. */
@@ -36,10 +37,8 @@ function writeAll(store: Store, keys: readonly string[], record: () => ReplicaRe
 /** Leaves large values in table files. With `purged`, one table holds both the values and their deletions. */
 async function filledFolder(t: ExecutionContext, purged = false): Promise<string> {
   const folder = await newFolder(t);
-  const store = await openLevelStore({ folder });
-  await writeAll(store, KEYS, () => textRecord(largeText()));
-  if (purged) await writeAll(store, KEYS, () => null);
-  await store.close();
+  const puts = KEYS.map((key) => ({ key, record: textRecord(largeText()) }));
+  await putInLevel(folder, purged ? [...puts, ...KEYS.map((key) => ({ key, record: null }))] : puts);
   await (await openLevelStore({ folder })).close();
   return folder;
 }
@@ -113,7 +112,7 @@ test('garbage inside a table of the deepest level is freed', async (t) => {
   await database.batch(KEYS.map((key) => ({ type: 'put', key, value: randomBytes(65_536) })));
   await database.batch(KEYS.map((key) => ({ type: 'del', key })));
   await database.compactRange(Buffer.from('a'), Buffer.from('z'), { keyEncoding: 'buffer' });
-  await database.close();
+  await opened.close();
   t.true(folderMiB(folder) > 11, 'a plain compaction leaves the garbage');
   const { store, reclaimed } = await openCompacting(folder);
   await until(() => reclaimed.length > 0);

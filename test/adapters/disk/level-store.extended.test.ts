@@ -9,7 +9,11 @@ import { FulcrumError } from '../../../src/core/errors.js';
 import { keyAfter } from '../../../src/core/scan/key-range.js';
 import { recordOf, textOf, textRecord } from '../../conformance/records.js';
 import { list, read, scan, write } from '../../conformance/store-calls.js';
+import { putInLevel } from './migrations/old-store.js';
 import { openedNodeStore } from './opened-node-store.js';
+
+/** LevelDB's log gets all of these bytes, unlike those of a large value. */
+const LARGE_METADATA = { space: 'hint', name: 'large', bytes: Buffer.alloc(80_000, 'x') } as const;
 
 const writerProcess = join(import.meta.dirname, 'store-writer-process.js');
 
@@ -109,8 +113,8 @@ test('a LevelDB log that is corrupt before its last write is rejected, not trunc
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   // The second write spans three log blocks.
-  for (const text of ['first', 'x'.repeat(80_000), 'third', 'fourth'])
-    await write(store, [{ key: text.slice(0, 6), record: textRecord(text) }]);
+  for (const key of ['first', 'second', 'third', 'fourth'])
+    await write(store, [{ key, record: textRecord(key) }], key === 'second' ? [LARGE_METADATA] : []);
   await store.close();
   const log = await newest(folder, '.log');
   const content = await readFile(log);
@@ -135,7 +139,7 @@ test('a large last write with a missing middle block loses only that write', asy
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   await write(store, [{ key: 'before', record: textRecord('before') }]);
-  await write(store, [{ key: 'large', record: textRecord('x'.repeat(80_000)) }]);
+  await write(store, [{ key: 'large', record: textRecord('large') }], [LARGE_METADATA]);
   await store.close();
   const log = await newest(folder, '.log');
   await writeFile(log, (await readFile(log)).fill(0, 32_768, 65_536));
@@ -215,7 +219,7 @@ for (const format of ['1', '6']) {
     const database = new Level(folder);
     await database.put('mformat', format);
     await database.close();
-    t.regex((await refusal(t, folder)).message, new RegExp(`has format ${format}; .* reads format 3`));
+    t.regex((await refusal(t, folder)).message, new RegExp(`has format ${format}; .* reads format 2 to 5`));
   });
 }
 
@@ -265,15 +269,11 @@ test('a disk write failure blocks later writes and loses no acknowledged write',
 });
 
 test('a read that exceeds the synchronous limit returns all records in order', async (t) => {
-  const store = await openLevelStore({ folder: await newFolder(t), compression: false, writeBufferBytes: 1 << 20 });
+  const [folder, tuning] = [await newFolder(t), { compression: false, writeBufferBytes: 1 << 20 }];
   const keys = Array.from({ length: 300 }, (_, i) => `big${i}`);
-  const value = (i: number) => new Uint8Array(100_000).fill(i);
-  for (let i = 0; i < keys.length; i += 50) {
-    await write(
-      store,
-      keys.slice(i, i + 50).map((key, j) => ({ key, record: recordOf({ value: value(i + j) }) })),
-    );
-  }
+  const records = keys.map((key, i) => ({ key, record: recordOf({ value: new Uint8Array(100_000).fill(i) }) }));
+  await putInLevel(folder, records, tuning);
+  const store = await openLevelStore({ folder, ...tuning });
   for (const round of [1, 2, 3]) {
     const found = await read(store, keys);
     t.true(

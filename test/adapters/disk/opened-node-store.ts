@@ -8,5 +8,5 @@ const ignore = (): void => undefined;
 /** Opens a store (WAL and LevelDB) the same way as a node process. */
 export function openedNodeStore(folder: string, options: Partial<NodeStoreOptions> = {}): Promise<WalStore> {
   const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-  return openNodeStore({ folder, clock: systemClock, random: systemRandom, log, valueFiles: () => true, ...options });
+  return openNodeStore({ folder, clock: systemClock, random: systemRandom, log, ...options });
 }

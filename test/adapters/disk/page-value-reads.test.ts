@@ -18,7 +18,7 @@ const VALUE_BYTES = 1_000;
 
 test.serial('the pages of a range read no value twice, whichever keys are unflushed', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'fulcrum-page-value-reads-'));
-  const open = () => openedNodeStore(folder, { recordHeaders: () => true });
+  const open = () => openedNodeStore(folder);
   let store = await open();
   t.teardown(() => store.close().finally(() => rmSync(folder, { recursive: true })));
   const read = mock.method(ValueReader.prototype, 'read');

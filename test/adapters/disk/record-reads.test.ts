@@ -18,7 +18,7 @@ const noise = (seed: string, outputLength: number) =>
 
 async function filled(t: ExecutionContext, valueBytes: number) {
   const folder = mkdtempSync(join(tmpdir(), 'fulcrum-record-reads-'));
-  const store = await openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true });
+  const store = await openLevelStore({ folder });
   t.teardown(() => store.close().finally(() => rmSync(folder, { recursive: true })));
   await write(
     store,

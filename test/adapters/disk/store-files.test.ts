@@ -21,7 +21,7 @@ const check = (store: Store, name: string) => promisify(store.files!.check.bind(
 function open(folder: string): Promise<Store> {
   const listener = { compacted: () => undefined, failed: () => undefined };
   const compaction = { listener, periodMs: 5 };
-  return openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true, compaction });
+  return openLevelStore({ folder, compaction });
 }
 
 /** Returns an open store with one table and one value file. */

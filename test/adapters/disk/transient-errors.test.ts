@@ -10,7 +10,7 @@ import { TransientFailure } from '../../../src/core/storage/transient-failure.js
 import { STOP_TIMEOUT_MS } from '../../../src/node/log/store-retries.js';
 import type { Store } from '../../../src/ports/store.js';
 import { textOf, textRecord } from '../../conformance/records.js';
-import { list, read, scan, write } from '../../conformance/store-calls.js';
+import { EVERYTHING, headers, read, scan, write } from '../../conformance/store-calls.js';
 import { until } from '../../until.js';
 import { openedNodeStore } from './opened-node-store.js';
 
@@ -100,7 +100,7 @@ test.serial('a failed read of keys is repeated, and a failed range read fails al
   const again = await openedNodeStore(folder);
   t.teardown(() => again.close());
   fault = { call: 'read', path: /\.val$/, code: 'ENOMEM' };
-  await t.throwsAsync(list(again, {}, 1), { instanceOf: TransientFailure });
+  await t.throwsAsync(headers(again, EVERYTHING, { limit: 1, selects: () => true }), { instanceOf: TransientFailure });
   const reading = read(again, KEYS);
   t.regex(await until(() => again.stall), /cannot read: ENOMEM/);
   fault = undefined;

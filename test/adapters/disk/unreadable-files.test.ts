@@ -10,7 +10,6 @@ import { ReopeningStore } from '../../../src/adapters/disk/reopening-store.js';
 import { DamagedStore, damagedStore, readFailure } from '../../../src/adapters/disk/store-failures.js';
 import { numberedFiles, readDamagedFile } from '../../../src/adapters/salvage/damaged-file.js';
 import { openStoreOrAwaitPeers } from '../../../src/bin/node-process/damaged-store-guard.js';
-import type { NodeStoreOptions } from '../../../src/bin/node-process/node-store.js';
 import { isDamaged } from '../../../src/core/register/damaged-record.js';
 import type { Store } from '../../../src/ports/store.js';
 import { Seeded } from '../../chaos/support/seeded.js';
@@ -59,12 +58,7 @@ function fail(folder: string, file: string, errno: string, times = Infinity) {
 }
 
 /** Starts the only node of a cluster. Each pause takes a third of the time after which an error counts as persistent. */
-function guardedStart(
-  folder: string,
-  onPause = (_count: number): void => undefined,
-  more: Partial<NodeStoreOptions> = {},
-  signal?: AbortSignal,
-) {
+function guardedStart(folder: string, onPause = (_count: number): void => undefined, signal?: AbortSignal) {
   let pauses = 0;
   const clock = {
     monotonicMs: () => (pauses * PERSISTENT_AFTER_MS) / 3,
@@ -75,7 +69,7 @@ function guardedStart(
     ),
   };
   const options = { ...guardOptions(folder, { n1: [] }), clock, ...(signal && { signal }) };
-  return openStoreOrAwaitPeers((given) => start(folder, { ...more, ...given }), options) as ReturnType<typeof start>;
+  return openStoreOrAwaitPeers((given) => start(folder, given), options) as ReturnType<typeof start>;
 }
 
 /** One bad sector can make these unreadable, while the disk otherwise works. */
@@ -140,7 +134,7 @@ test('neither a lost server nor a stop during the wait is damage', async (t) => 
   fail(stopped, SINGLE_FILES['the manifest'], 'EIO');
   await t.throwsAsync(guardedStart(stale), { message: /cannot be opened: ESTALE/ });
   await t.throwsAsync(
-    guardedStart(stopped, () => stop.abort(), {}, stop.signal),
+    guardedStart(stopped, () => stop.abort(), stop.signal),
     { message: /keeps its data/ },
   );
 });
@@ -162,14 +156,13 @@ test('the marker of an earlier release counts only if it records more than a fai
 
 test('a value file with a damaged inode damages only its own records', async (t) => {
   const folder = mkdtempSync(join(root, 'node-'));
-  const options = { recordHeaders: () => true };
   for (const key of ['first', 'second']) {
-    const store = await start(folder, options);
+    const store = await start(folder);
     await write(store, [{ key, record: textRecord(key.repeat(200)) }]);
     await store.close();
   }
   fail(folder, 'store/000001\\.val', 'EBADMSG');
-  const store = await guardedStart(folder, undefined, options);
+  const store = await guardedStart(folder);
   t.teardown(() => store.close());
   t.true(store.mayBeDamaged);
   t.deepEqual((await read(store, ['first', 'second'])).map(isDamaged), [true, false]);

@@ -1,43 +1,29 @@
 import { createHash } from 'node:crypto';
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { Level } from 'level';
 import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { hasHeaderFormat, openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
+import { openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
 import { openLevelStore, type LevelStoreOptions } from '../../../src/adapters/disk/level-store.js';
 import { LevelWriter, type MakeChanges } from '../../../src/adapters/disk/level-writer.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
-import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
 import { ValueFileGc } from '../../../src/adapters/disk/value-file-gc.js';
 import { ValueFiles } from '../../../src/adapters/disk/value-files.js';
 import { decodePointer } from '../../../src/adapters/disk/value-pointer.js';
 import { ValueReader } from '../../../src/adapters/disk/value-reader.js';
-import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 import type { Store } from '../../../src/ports/store.js';
 import { textOf, textRecord } from '../../conformance/records.js';
 import { list, read, scan, write } from '../../conformance/store-calls.js';
+import { MemoryDisk, MemoryStore } from './memory-store.js';
 
 const root = mkdtempSync(join(tmpdir(), 'fulcrum-value-files-'));
 test.after.always(() => rmSync(root, { recursive: true, force: true }));
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `${['k', '\ufeffé', '東'.repeat(300)][index % 3]}/${index}`);
-const OLD_FORMAT = { recordHeaders: undefined };
 const newFolder = () => mkdtempSync(join(root, 'store-'));
-const open = (folder: string, options: Partial<LevelStoreOptions> = {}) =>
-  openLevelStore({ folder, valueFiles: () => true, recordHeaders: () => true, ...options });
+const open = (folder: string, options: Partial<LevelStoreOptions> = {}) => openLevelStore({ folder, ...options });
 const filesIn = (folder: string) =>
   readdirSync(folder)
     .filter((name) => name.endsWith('.val'))
@@ -59,29 +45,20 @@ function copyOf(folder: string): string {
   return copy;
 }
 
-async function filled(text: (key: string) => string = noise, options = {}): Promise<string> {
+async function filled(text: (key: string) => string = noise): Promise<string> {
   const folder = newFolder();
-  const store = await open(folder, options);
+  const store = await open(folder);
   await put(store, text);
   await store.close();
   return folder;
 }
 
-async function textsIn(folder: string, options?: Partial<LevelStoreOptions>) {
-  const store = await open(folder, options);
+async function textsIn(folder: string) {
+  const store = await open(folder);
   try {
     return await texts(store);
   } finally {
     await store.close();
-  }
-}
-
-async function formatOf(folder: string) {
-  const database = new Level(folder);
-  try {
-    return await database.get('mformat');
-  } finally {
-    await database.close();
   }
 }
 
@@ -100,7 +77,6 @@ async function components(folder: string, step: () => unknown = () => undefined)
   const [{ database }, values] = [opened, new ValueFiles(folder)];
   await opened.confirm();
   await values.open(database);
-  values.hasHeaders = hasHeaderFormat(database);
   const writer = new LevelWriter(database);
   const queue = async (make: MakeChanges) => {
     await step();
@@ -116,9 +92,9 @@ async function components(folder: string, step: () => unknown = () => undefined)
   return { database, values, collector, close: () => Promise.all([database.close(), values.close()]) };
 }
 
-test('a store returns the same results with and without value files, across garbage collections and restarts', async (t) => {
+test('a store with value files returns the same results as one in memory, across garbage collections and restarts', async (t) => {
   const [random, folder, { seen, compaction }] = [new SeededRandom(1), newFolder(), compacting()];
-  const reference = await openLevelStore({ folder: newFolder() });
+  const reference = new MemoryStore(new MemoryDisk());
   const recordOf = (seed: string) => {
     const text = [
       undefined,
@@ -189,25 +165,22 @@ test('a page counts the size of the records, not of their pointers or compressed
   t.deepEqual([entries.length, more], [5, true]);
 });
 
-for (const action of ['collection', 'conversion']) {
-  test(`a power cut at any step of a ${action} loses nothing`, async (t) => {
-    const text = (key: string) => noise(key, 90_000);
-    const folder = await filled(text, action === 'collection' ? {} : OLD_FORMAT);
-    const cuts: string[] = [];
-    const { collector, close } = await components(folder, () => cuts.push(copyOf(folder)));
-    await (action === 'collection' ? collector.collect(1) : collector.removeFiles());
-    await close();
-    t.true(cuts.length >= 12);
-    for (const cut of [...cuts, folder]) {
-      for (const file of filesIn(cut)) appendFileSync(file, 'a torn append');
-      if (filesIn(cut).length > 0) t.is(await formatOf(cut), action === 'collection' ? '5' : '4');
-      const store = await open(cut);
-      await put(store, noise, ['later']);
-      await store.close();
-      t.true((await textsIn(cut)).every((found, at) => found === text(KEYS[at]!)));
-    }
-  });
-}
+test('a power cut at any step of a collection loses nothing', async (t) => {
+  const text = (key: string) => noise(key, 90_000);
+  const folder = await filled(text);
+  const cuts: string[] = [];
+  const { collector, close } = await components(folder, () => cuts.push(copyOf(folder)));
+  await collector.collect(1);
+  await close();
+  t.true(cuts.length >= 12);
+  for (const cut of [...cuts, folder]) {
+    for (const file of filesIn(cut)) appendFileSync(file, 'a torn append');
+    const store = await open(cut);
+    await put(store, noise, ['later']);
+    await store.close();
+    t.true((await textsIn(cut)).every((found, at) => found === text(KEYS[at]!)));
+  }
+});
 
 test('value file garbage collection does not restore a record that was replaced after it was found live', async (t) => {
   const folder = await filled();
@@ -221,38 +194,6 @@ test('value file garbage collection does not restore a record that was replaced 
   await collector.collect(1);
   await close();
   t.deepEqual((await textsIn(folder)).slice(0, 3), ['newer', undefined, noise(KEYS[2]!)]);
-});
-
-test('a store of format 4 with a changed, shortened or missing value file does not open', async (t) => {
-  const folder = await filled(noise, OLD_FORMAT);
-  const file = filesIn(folder)[0]!;
-  const content = readFileSync(file);
-  const flipped = [0, 4, 8, 5_000, content.length - 1].map((at) => content.with(at, content[at]! ^ 1));
-  for (const damaged of [...flipped, content.subarray(0, -1), Buffer.alloc(0), undefined]) {
-    if (damaged === undefined) rmSync(file);
-    else writeFileSync(file, damaged);
-    await t.throwsAsync(open(folder), { instanceOf: DamagedStore, message: /000001\.val/ });
-  }
-  writeFileSync(file, content);
-  t.is((await textsIn(folder))[0], noise(KEYS[0]!));
-});
-
-test('corruption in an open store of format 4 fails the read, and garbage collection keeps the value file', async (t) => {
-  const folder = await filled(noise, OLD_FORMAT);
-  const file = filesIn(folder)[0]!;
-  const content = readFileSync(file);
-  const store = await open(folder);
-  for (const damaged of [content.subarray(0, 100), ...[4, 5, 8, 400].map((at) => content.with(at, content[at]! ^ 1))]) {
-    writeFileSync(file, damaged);
-    await t.throwsAsync(read(store, [KEYS[0]!]), { instanceOf: CodecError, message: /"k\/0".*damaged/ });
-  }
-  await store.close();
-  writeFileSync(file, content);
-  const { collector, close } = await components(folder);
-  writeFileSync(file, content.with(8, 0));
-  t.is(await collector.collect(1), 0);
-  await close();
-  t.true(filesIn(folder).includes(file));
 });
 
 test('a file that cannot be collected is reported once, and later files are still collected', async (t) => {
@@ -313,23 +254,4 @@ test('reads in the thread pool return the same records as synchronous ones', asy
   t.deepEqual(slow.stored, fast.stored);
   t.is(fast.synchronous, pairs.length / 2);
   t.true(slow.synchronous < 10);
-});
-
-test('a store keeps format 3 until it has a value file, and returns to it after a conversion', async (t) => {
-  const folder = newFolder();
-  for (const [isAllowed, text, format] of [
-    [false, noise, '3'],
-    [true, () => 'small', '3'],
-    [true, noise, '4'],
-  ] as const) {
-    const store = await open(folder, { ...OLD_FORMAT, valueFiles: () => isAllowed });
-    await put(store, text);
-    await store.close();
-    t.is(await formatOf(folder), format);
-  }
-  t.deepEqual(
-    await textsIn(folder, { valueFiles: 'remove' }),
-    KEYS.map((key) => noise(key)),
-  );
-  t.deepEqual([await formatOf(folder), filesIn(folder)], ['3', []]);
 });

@@ -1,35 +1,25 @@
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { preload } from '../../../bench/capacity/preload.js';
 import { scatteredKey } from '../../../bench/load/random-data.js';
-import { FORMAT_KEY, OLD_POINTERS_KEY, openLevelDatabase } from '../../../src/adapters/disk/level-database.js';
 import { createLogger } from '../../../src/adapters/system/logger.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import { openNodeStore } from '../../../src/bin/node-process/node-store.js';
 import { IDENTITY_KEY } from '../../../src/core/members/cluster-identity.js';
 import { leafIndexName } from '../../../src/core/repair/merkle-tree.js';
+import { formatOf, MIGRATED } from '../../adapters/disk/migrations/old-store.js';
 import { workFolder } from '../../integration/cli/run-cli.js';
 
 const KEYS = Array.from({ length: 300 }, (_, index) => scatteredKey(index));
 const PLAN = { keys: KEYS.length, valueBytes: 1_024, seed: 1 };
 
-async function formatOf(node: string): Promise<object> {
-  const folder = join(node, 'store');
-  const opened = await openLevelDatabase(folder, {});
-  const [format, marker] = await opened.database.getMany([FORMAT_KEY, OLD_POINTERS_KEY]);
-  await opened.close();
-  const hasValueFiles = (await readdir(folder)).some((name) => name.endsWith('.val'));
-  return { format: Buffer.from(format!).toString(), hasValueFiles, needsConversion: marker !== undefined };
-}
-
-test.serial('each restored node has its records, indexes and value files, and needs no conversion', async (t) => {
+test.serial('each restored node has its records, indexes and value files, and needs no migration', async (t) => {
   const data = await workFolder(t);
   await preload({ ...PLAN, data });
   for (const folder of ['n1', 'n2', 'n3'].map((id) => join(data, id))) {
-    t.deepEqual(await formatOf(folder), { format: '5', hasValueFiles: true, needsConversion: false });
+    t.deepEqual(await formatOf(folder), { ...MIGRATED, newPointers: KEYS.length });
     const log = createLogger({ fields: {}, level: 'error' });
     log.warn = () => t.fail('the store opened with a warning');
     const store = await openNodeStore({ folder, clock: systemClock, random: systemRandom, log });

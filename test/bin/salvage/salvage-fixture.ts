@@ -47,7 +47,6 @@ export async function writeBatches(folder: string, batches: Iterable<StoreBatch>
   const store = await openedNodeStore(folder, {
     segmentBytes,
     tuning,
-    recordHeaders: () => true,
     frames: createFrameReplay(replicationCodec),
   });
   for (const batch of batches)

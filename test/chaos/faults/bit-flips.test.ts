@@ -25,8 +25,7 @@ import { read, write } from '../../conformance/store-calls.js';
 
 const KEYS = Array.from({ length: 60 }, (_, index) => `key-${index}`);
 
-const open = (dataFolder: string): Promise<Store> =>
-  openLevelStore({ folder: join(dataFolder, 'store'), valueFiles: () => true, recordHeaders: () => true });
+const open = (dataFolder: string): Promise<Store> => openLevelStore({ folder: join(dataFolder, 'store') });
 const fileOf = (dataFolder: string): string => join(dataFolder, 'store', '000001.val');
 
 async function putAll(dataFolder: string, version: number): Promise<void> {

@@ -4,10 +4,9 @@ import { closeSync, cpSync, openSync, readdirSync, readFileSync, rmSync, writeSy
 import { join } from 'node:path';
 import { Level } from 'level';
 import type { ClusterNode, LocalCluster } from '../../../cluster/index.js';
-import { OLD_POINTERS_KEY, RECORD_PREFIX, RECORDS_END } from '../../../src/adapters/disk/level-database.js';
+import { RECORD_PREFIX, RECORDS_END } from '../../../src/adapters/disk/level-database.js';
 import { decodePointer } from '../../../src/adapters/disk/value-pointer.js';
 import type { Seeded } from '../../chaos/support/seeded.js';
-import { until } from '../../until.js';
 import { putAll } from '../calls/client-helpers.js';
 
 export const VALUE_BYTES = 2_000;
@@ -39,11 +38,6 @@ export async function fill(cluster: LocalCluster, keys: readonly string[]): Prom
   const entries = keys.map((key) => ({ key, value: valueOf(key) }));
   await putAll(client, entries, 'ALL');
   await client.close();
-  // A stopping node starts no value file, because it no longer knows its peers' versions.
-  await until(() => cluster.nodes.every((node) => storeFiles(node, '.val').length > 0));
-  // Until its conversion has ended, a store verifies its value files at the start, and finds damage before any call.
-  for (const { folder } of cluster.nodes)
-    await until(() => inLevel(folder, async (level) => !(await level.has(OLD_POINTERS_KEY))).catch(() => false));
 }
 
 /** Reads a copy of the node's LevelDB, because opening it changes its files. */

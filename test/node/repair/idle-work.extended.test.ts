@@ -1,5 +1,6 @@
 /** Counts store reads, to check that background work does not grow with the stored data. */
 import test from 'ava';
+import { migrateMetadataChange } from '../../../src/adapters/disk/migrations/old-tombstone-index.js';
 import { TOMBSTONE_GC_BATCH_SIZE, TOMBSTONE_GC_PERIOD_MS } from '../../../src/core/defaults.js';
 import { TestCluster } from '../test-cluster.js';
 
@@ -30,10 +31,7 @@ function readsWithin(cluster: TestCluster, ms: number): number {
 /** Returns the number of records and index entries of each node. */
 function stored(cluster: TestCluster): number[] {
   return [...cluster.members.values()].map(
-    ({ store: { records, storedMetadata } }) =>
-      records.size +
-      storedMetadata.list('place', '', '', Infinity).length +
-      storedMetadata.list('tombstone', '', '', Infinity).length,
+    ({ store: { records, storedMetadata } }) => records.size + storedMetadata.list('place', '', '', Infinity).length,
   );
 }
 
@@ -68,7 +66,7 @@ test('a tombstone that reaches its primary after the grace period is purged', (t
   t.deepEqual(stored(cluster), [0, 0, 0]);
 });
 
-test('tombstones that an older release listed by key are purged, and entries that it outdated are dropped', (t) => {
+test('the tombstones of a migrated index are purged, and outdated entries are dropped', (t) => {
   const cluster = new TestCluster({ tombstoneGraceMs: 10_000 });
   const keys = deleteKeys(cluster, 300);
   for (const { store } of cluster.members.values()) {
@@ -77,7 +75,9 @@ test('tombstones that an older release listed by key are purged, and entries tha
         { space: 'place', name, bytes: null },
         { space: 'place', name: `${name}-purged`, bytes: NOTHING },
       ]);
-    store.storedMetadata.change(keys.map((name) => ({ space: 'tombstone', name, bytes: NOTHING })));
+    store.storedMetadata.change(
+      keys.map((name) => migrateMetadataChange({ space: 'tombstone', name, bytes: NOTHING })),
+    );
   }
   cluster.timeline.advance(2 * TOMBSTONE_GC_PERIOD_MS);
   t.deepEqual(stored(cluster), [0, 0, 0]);
