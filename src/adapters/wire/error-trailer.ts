@@ -1,10 +1,10 @@
 /**
- * Stores the fields of errors, which msgpackr's Error extension omits, in a place that older SDKs skip.
+ * Stores the fields of errors, which msgpackr's Error extension omits, in a place that other readers skip.
  *
  *     d6 62 | offset 4 | value | fields of each error | "error-fields" | ""
  *
  * The frame is msgpackr's string bundle extension: a plain reader decodes the value, and continues after the two strings
- * that the offset points to. A new extension type would be unreadable for older SDKs, and msgpackr registers extensions
+ * that the offset points to. A new extension type would be unreadable for them, and msgpackr registers extensions
  * for the whole process, including the application's own use of it.
  */
 import type { Packr } from 'msgpackr';

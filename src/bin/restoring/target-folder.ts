@@ -69,8 +69,6 @@ export class TargetFolder {
       for (const name of leftovers) await rm(join(this.path, name), { recursive: true, force: true });
       await this.#mark(marker);
       if (created !== undefined) await syncFolder(dirname(this.path));
-      // Earlier releases built their draft next to the folder.
-      await rm(`${this.path}.restoring`, { recursive: true, force: true });
       await mkdir(this.draft, { mode: PRIVATE_FOLDER });
     } catch (error) {
       throw openFailure(this.path, error);

@@ -218,7 +218,7 @@ function retainedOutcomesAgree(a: RetainedOutcomes | null, b: RetainedOutcomes |
   return a === null || b === null || (a.floor === b.floor && sameBytes(a.bytes, b.bytes));
 }
 
-/** Returns a record or message whose state has no retained outcomes, so that releases before 0.4.0 can read it. */
+/** Returns a record or message whose state has no retained outcomes (rule 20i). */
 export function withoutRetained<T extends { readonly state?: State | null }>(holder: T): T {
   return holder.state?.retained == null ? holder : { ...holder, state: holder.state.with({ retained: null }) };
 }

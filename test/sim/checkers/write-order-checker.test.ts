@@ -12,11 +12,11 @@ const NOW = 1_700_000_000_000_000;
 const at = (ms: number) => ({ ...NO_BALLOT, node: 'n1', time: NOW + ms * 1_000 });
 
 /** Checks a write that is acknowledged with a ballot far before its operation ID. */
-function check({ floorMs = 501, key = 'k', preparedMs = 600, form = 'consensus' as Operation['form'] } = {}): void {
+function check({ floorMs = 501, key = 'k', preparedMs = 600, form = 'consensus' } = {}): void {
   const checker = new WriteOrderChecker();
   const disk = { floor: at(floorMs), synced: () => undefined } as unknown as Durable;
   checker.prepared({ kind: 'prepare', key, ballot: at(preparedMs) }, disk, NOW);
-  const operation = makeOperation(at(2_000), form, { kind: 'delete', expect: null });
+  const operation = makeOperation(at(2_000), form as Operation['form'], { kind: 'delete', expect: null });
   const receipt = { ...RECEIPT, policy: 'PA/EC' };
   checker.answered(
     { kind: 'mutate', key: 'k', operation, idempotencyKey: null } as Request,
