@@ -24,6 +24,7 @@ const withNode = {
     '@grpc/proto-loader',
     '@grpc/reflection',
     'grpc-health-check',
+    '@exodus/bytes/encoding.js',
     'csv-parse',
     '@streamparser/json',
     '@redis/client',

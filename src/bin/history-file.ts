@@ -1,12 +1,13 @@
-/** Reads the input of `fulcrum check`: an NDJSON history or a Jepsen register log, in UTF-8 or UTF-16. */
+/** Reads the input of `fulcrum check`: an NDJSON history or a Jepsen register log. */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { parseHistory, parseHistoryLine, type HistoryEvent } from '../../chaos/history.js';
 import { parseJepsenRegisterLog } from '../../chaos/jepsen-log.js';
-import { detectUtf16 } from '../adapters/disk/text-files.js';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { linesOf } from './ndjson.js';
+import { peek, type Chunks } from './peek.js';
+import { asUtf8 } from './text-stream.js';
 
 /**
  * Maximum size of a history file, as a fraction of the heap. Parsing and checking need several times the file's size.
@@ -24,11 +25,8 @@ export async function readHistoryFile(
   const events: HistoryEvent[] = [];
   const lines: string[] = [];
   let isNdjson: boolean | undefined;
-  for await (const { number, end, text } of linesOf(
-    asUtf8(file === '-' ? process.stdin : createReadStream(file), name),
-  )) {
+  for await (const { number, end, text } of linesOf(await openHistory(file, name))) {
     if (end > bytesMax) throw tooLarge(name, bytesMax);
-    if (text === undefined) throw invalidArgument(`line ${number} of ${file} is not UTF-8`);
     if (text.trim() !== '') isNdjson ??= text.trimStart().startsWith('{');
     // NDJSON is parsed as it arrives, so that a bad line is refused at once. A log may begin with unrelated lines.
     if (isNdjson !== true) lines.push(text);
@@ -40,6 +38,15 @@ export async function readHistoryFile(
   throw invalidArgument(`${name} contains no operations`);
 }
 
+/** Opens the input as UTF-8. */
+async function openHistory(file: string, name: string): Promise<Chunks> {
+  const input = file === '-' ? process.stdin : createReadStream(file);
+  const { head, chunks } = await peek(input, (start) => start.length >= 2);
+  if (head[0] !== 0x1f || head[1] !== 0x8b) return asUtf8(chunks, { name, remedy: 'Save it as UTF-8' });
+  input.destroy();
+  throw invalidArgument(`${name} is compressed with gzip. Pipe it in: gzip -dc FILE | npx fulcrum check -`);
+}
+
 function parseLog(lines: readonly string[], name: string): HistoryEvent[] {
   if (lines.some((line) => /^\s*INFO\s+jepsen/.test(line))) return parseJepsenRegisterLog(lines);
   if (/^\s*\[\s*(\{|$)/.test(lines.find((line) => line.trim() !== '') ?? ''))
@@ -48,21 +55,6 @@ function parseLog(lines: readonly string[], name: string): HistoryEvent[] {
     );
   // The history parser names the first line that is not an event.
   return parseHistory(lines);
-}
-
-/** Converts UTF-16, which Windows PowerShell writes, to UTF-8. */
-async function* asUtf8(input: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Uint8Array> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined;
-  let isFirst = true;
-  for await (const chunk of input) {
-    if (isFirst && chunk[0] === 0x1f && chunk[1] === 0x8b)
-      throw invalidArgument(`${name} is compressed with gzip. Pipe it in: gzip -dc FILE | npx fulcrum check -`);
-    const encoding = isFirst ? detectUtf16(chunk) : undefined;
-    if (encoding !== undefined) decoder = new TextDecoder(encoding, { fatal: true });
-    isFirst = false;
-    yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));
-  }
-  if (decoder !== undefined) yield Buffer.from(decoder.decode());
 }
 
 function tooLarge(name: string, bytesMax: number): FulcrumError {

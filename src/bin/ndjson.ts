@@ -7,8 +7,7 @@ export interface Line {
   readonly number: number;
   /** Byte offset of the end of the line in the input. */
   readonly end: number;
-  /** The line's text, or undefined if it is not valid UTF-8. */
-  readonly text: string | undefined;
+  readonly text: string;
 }
 
 /** Maximum size of an input line: twice the length of the largest value as JSON, to allow for multi-byte characters. */
@@ -16,7 +15,7 @@ export const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /**
- * Splits a UTF-8 stream on LF only. node:readline is unsuitable because it also splits on U+2028, which is valid inside
+ * Splits valid UTF-8 on LF only. node:readline is unsuitable because it also splits on U+2028, which is valid inside
  * JSON strings. Throws INVALID_ARGUMENT if a line is too long.
  */
 export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Line> {
@@ -25,14 +24,7 @@ export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator
   let restBytes = 0;
   let number = 0;
   let end = 0;
-  const line = (bytes: Uint8Array): Line => {
-    number += 1;
-    try {
-      return { number, end, text: decoder.decode(bytes) };
-    } catch {
-      return { number, end, text: undefined };
-    }
-  };
+  const line = (bytes: Uint8Array): Line => ({ number: (number += 1), end, text: decoder.decode(bytes) });
   for await (const piece of input) {
     const chunk = Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength);
     let from = 0;

@@ -27,11 +27,12 @@ const wire = [
   'pino',
   'node-forge',
   'jsonc-parser',
+  '@exodus',
   'tar-stream',
   'cassandra-driver',
 ];
 const terminal = ['commander', 'cli-progress', 'cli-table3'];
-const dataSources = ['csv-parse', '@streamparser', '@redis'];
+const dataSources = ['csv-parse', '@streamparser', '@redis', '@exodus'];
 
 /** The layers of docs/internals/architecture.md. chaos/, bench/ and test/ may import anything. */
 const layers: Readonly<Record<string, Layer>> = {

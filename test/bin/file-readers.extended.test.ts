@@ -34,6 +34,8 @@ async function fileWith(t: ExecutionContext, content: string | Uint8Array): Prom
   return join(folder, 'input');
 }
 
+const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
+
 const READERS = [
   ['scenario', SCENARIO, findScenario, (text: string) => parseScenario('input', text)],
   [
@@ -55,9 +57,21 @@ const edits = fc.array(fc.tuple(fc.nat(), fc.nat(8), piece), { minLength: 1, max
 for (const [name, clean, read, parse] of READERS) {
   test(`a ${name} reads the same with CRLF, a BOM and in UTF-16`, async (t) => {
     const windows = `\ufeff${clean.replaceAll('\n', '\r\n')}`;
-    const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
-    for (const content of [windows.slice(1), windows, utf16(windows), utf16(windows).swap16(), utf16(clean)])
+    for (const content of [windows.slice(1), windows, utf16(windows), utf16(windows).swap16()])
       t.deepEqual(await read(await fileWith(t, content)), parse(clean));
+  });
+
+  test(`a ${name} that is not valid text is refused with the cause`, async (t) => {
+    for (const [content, cause] of [
+      [Buffer.from(`${clean}é`, 'latin1'), 'not valid UTF-8'],
+      [utf16(clean), 'UTF-16 without a byte order mark'],
+      [utf16(clean).swap16(), 'UTF-16 without a byte order mark'],
+      [utf16(`\ufeff${clean}`).subarray(0, -1), 'not valid UTF-16LE'],
+      [utf16(`\ufeff${clean}\ud800`).swap16(), 'not valid UTF-16BE'],
+    ] as const) {
+      const message = new RegExp(`${cause}.*Save it as UTF-8`);
+      await t.throwsAsync(read(await fileWith(t, content)), { code: 'INVALID_ARGUMENT', message });
+    }
   });
 
   test(`a damaged ${name} is either read or refused as INVALID_ARGUMENT`, async (t) => {

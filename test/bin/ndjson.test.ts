@@ -101,7 +101,7 @@ test('a value with many small elements survives export and import despite its lo
   const line = formatLine({ key: 'k', value });
   const lines: Line[] = [];
   for await (const each of linesOf(Readable.from([Buffer.from(line)]))) lines.push(each);
-  t.is((parseLine(lines[0]!.text!).value as unknown[]).length, value.length);
+  t.is((parseLine(lines[0]!.text).value as unknown[]).length, value.length);
 });
 
 test('an invalid line is rejected with the reason', (t) => {
@@ -134,13 +134,6 @@ test('lines split on LF only, regardless of chunk boundaries', async (t) => {
       unsplit.map((line) => line.text),
     );
   }
-});
-
-test('a line that is not UTF-8 has no text, and the next one is read', async (t) => {
-  t.deepEqual(
-    (await collect(['\xff\n', 'ok\n'])).map((line) => line.text),
-    [undefined, 'ok'],
-  );
 });
 
 test('an endless line is rejected before it exhausts memory', async (t) => {

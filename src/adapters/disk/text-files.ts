@@ -1,18 +1,19 @@
-/** Reads small hand-written files, as editors and shells save them: UTF-8 or UTF-16, with or without a BOM. */
+/** Reads small hand-written files, as editors and shells save them: UTF-8, or UTF-16 with a byte order mark. */
 import { open } from 'node:fs/promises';
+// The package's full module would add the tables of all legacy encodings to the SDK.
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
+import { messageOf } from '../../core/errors.js';
+import { decodeStrictly } from '../system/strict-text.js';
 
 const TEXT_FILE_BYTES_MAX = 1024 * 1024;
 
-/** Returns the UTF-16 encoding that a file's first bytes show, by a BOM or an ASCII character. */
-export function detectUtf16([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0 && second !== undefined)) return 'utf-16be';
-  return undefined;
-}
-
-/** Decodes a file's content, without its BOM. */
+/** Decodes a file's content, without its byte order mark. Throws if it is not valid text. */
 export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(detectUtf16(bytes) ?? 'utf-8').decode(bytes);
+  try {
+    return decodeStrictly(new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8', { fatal: true }), bytes);
+  } catch (cause) {
+    throw new Error(`${messageOf(cause)}. Save it as UTF-8`, { cause });
+  }
 }
 
 /** Reads a file or pipe. Throws as soon as it exceeds 1 MiB. */

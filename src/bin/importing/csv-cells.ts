@@ -4,7 +4,7 @@ import { parseDate } from '../../core/values/date-parser.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-value.js';
 import { parseRecord } from './json-record-parser.js';
-import { NOT_UTF8, quoted, type CellType, type Quoting, type RecordContext } from './records.js';
+import { quoted, type CellType, type Quoting, type RecordContext } from './records.js';
 
 /** NULL and the escapes in the text format of PostgreSQL's COPY. */
 const POSTGRES_NULL = '\\N';
@@ -21,7 +21,7 @@ export function decodeCell(cell: string, quoting: Quoting | undefined, context: 
   const text = quoting === 'postgres' ? cell.replace(/\\([0-7]{1,3}|x[\da-fA-F]{1,2}|.)/g, decodeEscape) : cell;
   if (!/[\x80-\xff]/.test(text)) return text;
   const bytes = Buffer.from(text, 'latin1');
-  if (!isUtf8(bytes)) throw invalidArgument(NOT_UTF8);
+  if (!isUtf8(bytes)) throw invalidArgument('its octal or hexadecimal escapes are not UTF-8');
   return bytes.toString();
 }
 

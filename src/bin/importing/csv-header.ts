@@ -6,7 +6,7 @@ import { invalidArgument } from '../../core/errors.js';
 import { quoted, quotedList, type Quoting, type ReadOptions, type Warnings } from './records.js';
 
 interface HeaderCandidate {
-  /** The parser options that fit the file. Cells are read as Latin-1, which preserves invalid UTF-8 for checking. */
+  /** The parser options that fit the file. Cells are read as Latin-1, so that offsets and escapes count bytes. */
   readonly dialect: Omit<Options, 'delimiter'> & { readonly delimiter: string[] };
   /** The number of rows above the header. */
   readonly index: number;

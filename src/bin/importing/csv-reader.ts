@@ -1,14 +1,12 @@
 /** Streams the rows of a CSV or TSV file as records. Cells are text unless their column has a type. */
-import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-value.js';
+import type { Input } from '../peek.js';
 import { decodeCell, convertCell } from './csv-cells.js';
 import { columnOf, findHeader, withDefaultNames } from './csv-header.js';
 import { rowsOf } from './csv-rows.js';
-import type { Input } from './input.js';
 import {
   checkBlankLineLimit,
-  NOT_UTF8,
   quoted,
   quotedList,
   type CellType,
@@ -46,7 +44,7 @@ export async function* csvRecords(
     last = line;
     if (index < header.index)
       warnings.add(`title ${line}`, `Line ${line} is above the header row and is not imported.`);
-    else if (index === header.index) headerCells = checkedHeader(line, cells);
+    else if (index === header.index) headerCells = cells;
     else if (cells.length === headerCells.length && cells.every((cell, at) => cell === headerCells[at]))
       warnings.add('header', `Line ${line} repeats the header row. Such lines are not imported.`);
     else if (cells.length === 1 && columns.length > 1 && /^\(\d+ rows?\)$/.test(cells[0]!))
@@ -64,12 +62,6 @@ function warnIfSuspect(line: number, key: string, warnings: Warnings): void {
     warnings.add('padding', `The key on line ${line} has spaces around it, which are kept.`);
   if (/^(Total|TOTAL|Grand [Tt]otal|Subtotal|Sum|\(\d+ rows?\)):?$/.test(key))
     warnings.add('total', `Line ${line} looks like a row of totals, but is imported as the key ${quoted(key)}.`);
-}
-
-function checkedHeader(line: number, cells: readonly string[]): readonly string[] {
-  if (!cells.every((cell) => isUtf8(Buffer.from(cell, 'latin1'))))
-    throw invalidArgument(`Line ${line} cannot be used: ${NOT_UTF8}.`);
-  return cells;
 }
 
 function columnsOf(cells: readonly string[], { key, types }: ReadOptions): Column[] {

@@ -1,8 +1,8 @@
 /** Splits CSV or TSV into rows, and makes sure that a stray quote does not hide the rows after it. */
 import { parse, CsvError } from 'csv-parse';
 import { invalidArgument, messageOf } from '../../core/errors.js';
+import type { Chunks } from '../peek.js';
 import type { Header } from './csv-header.js';
-import type { Chunks } from './input.js';
 import type { Quoting, Warnings } from './records.js';
 
 /** Maximum size of a row. It fits the largest value, even if quoting or base64 expands that value. */

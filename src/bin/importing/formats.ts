@@ -1,16 +1,10 @@
 /** Detects the format of an import file and starts its reader. Parser libraries are loaded on demand. */
 import { invalidArgument } from '../../core/errors.js';
 import { linesOf } from '../ndjson.js';
+import { HEAD_BYTES, type Chunks } from '../peek.js';
 import { parseRecord } from './json-record-parser.js';
-import { asWindows1252, HEAD_BYTES, openText, type Chunks } from './input.js';
-import {
-  checkBlankLineLimit,
-  NOT_UTF8,
-  type Format,
-  type ReadOptions,
-  type SourceRecord,
-  type Warnings,
-} from './records.js';
+import { openText } from './input.js';
+import { checkBlankLineLimit, type Format, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
 
 export interface Source {
   readonly format: Format;
@@ -36,13 +30,7 @@ export async function openSource(
   if (!isEmpty) checkOptions(format, options);
   if (format === 'csv' || format === 'tsv') {
     const { csvRecords } = await import('./csv-reader.js');
-    const legacy = options.encoding === undefined ? await asWindows1252(input) : undefined;
-    if (legacy !== undefined)
-      warnings.add(
-        'encoding',
-        'The input is not UTF-8, and is read as windows-1252. If that is wrong, use --encoding.',
-      );
-    return { format, unit: 'Line', isEmpty, records: csvRecords(legacy ?? input, options, warnings) };
+    return { format, unit: 'Line', isEmpty, records: csvRecords(input, options, warnings) };
   }
   if (format === 'ndjson') return { format, unit: 'Line', isEmpty, records: ndjsonRecords(input.chunks) };
   const { jsonRecords } = await import('./json-reader.js');
@@ -103,17 +91,11 @@ function detect(name: string, text: string): Format {
 async function* ndjsonRecords(chunks: Chunks): AsyncGenerator<SourceRecord> {
   let last = 0;
   for await (const { number, text } of linesOf(chunks)) {
-    if (text?.trim() === '') {
+    if (text.trim() === '') {
       checkBlankLineLimit(number, last);
       continue;
     }
     last = number;
-    yield {
-      number,
-      parse: (context) => {
-        if (text === undefined) throw invalidArgument(NOT_UTF8);
-        return parseRecord(text, context);
-      },
-    };
+    yield { number, parse: (context) => parseRecord(text, context) };
   }
 }

@@ -3,14 +3,13 @@
  * array in a top-level field, or the fields of a map. The tokenizer only finds the boundaries. Each record is then
  * parsed like a line of NDJSON, so that numbers and strings mean the same in both formats.
  */
-import { isUtf8 } from 'node:buffer';
 import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@streamparser/json';
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
 import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/values/json-value.js';
 import { LINE_BYTES_MAX } from '../ndjson.js';
+import type { Chunks } from '../peek.js';
 import { parseRecord } from './json-record-parser.js';
-import type { Chunks } from './input.js';
-import { NOT_UTF8, quoted, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
+import { quoted, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
 
 export async function* jsonRecords(
   chunks: Chunks,
@@ -88,7 +87,7 @@ class RecordSplitter {
 
   /**
    * Replaces escapes and non-ASCII bytes with underscores. The tokenizer derives its offsets from decoded strings, so
-   * they are exact only for plain ASCII. Bad text then also fails one record instead of the whole file.
+   * they are exact only for plain ASCII. A bad escape then also fails one record instead of the whole file.
    */
   #maskForTokenizer(chunk: Buffer): Buffer {
     const text = (this.#incompleteToken + chunk.toString('latin1'))
@@ -182,7 +181,6 @@ class RecordSplitter {
     this.#completedRecords.push({
       number: (this.#count += 1),
       parse: (context) => {
-        if (!isUtf8(bytes)) throw invalidArgument(NOT_UTF8);
         const text = bytes.toString();
         return parseRecord(this.options.format === 'map' ? fieldAsRecord(text) : text, context);
       },

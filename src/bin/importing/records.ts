@@ -16,7 +16,7 @@ export type Fields = { readonly [name: string]: Json | undefined };
 export interface ReadOptions {
   /** Default: detected from the content. */
   readonly format?: Format | undefined;
-  /** Default: detected from the first bytes. */
+  /** The encoding of text without a byte order mark. Default: UTF-8. */
   readonly encoding?: string | undefined;
   /** The field that holds the key. The whole record is then the value. */
   readonly key?: string | undefined;
@@ -44,8 +44,6 @@ export interface SourceRecord {
   /** Parses the record. Throws INVALID_ARGUMENT if it is malformed, which does not affect later records. */
   parse(context: RecordContext): Json;
 }
-
-export const NOT_UTF8 = 'it is not UTF-8. Name the encoding of the file, for example with --encoding windows-1252';
 
 const WARNINGS_MAX = 20;
 

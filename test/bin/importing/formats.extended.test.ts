@@ -33,17 +33,14 @@ for (const [name, text] of Object.entries({
   test(`${name}: every encoding, line end and compression gives the same pairs`, async (t) => {
     for (const ending of ['\n', '\r\n', '\r']) {
       const lines = text.replaceAll('\n', ending);
-      for (const marked of [lines, `\ufeff${lines}`]) {
-        const utf16 = Buffer.from(marked, 'utf16le');
-        for (const bytes of [
-          Buffer.from(marked),
-          utf16,
-          Buffer.from(utf16).swap16(),
-          gzipSync(marked),
-          gzipSync(utf16),
-        ])
-          t.deepEqual((await read(bytes)).pairs, PAIRS);
-      }
+      const marked = `\ufeff${lines}`;
+      const utf16 = Buffer.from(marked, 'utf16le');
+      for (const bytes of [lines, marked, utf16, Buffer.from(utf16).swap16(), gzipSync(lines), gzipSync(utf16)])
+        t.deepEqual((await read(bytes)).pairs, PAIRS);
+      const unmarked = Buffer.from(lines, 'utf16le');
+      t.deepEqual((await read(unmarked, { encoding: 'utf-16le' })).pairs, PAIRS);
+      for (const bytes of [unmarked, Buffer.from(unmarked).swap16(), gzipSync(unmarked)])
+        await t.throwsAsync(read(bytes), { message: /UTF-16 without a byte order mark.*--encoding/ });
     }
   });
 }
@@ -88,15 +85,41 @@ test('--key stores whole records, and --types converts only the named columns', 
   await t.throwsAsync(read('id;n;ok;on;doc\n1;1,5;;;', { key: 'id', types }), { message: /Line 2.*"n" holds "1,5"/ });
 });
 
-test('Windows-1252 is read with a warning, and other legacy encodings are refused until they are named', async (t) => {
-  const csv = (cell: string): Buffer => Buffer.from(`key,value\na,${cell}\n`, 'latin1');
-  const western = await read(csv('\x93Ren\xe9\x94 \x80'));
-  t.deepEqual(western.pairs, [['a', '“René” €']]);
-  t.regex(western.warnings, /read as windows-1252/);
-  for (const cell of ['\xec\xe8\xf0', '\xc3\xa9 \xff'])
-    await t.throwsAsync(read(csv(cell)), { message: /Line 2.*--encoding/ });
-  await t.throwsAsync(read(csv('\xe9'), { encoding: 'utf-8' }), { message: /not UTF-8/ });
-  t.deepEqual((await read(csv('\xec\xe8\xf0'), { encoding: 'windows-1251' })).pairs, [['a', 'мир']]);
+test('a legacy encoding is refused until it is named, even with --skip-invalid', async (t) => {
+  for (const [encoding, cell, text] of [
+    ['windows-1252', '\x93Ren\xe9\x94 \x80', '“René” €'],
+    ['windows-1251', '\xec\xe8\xf0', 'мир'],
+    ['shift_jis', '\x95\x5c', '表'],
+    // Node's own decoder returns other characters for these two.
+    ['euc-kr', '\x8c\x63', '똠'],
+    ['big5', '\xfe\xfe', '秔'],
+  ] as const)
+    for (const content of [
+      `key,value\na,${cell}\n`,
+      `\n{"key":"a","value":"${cell}"}`,
+      `[\n{"key":"a","value":"${cell}"}]`,
+    ]) {
+      const bytes = Buffer.from(content, 'latin1');
+      const message = /line 2: it is not valid UTF-8.*--encoding/;
+      await t.throwsAsync(read(bytes, { skipInvalid: true }), { code: 'INVALID_ARGUMENT', message });
+      t.deepEqual((await read(bytes, { encoding })).pairs, [['a', text]]);
+    }
+});
+
+test('text that is invalid in the named encoding is refused', async (t) => {
+  const bytes = Buffer.from('key,value\na,\x95\n', 'latin1');
+  await t.throwsAsync(read(bytes, { encoding: 'shift_jis' }), { message: /line 2.*not valid SHIFT_JIS.*--encoding/ });
+});
+
+test('UTF-16 that a shell appended to a UTF-8 file is refused', async (t) => {
+  const bytes = Buffer.concat([Buffer.from(CSV), Buffer.from('b,2\r\n', 'utf16le')]);
+  await t.throwsAsync(read(bytes), { message: /line 4.*UTF-16 without a byte order mark/ });
+});
+
+test('escapes of PostgreSQL that are not UTF-8 are refused', async (t) => {
+  await t.throwsAsync(read('key\tvalue\na\t\\351\n', { quoting: 'postgres' }), {
+    message: /Line 2.*escapes are not UTF-8/,
+  });
 });
 
 test('unusable input is refused with its cause', async (t) => {

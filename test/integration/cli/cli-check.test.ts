@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
@@ -107,9 +107,7 @@ test('check exits with 2 and explains why a file is not a history', async (t) =>
 });
 
 test('check exits with 2 for an oversized line in a file or on standard input', async (t) => {
-  const { folder, check } = await withFile(t, '');
-  // The 1 GiB file is sparse, so it takes no disk space.
-  await truncate(join(folder, 'history'), 1024 ** 3);
+  const { folder, check } = await withFile(t, 'x'.repeat(65 * 1024 * 1024));
   const fromFile = await check();
   t.is(fromFile.code, 2);
   t.regex(fromFile.err, /Line 1 is longer than 64 MiB/);

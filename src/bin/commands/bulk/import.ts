@@ -40,7 +40,11 @@ export function setup(command: Command): void {
     .addOption(
       new Option('--quoting <style>', 'how CSV or TSV cells are quoted (default: detected)').choices(QUOTING_STYLES),
     )
-    .option('--encoding <name>', 'text encoding, such as windows-1252 (default: detected)', parseEncoding)
+    .option(
+      '--encoding <name>',
+      'encoding of a file without a byte order mark, such as windows-1252 (default: utf-8)',
+      parseEncoding,
+    )
     .option('--dry-run', 'check the whole file and show its first records, without a cluster')
     .option('--concurrency <number>', 'maximum number of writes in flight', integerParser(1, 10_000), 1_024)
     .option('--skip-invalid', 'skip invalid records instead of stopping at the first one')
