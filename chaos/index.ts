@@ -1,4 +1,6 @@
 /** Entry point of `fulcrum-kv/chaos`: test clusters with fault injection, and consistency checkers. */
+import '../cluster/node-features.js';
+
 export { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from './chaos-cluster.js';
 export type { ChaosTarget, Fault, Processes } from './faults/fault.js';
 export { flipBits, type BitFlips, type FlipBitsOptions } from './faults/bit-flips.js';

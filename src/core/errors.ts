@@ -1,4 +1,6 @@
 /** The single error class, FulcrumError. Adapters map third-party errors to it. */
+// Every entry point loads this module. A bundler would drop the same import from an entry point that only re-exports.
+import './runtime-features.js';
 import type { Receipt } from './receipt.js';
 import type { CounterFailure } from './register/counter.js';
 

@@ -133,6 +133,29 @@ for (const name of PACKAGES) {
     t.is(await project.node('--eval', script), 'true\n');
   });
 
+  test.serial(`${name} names a missing built-in on import, also in a bundle that uses one export`, async (t) => {
+    const deployed = await temporaryFolder(t);
+    // Node.js would print the source line of the error, which is most of a minified bundle.
+    const setup = `delete Error.isError; process.on('uncaughtException', (error) => console.log(error.message));`;
+    const preload = ['--import', `data:text/javascript,${setup}`];
+    const message = /^Fulcrum needs Error\.isError, which this runtime lacks/;
+    for (const [entry, used] of [
+      [name, 'connect'],
+      [name, 'FulcrumError'],
+      [`${name}/resilience`, 'Throttle'],
+    ])
+      for (const [format, file, contents] of [
+        ['esm', 'one.mjs', `import { ${used} } from '${entry}'; console.log(${used});`],
+        ['cjs', 'one.cjs', `console.log(require('${entry}').${used});`],
+      ] as const) {
+        await project.write(file, contents);
+        const [source, outfile] = [join(project.folder, file), join(deployed, file)];
+        await build({ entryPoints: [source], outfile, format, bundle: true, minify: true, platform: 'node' });
+        for (const program of [source, outfile])
+          t.regex(await project.node(...preload, program), message, `${contents} as ${program}`);
+      }
+  });
+
   for (const format of ['esm', 'cjs'] as const) {
     test.serial(`a minified ${format} bundle of ${name} runs without node_modules`, async (t) => {
       const program = sdkProgram(name, cluster);
