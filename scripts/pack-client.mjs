@@ -34,7 +34,7 @@ async function pack(destination) {
 
 function manifest() {
   /** @type {Readonly<Record<string, unknown>>} */
-  const { version, license, type, engines, keywords, peerDependencies, peerDependenciesMeta } = JSON.parse(
+  const { version, license, type, keywords, peerDependencies, peerDependenciesMeta } = JSON.parse(
     readFileSync(join(root, 'package.json'), 'utf8'),
   );
   const exported = Object.keys(SDK_ENTRIES).map((name) => {
@@ -58,7 +58,8 @@ function manifest() {
     keywords,
     license,
     type,
-    engines,
+    // Lower than that of fulcrum-kv, whose nodes need crc32c of node:zlib.
+    engines: { node: '>=26.1' },
     ...fallbacks,
     exports,
     sideEffects: false,

@@ -25,7 +25,8 @@ jobs:
       RELEASE: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     container:
       # .ci/run installs Debian's packages as root. Debian 12 has Java 17 for Cassandra, and its chromium is not a snap.
-      image: node:26-bookworm
+      # The Node.js version is the oldest that package.json allows.
+      image: node:26.14-bookworm
       # --privileged: tests create namespaces, mounts and cgroups, and are skipped without that right.
       # --init: reaps detached nodes, which would otherwise remain as zombies.
       options: --privileged --init

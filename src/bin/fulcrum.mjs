@@ -1,17 +1,15 @@
 #!/usr/bin/env node
 /** Launcher of the `fulcrum` command. In a source checkout, it first installs dependencies and builds if needed. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import * as quick from './quick-program.mjs';
 
 const program = new URL('../../dist/src/bin/cli.js', import.meta.url);
+const manifest = new URL('../../package.json', import.meta.url);
 const preparation = new URL('../../scripts/prepare.mjs', import.meta.url);
 
 const EXIT_USAGE = 2;
 const EXIT_FAILED = 3;
 const ECHO_MS = 250;
-const NODE_SUPPORTED = 26;
-/** Older versions lack built-ins that the program uses. */
-const NODE_USABLE = 24;
 
 checkNodeVersion();
 const isQuick = quick.isQuick(process.argv.slice(2));
@@ -22,10 +20,11 @@ else await import(program.href);
 
 function checkNodeVersion() {
   const { node } = process.versions;
-  const major = Number.parseInt(node);
-  if (major < NODE_USABLE) exit(EXIT_USAGE, `Node ${node} is too old: Node ${NODE_SUPPORTED} or newer is needed`);
-  if (major < NODE_SUPPORTED)
-    process.stderr.write(`fulcrum: warning: Node ${node} is not supported. Use Node ${NODE_SUPPORTED} or newer.\n`);
+  const minimum = JSON.parse(readFileSync(manifest, 'utf8')).engines.node.replace('>=', '');
+  const [major = 0, minor = 0] = node.split('.').map(Number);
+  const [majorMin, minorMin] = minimum.split('.').map(Number);
+  if (major < majorMin || (major === majorMin && minor < minorMin))
+    exit(EXIT_USAGE, `Node.js ${node} is too old. Install Node.js ${minimum} or newer.`);
 }
 
 async function prepareCheckout() {

@@ -16,7 +16,7 @@ async function checkout(t: ExecutionContext): Promise<string> {
   for (const folder of ['src/bin', 'dist/src/bin', 'scripts']) await mkdir(join(root, folder), { recursive: true });
   for (const name of ['fulcrum.mjs', 'quick-program.mjs']) await cp(join(SOURCES, name), join(root, 'src/bin', name));
   await cp(COMPILED_PROGRAM, join(root, 'dist/src/bin/compiled-program.js'));
-  await writeFile(join(root, 'package.json'), '{"type":"module"}');
+  await writeFile(join(root, 'package.json'), '{"type":"module","engines":{"node":">=26.14"}}');
   await writeFile(join(root, 'scripts/prepare.mjs'), `export const prepare = () => console.log('prepared');`);
   await writeFile(join(root, 'dist/src/bin/cli.js'), `console.log('whole', ...process.argv.slice(2));`);
   await writeFile(join(root, 'dist/src/bin/quick.cjs'), `console.log('quick', ...process.argv.slice(2));`);
@@ -39,19 +39,18 @@ test('put, get, del and scan run from their own bundle without rebuilding the ch
   t.deepEqual(await fulcrum(root, 'get', '--help'), ['prepared', 'whole get --help']);
 });
 
-test('an unsupported Node version gets a warning, and one that cannot run the program is refused', async (t) => {
+test('a Node.js version below that in package.json is refused', async (t) => {
   const launcher = join(await checkout(t), 'src/bin/fulcrum.mjs');
   const runOn = (version: string) => {
     const preload = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '${version}' })`;
     return spawnSync(process.execPath, ['--import', preload, launcher, 'get', 'k'], { encoding: 'utf8' });
   };
-  for (const version of ['26.1.0', '100.0.0'])
+  for (const version of ['26.14.0', '26.100.0', '27.0.0', '100.0.0'])
     t.like(runOn(version), { status: 0, stdout: 'quick get k\n', stderr: '' });
-  const [warned, refused] = [runOn('24.12.0'), runOn('22.20.0')];
-  t.like(warned, { status: 0, stdout: 'quick get k\n' });
-  t.regex(warned.stderr, /warning: Node 24\.12\.0 is not supported/);
-  t.like(refused, { status: 2, stdout: '' });
-  t.regex(refused.stderr, /Node 22\.20\.0 is too old/);
+  for (const version of ['22.20.0', '24.20.0', '25.9.0', '26.2.0', '26.13.1']) {
+    const stderr = `fulcrum: Node.js ${version} is too old. Install Node.js 26.14 or newer.\n`;
+    t.like(runOn(version), { status: 2, stdout: '', stderr });
+  }
 });
 
 test('the checkout is rebuilt if a source of the quick bundle is changed or deleted', async (t) => {
