@@ -39,11 +39,12 @@ const inputs = await bundle('quick', 'quick', {
   external: ['@grpc/proto-loader', 'msgpackr-extract'],
   define: { 'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"' },
 });
+compileModulesEagerly(join(folder, 'quick.cjs'));
 listParts(inputs.filter((path) => !path.startsWith('node_modules/')));
 await writeCompletion();
 
 /**
- * Bundles src/bin/ENTRY.ts as NAME.cjs, which src/bin/compiled-program.ts runs. Returns the input paths.
+ * Bundles src/bin/ENTRY.ts as NAME.cjs, which src/bin/run-bundle.ts runs. Returns the input paths.
  * @param {string} entry
  * @param {string} name
  * @param {import('esbuild').BuildOptions} options
@@ -60,7 +61,7 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
     platform: 'node',
     format: 'cjs',
     target: 'node26',
-    // import() does not work in code restored from V8's code cache, so it is compiled to `require`.
+    // External packages are loaded with `require`, so that their static and dynamic imports get the same exports.
     supported: { 'dynamic-import': false },
     sourcemap: true,
     logLevel: 'warning',
@@ -84,6 +85,16 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
  */
 function asAscii(code) {
   return code.replaceAll(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/**
+ * Puts esbuild's module functions in parentheses, so that V8 compiles them with the bundle. Node's compile cache holds
+ * no lazily compiled function. This only pays for a bundle that runs most of its modules.
+ * @param {string} file
+ */
+function compileModulesEagerly(file) {
+  const moduleFunction = /(__(?:commonJS|esm)\(\{\n {2}"[^"]+")(\([^]*?\n {2}\})(?=\n\}\);)/g;
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll(moduleFunction, '$1: (function$2)'));
 }
 
 /**

@@ -1,12 +1,8 @@
 /** Runs dist/src/bin/quick.cjs, the fast-starting bundle of put, get, del and scan (src/bin/quick.ts). */
 import { readFileSync, statSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 
 const COMMANDS = ['put', 'set', 'get', 'del', 'scan'];
-/** The highest exit code after which the V8 code cache is saved. Code 1 (key not found) is a normal outcome. */
-const EXIT_ANSWERED_MAX = 1;
 const root = new URL('../../', import.meta.url);
-const program = fileURLToPath(new URL('dist/src/bin/quick.cjs', root));
 
 /**
  * Whether the quick bundle handles these arguments. The full CLI handles --help.
@@ -18,7 +14,7 @@ export const isQuick = (argv) => COMMANDS.includes(argv[0] ?? '') && !argv.inclu
 export function isCurrent() {
   try {
     /** @type {[string, number, number][]} */
-    const parts = JSON.parse(readFileSync(`${program}.parts.json`, 'utf8'));
+    const parts = JSON.parse(readFileSync(new URL('dist/src/bin/quick.cjs.parts.json', root), 'utf8'));
     return parts.every(([path, size, changedMs]) => {
       const found = statSync(new URL(path, root));
       return found.size === size && found.mtimeMs === changedMs;
@@ -30,6 +26,6 @@ export function isCurrent() {
 
 /** Runs the bundle. The import is dynamic because dist/ may not exist until the checkout has been built. */
 export async function run() {
-  const { runCompiled } = await import('../../dist/src/bin/compiled-program.js');
-  runCompiled(program, EXIT_ANSWERED_MAX);
+  const { runBundle } = await import('../../dist/src/bin/run-bundle.js');
+  runBundle('quick.cjs');
 }

@@ -7,7 +7,8 @@ import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 
 const SOURCES = fileURLToPath(new URL('../../../src/bin/', import.meta.url));
-const COMPILED_PROGRAM = fileURLToPath(new URL('../../src/bin/compiled-program.js', import.meta.url));
+const CACHE = 'dist/.compile-cache';
+const RUN_BUNDLE = fileURLToPath(new URL('../../src/bin/run-bundle.js', import.meta.url));
 
 /** Creates a fake checkout whose programs and prepare script print their names when they run. */
 async function checkout(t: ExecutionContext): Promise<string> {
@@ -15,7 +16,7 @@ async function checkout(t: ExecutionContext): Promise<string> {
   t.teardown(() => rm(root, { recursive: true, force: true }));
   for (const folder of ['src/bin', 'dist/src/bin', 'scripts']) await mkdir(join(root, folder), { recursive: true });
   for (const name of ['fulcrum.mjs', 'quick-program.mjs']) await cp(join(SOURCES, name), join(root, 'src/bin', name));
-  await cp(COMPILED_PROGRAM, join(root, 'dist/src/bin/compiled-program.js'));
+  await cp(RUN_BUNDLE, join(root, 'dist/src/bin/run-bundle.js'));
   await writeFile(join(root, 'package.json'), '{"type":"module","engines":{"node":">=26.14"}}');
   await writeFile(join(root, 'scripts/prepare.mjs'), `export const prepare = () => console.log('prepared');`);
   await writeFile(join(root, 'dist/src/bin/cli.js'), `console.log('whole', ...process.argv.slice(2));`);
@@ -27,7 +28,8 @@ async function checkout(t: ExecutionContext): Promise<string> {
 }
 
 async function fulcrum(root: string, ...args: readonly string[]): Promise<string[]> {
-  const { stdout } = await promisify(execFile)(process.execPath, [join(root, 'src/bin/fulcrum.mjs'), ...args]);
+  const env = { ...process.env, NODE_COMPILE_CACHE: undefined, NODE_DISABLE_COMPILE_CACHE: undefined };
+  const { stdout } = await promisify(execFile)(process.execPath, [join(root, 'src/bin/fulcrum.mjs'), ...args], { env });
   return stdout.trim().split('\n');
 }
 
@@ -61,32 +63,32 @@ test('the checkout is rebuilt if a source of the quick bundle is changed or dele
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['prepared', 'quick get k']);
 });
 
-test('the V8 code cache is saved, and a corrupt or stale cache is ignored', async (t) => {
+test('the compile cache is saved in the installation, and a damaged entry is replaced', async (t) => {
   const root = await checkout(t);
-  const folder = join(root, 'dist/src/bin');
-  const caches = async (): Promise<string[]> => (await readdir(folder)).filter((name) => name.endsWith('.cache'));
   await fulcrum(root, 'get', 'k');
-  const [first] = await caches();
-  t.truthy(first);
-  await writeFile(join(folder, first!), 'damaged');
-  t.deepEqual(await fulcrum(root, 'get', 'k'), ['quick get k']);
-  t.true((await stat(join(folder, first!))).size > 'damaged'.length, 'the cache was regenerated');
-  // Keep the source length unchanged, because V8 validates its cache by length only.
-  await writeFile(join(folder, 'quick.cjs'), `console.log('other', ...process.argv.slice(2));`);
-  t.deepEqual(await fulcrum(root, 'get', 'k'), ['other get k']);
-  t.is((await caches()).length, 2);
+  const entries = await readdir(join(root, CACHE), { recursive: true, withFileTypes: true });
+  const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
+  t.is(files.length, 1);
+  const file = files[0]!;
+  // The second file has an intact header, which is all that V8 itself checks.
+  for (const damaged of [Buffer.from('damaged'), (await readFile(file)).fill(0xff, 64)]) {
+    await writeFile(file, damaged);
+    t.deepEqual(await fulcrum(root, 'get', 'k'), ['quick get k']);
+    t.notDeepEqual(await readFile(file), damaged);
+  }
 });
 
-test('a code cache that is damaged behind an intact header is replaced', async (t) => {
+test('a changed bundle does not run from the compile cache', async (t) => {
   const root = await checkout(t);
-  const folder = join(root, 'dist/src/bin');
   await fulcrum(root, 'get', 'k');
-  const file = join(
-    folder,
-    (await readdir(folder)).find((name) => name.endsWith('.cache'))!,
-  );
-  const damaged = (await readFile(file)).fill(0xff, 64);
-  await writeFile(file, damaged);
+  // Keep the source length unchanged, because V8 validates its cache by length only.
+  await writeFile(join(root, 'dist/src/bin/quick.cjs'), `console.log('other', ...process.argv.slice(2));`);
+  t.deepEqual(await fulcrum(root, 'get', 'k'), ['other get k']);
+});
+
+test('a command runs if the compile cache cannot be created', async (t) => {
+  const root = await checkout(t);
+  // Permissions would not stop root.
+  await writeFile(join(root, CACHE), 'not a folder');
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['quick get k']);
-  t.notDeepEqual(await readFile(file), damaged);
 });

@@ -12,7 +12,7 @@ const SMALL_GROWTH_PERCENT = 30;
 export function tuneV8(memoryBytes: number): void {
   // While the young generation is still small, requests in flight survive its collections. V8 would conclude that they
   // are long-lived and allocate them in the old generation, where they keep their batches alive until a full collection.
-  setFlag('--no-allocation-site-pretenuring', '--allocation-site-pretenuring');
+  setFlagsFromString('--no-allocation-site-pretenuring');
   tuneHeapGrowth(memoryBytes);
 }
 
@@ -24,11 +24,5 @@ function tuneHeapGrowth(memoryBytes: number): void {
   const isSmall = memoryBytes < 2 * MEMORY_BYTES_MIN;
   // With little memory, keep V8's own growth, unless the limit is on a parent cgroup, which V8 does not see.
   if (isSmall && memoryBytes >= Math.min(totalmem(), process.constrainedMemory() || Infinity)) return;
-  setFlag(`--heap-growing-percent=${isSmall ? SMALL_GROWTH_PERCENT : GROWTH_PERCENT}`, '--heap-growing-percent=0');
-}
-
-/** Restores the default on exit, before src/bin/compiled-program.ts saves the code cache. */
-function setFlag(flag: string, defaultFlag: string): void {
-  setFlagsFromString(flag);
-  process.prependOnceListener('exit', () => setFlagsFromString(defaultFlag));
+  setFlagsFromString(`--heap-growing-percent=${isSmall ? SMALL_GROWTH_PERCENT : GROWTH_PERCENT}`);
 }

@@ -1,7 +1,4 @@
 /** Runs the bundle of put, get, del and scan as src/bin/fulcrum.mjs does, but never rebuilds the checkout. */
-import { fileURLToPath } from 'node:url';
-import { runCompiled } from '../../../src/bin/compiled-program.js';
+import { runBundle } from '../../../src/bin/run-bundle.js';
 
-const EXIT_NOT_FOUND = 1;
-
-runCompiled(fileURLToPath(new URL('../../../src/bin/quick.cjs', import.meta.url)), EXIT_NOT_FOUND);
+runBundle('quick.cjs');
