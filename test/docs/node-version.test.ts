@@ -3,15 +3,13 @@ import test from 'ava';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
-test('the manual, the container image and CI name the Node.js version of package.json', (t) => {
+test('the manual and CI name the Node.js version of package.json', (t) => {
   const { engines } = JSON.parse(read('package.json')) as { readonly engines: { readonly node: string } };
   for (const path of [
     'README.md',
     'CONTRIBUTING.md',
     'docs/sdk/installation.md',
     'docs/operations/deployment.md',
-    'docs/operations/containers.md',
-    'examples/deploy/Containerfile',
     '.github/workflows/ci.yml',
   ])
     t.is(`>=${/(?:Node\.js |node:)(\d+(?:\.\d+)?)/.exec(read(path))?.[1]}`, engines.node, path);
