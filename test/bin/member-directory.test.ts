@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
@@ -13,6 +13,7 @@ import { LinkNode, SECRET } from '../adapters/grpc/link-node.js';
 import { cliIn, workFolder } from '../integration/cli/run-cli.js';
 import { addressesAt } from '../integration/members/separate-folders.js';
 import { FakeLog } from '../adapters/transport-harness.js';
+import { fixture } from '../fixtures/fixture.js';
 import { until } from '../until.js';
 
 type DirectoryOptions = ConstructorParameters<typeof MemberDirectory>[0];
@@ -127,6 +128,12 @@ test('a node that an earlier release left with only members.json saves the copy'
   await saved(folder);
   (await startEmpty({ folder })).recordLayout(layout);
   await t.notThrowsAsync(until(() => existsSync(membersCopy)));
+});
+
+test('the members that release 0.6.0 saved beside the cluster file are read', async (t) => {
+  const { membersCopy, startEmpty } = await machineWith(t, numbered(1));
+  await copyFile(fixture('members-0.6.0.txt'), membersCopy);
+  t.deepEqual((await startEmpty({ secret: Buffer.alloc(32, 7) })).layout, layoutFromFile(numbered(3)));
 });
 
 test('a new cluster ignores the saved members after a change of name or secret, and after init', async (t) => {
