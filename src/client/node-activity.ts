@@ -7,7 +7,7 @@ interface SentAttempt {
 }
 
 export class NodeActivity {
-  /** Whether the node sends load reports. The Cassandra back end sends none. */
+  /** Whether the node sends load reports. An external back end sends none. */
   reportsLoad = false;
   /** How long this client's requests wait in the node's queue. */
   queuedMs = 0;

@@ -26,8 +26,8 @@ export interface Hello extends Pick<Membership, 'zones' | 'placement'> {
   readonly clock: Micros;
   /** The node that a majority has set aside as slow. */
   readonly slowNode?: string | undefined;
-  /** Set by a back end that coordinates no scans, keeps no reservations and has no links to measure. */
-  readonly isCassandra?: true | undefined;
+  /** Set by a back end that is another database. It coordinates no scans, keeps no reservations and has no links. */
+  readonly isExternal?: true | undefined;
 }
 
 export interface NodeAddress {

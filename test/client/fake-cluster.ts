@@ -128,7 +128,7 @@ export class FakeCluster implements PipeTransport {
   /** The new process ID of each node that has restarted. */
   readonly incarnations = new Map<string, string>();
   /** Whether the nodes present themselves as the Cassandra back end, which coordinates no scans. */
-  isCassandra = false;
+  isExternal = false;
   /** Nodes whose connections are refused. */
   readonly down = new Set<string>();
   /** Nodes that accept a connection but never send a hello message. */
@@ -221,7 +221,7 @@ export class FakeCluster implements PipeTransport {
       membersEpoch: this.membersEpoch,
       clock: this.clockOf(address),
       slowNode: this.slowNodes.get(node),
-      ...(this.isCassandra && { isCassandra: true }),
+      ...(this.isExternal && { isExternal: true }),
     };
   }
 }

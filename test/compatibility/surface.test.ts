@@ -30,7 +30,11 @@ const ACCEPTED_CHANGES: Readonly<Record<string, readonly string[]>> = {
     '. type ClusterWatch.isWhole',
     '. type CollectionEntry',
     '. type LiveSample',
+    // Only nodes before 0.3.0 reported the empty text.
+    ". type NodeReport.members.transactions=''",
+    '. type PageOptions.cursor+=null',
     '. type PutEntry',
+    '. type ScanOptions.cursor+=null',
     '. type TransactionCollection',
     './chaos type BandwidthOptions',
     './chaos type CheckOptions.homes',

@@ -79,24 +79,24 @@ function summarize(outcome: unknown): unknown {
   return names.map((name) => summarize(Reflect.get(outcome, name)));
 }
 
-async function setUp(isCassandra = false, options: ClientOptions = {}) {
+async function setUp(isExternal = false, options: ClientOptions = {}) {
   const cluster = new WatchedCluster(1);
-  cluster.isCassandra = isCassandra;
+  cluster.isExternal = isExternal;
   const other = await cluster.connect();
   await cluster.settle(other.putMany(STORED));
   const connect = (): Promise<Client> => cluster.connect(undefined, { nearCache: { maxAgeMs: 1_000 }, ...options });
   return { cluster, other, connect };
 }
 
-for (const [title, isCassandra, options] of [
+for (const [title, isExternal, options] of [
   ['', false, {}],
   [' under a throttle', false, { throttle: { ratePerSecond: 50, burst: 2 } }],
   [' on a back end that coordinates no scans', true, {}],
 ] as const)
   test(`every call that started before close() finishes as it would have${title}`, async (t) => {
-    const { cluster, other, connect } = await setUp(isCassandra, options);
+    const { cluster, other, connect } = await setUp(isExternal, options);
     const isSupported = ([name]: (typeof CALLS)[number]): boolean =>
-      !isCassandra || !/transaction|atomic|snapshot/i.test(name);
+      !isExternal || !/transaction|atomic|snapshot/i.test(name);
     for (const [name, call] of CALLS.filter(isSupported)) {
       const run = async (fresh: string, closeAfterMs?: number): Promise<unknown> => {
         const db = await connect();

@@ -99,7 +99,7 @@ export class Keyspace {
       move: null,
       membersEpoch: 1,
       clock: this.time.now(),
-      isCassandra: true,
+      isExternal: true,
     };
   }
 }

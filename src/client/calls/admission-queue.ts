@@ -214,7 +214,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
     const [latencyMs, targetMs] = [nowMs - last.sentMs, targetMsOf(call)];
     // A node reports the longest of its queues, which need not be the one that this call was in.
     const atNodeMs = Math.min(latencyMs, last.channel.queuedMs);
-    // Cassandra reports no queue, and no node reports one in the network, so the limit grows only for early replies.
+    // An external back end reports no queue, and no node reports one in the network, so the limit grows only for early replies.
     const earlyMs = last.channel.activity.reportsLoad ? last.request.timeoutMs / 4 - targetMs : 0;
     const lateMs = concurrency > LIMIT.initial ? latencyMs - earlyMs : 0;
     const ownMs = Math.max(atNodeMs, lateMs, Math.min(latencyMs, this.processLoad.queuedMs(nowMs)));

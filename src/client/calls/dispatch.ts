@@ -150,7 +150,7 @@ export class Dispatch {
 
   /** Whether the back end keeps reservations. */
   get canReserve(): boolean {
-    return !this.engine.nodes.isCassandra;
+    return !this.engine.nodes.isExternal;
   }
 
   /** Sends one request that looks up the outcome of an earlier write. */

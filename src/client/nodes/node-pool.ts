@@ -121,8 +121,8 @@ export class NodePool implements NodeChannelOwner {
     return this.#requireClusterInfo().nodes.map(({ id }) => ({ id, pipe: this.#channelsByNodeId.get(id) }));
   }
 
-  get isCassandra(): boolean {
-    return this.#clusterInfo?.isCassandra === true;
+  get isExternal(): boolean {
+    return this.#clusterInfo?.isExternal === true;
   }
 
   /** The hash ring that maps keys to replicas. */
@@ -261,7 +261,7 @@ export class NodePool implements NodeChannelOwner {
   }
 
   get measuresLinks(): boolean {
-    return !this.isCassandra && this.#slowChannels.measuresLinks;
+    return !this.isExternal && this.#slowChannels.measuresLinks;
   }
 
   measuredLink(pipe: NodeChannel, roundTripMs: number): void {

@@ -1,5 +1,5 @@
 /**
- * Builds one scan page on Cassandra, which coordinates no scans. Lists the keys of its index and reads their values until
+ * Builds one scan page on an external back end, which coordinates no scans. Lists the keys of its index and reads their values until
  * an item, size or time limit is reached. The index also holds deleted keys, so a keys-only scan reads each key too.
  */
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';

@@ -72,7 +72,7 @@ export class KeyPages {
     const { engine } = this.deps;
     const query = { ...rest, level: 'QUORUM', limit, returns: deleted ? 'records' : 'candidates', graceMs } as const;
     const options = { anchor: this.range.from, deadlineMs, signal };
-    const page = await (engine.nodes.isCassandra ? listIndexedKeys : requestPage)(engine, query, options);
+    const page = await (engine.nodes.isExternal ? listIndexedKeys : requestPage)(engine, query, options);
     if ('missing' in page) for (const node of page.missing) onMissing?.(node);
     this.isDone = page.through === null;
     this.through = page.through ?? this.through;

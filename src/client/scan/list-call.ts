@@ -10,7 +10,7 @@ interface ListQuery extends KeyRange {
   readonly limit: number;
 }
 
-/** Returns one page of the keys in Cassandra's index, which may have no value. */
+/** Returns one page of the keys in the index of an external back end, which may have no value. */
 export function listIndexedKeys(
   engine: Engine,
   query: ListQuery,

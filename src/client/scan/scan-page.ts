@@ -11,7 +11,7 @@ import { createRawValueReader } from './raw-value-reader.js';
 
 export async function readPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
   const { engine } = deps;
-  if (engine.nodes.isCassandra) return readIndexedPage(deps, plan);
+  if (engine.nodes.isExternal) return readIndexedPage(deps, plan);
   const { level } = plan;
   const page = new PageBuilder();
   let { range, skip } = plan;

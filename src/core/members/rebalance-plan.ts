@@ -35,11 +35,6 @@ export type MemberChange = LayoutChange | AcceptedLoss;
 /** Any change to the membership configuration that an operator can request. */
 export type ConfigChange = MemberChange | { readonly kind: 'enable-transactions' };
 
-/** Whether the cluster has zones or has been asked to adopt them. */
-export function usesZones(layout: (Membership & Partial<Pick<Layout, 'goal'>>) | null): boolean {
-  return (layout?.zones ?? layout?.goal?.zones) !== undefined;
-}
-
 /**
  * Returns the layout with `change` applied to its target membership, or an error message. Idempotent.
  *

@@ -65,7 +65,7 @@ export interface MutateRequest extends RequestBase {
   readonly hasFirstReads?: true | undefined;
 }
 
-/** Lists one node's keys in order, or on Cassandra the keys in its index. */
+/** Lists one node's keys in order, or the keys in an external back end's index. */
 export interface ListRequest extends RequestBase, KeyRange {
   readonly kind: 'list';
   /** Part of wire version 15, and unused. */

@@ -20,7 +20,7 @@ export interface DeletedKey {
 
 /** One page of a replica's keys, in scan order. */
 export interface KeyPage {
-  /** Keys that have a value. Cassandra's index also lists deleted keys here. */
+  /** Keys that have a value. The index of an external back end also lists deleted keys here. */
   readonly keys: readonly string[];
   readonly deleted: readonly DeletedKey[];
   /** The last key examined, with or without a value; null at the end of the range. */

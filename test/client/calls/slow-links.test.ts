@@ -26,13 +26,13 @@ interface Frame {
 }
 
 /** With `isBatched`, simultaneous requests share a frame. Otherwise most frames are too small to report progress. */
-async function slowLink({ isBatched = true, isCassandra = false } = {}, options: ClientOptions = {}) {
+async function slowLink({ isBatched = true, isExternal = false } = {}, options: ClientOptions = {}) {
   const here = createFixture();
   const { cluster, clock } = here;
   const contents = new Contents(cluster.nodes);
   contents.pageMax = 100;
   for (const key of KEYS) contents.put(key, VALUE);
-  cluster.isCassandra = isCassandra;
+  cluster.isExternal = isExternal;
   const queues = new Map<FakePipe, Frame[]>();
   cluster.script = (node, request) => {
     const { pipe, sent } = cluster.received.findLast((one) => one.request === request)!;
@@ -101,7 +101,7 @@ test('a scan finishes, in pages that take about a second', async (t) => {
 });
 
 test('a scan finishes if no node can coordinate it', async (t) => {
-  const { client, done } = await slowLink({ isCassandra: true });
+  const { client, done } = await slowLink({ isExternal: true });
   t.deepEqual(await done(keysOf(client.scan())), KEYS);
 });
 

@@ -100,9 +100,9 @@ export function coordinated(keys: readonly string[] = [], options: ClientOptions
   return open(keys, options, false);
 }
 
-async function open(keys: readonly string[], options: ClientOptions, isCassandra: boolean): Promise<Scannable> {
+async function open(keys: readonly string[], options: ClientOptions, isExternal: boolean): Promise<Scannable> {
   const here = createFixture();
-  here.cluster.isCassandra = isCassandra;
+  here.cluster.isExternal = isExternal;
   const client = opening(here, undefined, options);
   await here.clock.turn();
   return filled({ ...here, client: await client }, keys);

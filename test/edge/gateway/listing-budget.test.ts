@@ -14,11 +14,11 @@ const COSTLY_VALUES = {
 
 async function serving(
   values: Record<string, unknown>,
-  isCassandra = false,
+  isExternal = false,
 ): Promise<{ cluster: WatchedCluster; db: Client }> {
   const cluster = new WatchedCluster(1);
   cluster.codec = new ServerValueCodec();
-  cluster.isCassandra = isCassandra;
+  cluster.isExternal = isExternal;
   const db = await cluster.connect();
   for (const [key, value] of Object.entries(values)) await cluster.settle(db.put(key, value));
   return { cluster, db };

@@ -86,7 +86,7 @@ test('the only node to survive a power failure can accept the loss of its peers'
   const backup = (): Promise<Finished> => fulcrum('backup', 'left', '--cluster', cluster.file, '--json');
   t.like(await backup(), { code: 3, err: '' }, 'without a majority a backup is refused, and does not crash');
 
-  t.regex((await members('--accept-loss', 'n2')).err, /n3 .*wait for it, or declare it lost too/);
+  t.regex((await members('--accept-loss', 'n2')).err, /n3\. Wait for them to recover, or declare them lost too/);
   const accepted = await members('--accept-loss', LOST.join());
   t.is(accepted.code, 0, accepted.err);
   await isReady;

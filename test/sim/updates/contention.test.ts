@@ -99,12 +99,12 @@ for (const [what, retry, limitMs] of [
   );
 }
 
-scenario('the Cassandra back end receives no reservations', async (t, simulation) => {
+scenario('an external back end is not asked for a reservation', async (t, simulation) => {
   const sent: Request[] = [];
-  simulation.isCassandra = true;
+  simulation.isExternal = true;
   const db = await simulation.connect((request) => Math.sign(sent.push(request)));
   t.like(await afterConflict(db, () => Promise.resolve(7)), { value: 7, attempts: 2 });
-  t.true(sent.every(({ reservation }) => reservation === undefined));
+  t.true(sent.every(({ kind, reservation }) => kind === 'mutate' || reservation === undefined));
 });
 
 scenario(

@@ -76,7 +76,7 @@ export class SdkSimulation {
   readonly random: Prng;
   readonly #clock: ClientClock;
   /** Whether the clients that connect from now on take the nodes for the Cassandra back end. */
-  isCassandra = false;
+  isExternal = false;
   readonly #transports: FakeCluster[] = [];
   /** The clients that, like plain gRPC callers, are not told which node is slow. */
   readonly #uninformed = new Set<FakeCluster>();
@@ -143,7 +143,7 @@ export class SdkSimulation {
     const connection = `client ${this.#transports.length}`;
     const lastIds = new Map<FakePipe, number>();
     transport.reportsLoad = true;
-    transport.isCassandra = this.isCassandra;
+    transport.isExternal = this.isExternal;
     transport.isStopped = (node) => this.cluster.node(through ?? node).host?.isStopped === true;
     if (this.sendsPings)
       transport.onPing = (pipe) =>

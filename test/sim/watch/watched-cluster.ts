@@ -39,7 +39,7 @@ export class WatchedCluster {
   /** The codec of the clients that connect from now on. */
   codec = new MsgpackValueCodec();
   /** Whether clients take the nodes for the Cassandra back end, and so list and read the keys of a scan themselves. */
-  isCassandra = false;
+  isExternal = false;
   /** Returns true if the reply is to be lost. */
   losesReply = (_reply: Reply): boolean => false;
   readonly #links = new Set<Link>();
@@ -122,8 +122,8 @@ export class WatchedCluster {
     return {
       open: (address, _client, events) => {
         const { node, send, close } = this.#link(address, blocked, (reason) => events.closed(reason));
-        const isCassandra = this.isCassandra || undefined;
-        send(() => events.opened({ ...helloOf(node), policy: this.policy, isCassandra }), node.host);
+        const isExternal = this.isExternal || undefined;
+        send(() => events.opened({ ...helloOf(node), policy: this.policy, isExternal }), node.host);
         const answer = (id: number, reply: Reply): void => {
           const clock = node.now();
           if (!this.losesReply(reply)) send(() => events.replied([{ id, reply }], clock), client);
