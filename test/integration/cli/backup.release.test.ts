@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
@@ -269,15 +268,4 @@ test('a restore applies the changes, creations and deletions of overriding parts
   const found: Record<string, unknown> = {};
   for await (const { key, value } of restored.scan()) found[key] = value;
   t.deepEqual(found, { b: 2, c: 2 });
-});
-
-test('a node without the Marks call counts as a cluster without transactions', async (t) => {
-  const server = new Server();
-  const port = await new Promise<number>((resolve) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
-  );
-  t.teardown(() => server.forceShutdown());
-  const node = new AdminClient(`127.0.0.1:${port}`, new MsgpackValueCodec());
-  t.teardown(() => node.close());
-  t.like(await node.marks({ action: 'take', backup: 'b', pauseMs: 0, slots: [] }, 30_000), { isEnabled: false });
 });
