@@ -171,5 +171,7 @@ function isBusyWithRequests(id: string, loads: ReadonlyMap<string, NodeLoad>): b
 function causeOf({ delayMs, roundTripMs, syncMs, lagMs }: PeerDelays['average'], silentMs: number): SlowCause {
   if (silentMs >= Math.max(LATE_TOTAL_MS, PAUSE_SPREAD * roundTripMs)) return 'unresponsive';
   if (syncMs > PAUSE_SPREAD * Math.max(roundTripMs, lagMs) && PAUSE_SPREAD * syncMs > delayMs) return 'disk';
-  return roundTripMs > PAUSE_SPREAD * lagMs && PAUSE_SPREAD * roundTripMs > delayMs ? 'network' : 'cpu';
+  // The lag is sampled once per heartbeat, and can miss short delays, so it gets the margin that every delay has.
+  const isLinkLate = roundTripMs > LATE_MARGIN_MS + PAUSE_SPREAD * lagMs;
+  return isLinkLate && PAUSE_SPREAD * roundTripMs > delayMs ? 'network' : 'cpu';
 }

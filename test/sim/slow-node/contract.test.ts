@@ -3,6 +3,8 @@ import { testSlowNode } from './contract.js';
 import { FAULTS } from './slow-case.js';
 
 for (let seed = 1; seed <= Object.keys(FAULTS).length; seed += 1) testSlowNode(seed, { hotWriters: 0 });
+// The delays of this CPU are so short that some heartbeats measure no lag.
+testSlowNode(144);
 // Without the history of rule 14b, some of these writes end unknown.
 testSlowNode(1, {
   fault: 'stutter',

@@ -176,7 +176,7 @@ export interface Outcome {
   readonly failures: readonly string[];
   readonly verdict: string;
   readonly victim: string;
-  /** What the other nodes reported at the end of the fault, and what any node reported before it. */
+  /** What the other nodes reported while the fault lasted, and what any node reported before it. */
   readonly named: readonly ({ readonly node: string; readonly cause: SlowCause } | undefined)[];
   readonly namedWhileHealthy: readonly string[];
   /** How often one healthy node has changed its verdict during the fault. */
@@ -232,12 +232,13 @@ async function playFault(
   await simulation.sleep(PHASES.healthy + random.between(50, 150));
   const namedWhileHealthy = nodes.flatMap(({ slowNode }) => slowNode?.node ?? []);
   const end = FAULTS[fault](simulation, victim, random);
+  const named: Outcome['named'][number][] = [];
   let changes = 0;
   for (let last: string | undefined; elapsedMs() < PHASES.lasting; await simulation.sleep(20)) {
     if (others[0]!.slowNode?.node !== last) changes += 1;
     last = others[0]!.slowNode?.node;
+    if (elapsedMs() >= PHASES.onset) named.push(...others.map(({ slowNode }) => slowNode));
   }
-  const named = others.map(({ slowNode }) => slowNode);
   end();
   return { named, namedWhileHealthy, changes };
 }
