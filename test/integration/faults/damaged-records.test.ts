@@ -224,23 +224,31 @@ test.serial('a node whose read meets a damaged table recovers by itself, and no 
   await restartAfter(t, () => undefined);
   const node = cluster.nodes[0]!;
   let isRecovered = false;
+  // Hundreds of calls at once can block a node on a busy machine for so long that its only remaining peer suspects it.
+  const groups = Map.groupBy(entries, (_, index) => Math.floor(index / 10));
   const use = async (counter: string): Promise<void> => {
     const client = await cluster.connect(disk.PATIENT);
-    for (let total = 1; !isRecovered; total += 1) {
-      const [found, { value: counted }] = await Promise.all([
-        Promise.all(SMALL_KEYS.map((key) => client.get<Uint8Array>(key, { level: 'ONE' }))),
-        client.increment(counter),
-      ]);
-      t.deepEqual([counted, entries.filter(({ value }, at) => !value.equals(found[at]!.value!))], [total, []]);
-    }
-    await client.delete(counter, { level: 'ALL' });
+    let total = 0;
+    while (!isRecovered)
+      for (const group of groups.values()) {
+        const [found, { value: counted }] = await Promise.all([
+          Promise.all(group.map(({ key }) => client.get<Uint8Array>(key, { level: 'ONE' }))),
+          client.increment(counter),
+        ]);
+        total += 1;
+        t.deepEqual([counted, group.filter(({ value }, at) => !value.equals(found[at]!.value!))], [total, []]);
+      }
   };
   for (const file of disk.storeFiles(node, '.ldb')) {
     const content = readFileSync(file);
     for (const offset of entries.map(({ value }) => content.indexOf(value.subarray(40, 60))))
       if (offset >= 0) disk.flipBit({ file, offset, length: 20 }, random);
   }
-  await Promise.all([...keysOf('counter', 3).map(use), untilRecovered(node).finally(() => (isRecovered = true))]);
+  const counters = keysOf('counter', 3);
+  await Promise.all([...counters.map(use), untilRecovered(node).finally(() => (isRecovered = true))]);
+  // The callers' clients may not have reconnected to the node yet.
+  const client = await cluster.connect(disk.PATIENT);
+  for (const counter of counters) await client.delete(counter, { level: 'ALL' });
   await checkIntact(t);
 });
 
