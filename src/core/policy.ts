@@ -50,6 +50,11 @@ export function prefersConsistency(policy: Policy): boolean {
   return policy.endsWith('EC');
 }
 
+/** Whether a write can replace a key's state without consensus. Under PC/EC none can, whatever its level. */
+export function hasLwwWrites(policy: Policy): boolean {
+  return policy !== 'PC/EC';
+}
+
 /** Returns the level of requests that do not specify one. */
 export function defaultLevel(policy: Policy): Level {
   return prefersConsistency(policy) ? 'QUORUM' : 'ONE';

@@ -5,7 +5,7 @@
  * shared between receipts and sent once per frame.
  */
 import { replicasInMask, type Level } from './level.js';
-import { prefersConsistency, servesWithoutMajority, type Policy } from './policy.js';
+import { hasLwwWrites, prefersConsistency, servesWithoutMajority, type Policy } from './policy.js';
 
 /** Guarantees, strongest first. `quorum` means overlapping quorums with last-writer-wins ordering. */
 export const GUARANTEES = ['linearizable', 'quorum', 'eventual'] as const;
@@ -137,7 +137,11 @@ export class ReceiptShapeCache {
 
   /** Whether ballots must follow the times of writes: always, except under PC/EC after its barrier (rule 24). */
   get ordersByTime(): boolean {
-    return this.policy !== 'PC/EC' || !this.mayClaim;
+    return hasLwwWrites(this.policy) || !this.mayClaim;
+  }
+
+  get hasLwwWrites(): boolean {
+    return hasLwwWrites(this.policy);
   }
 
   of(replicaIds: readonly string[], facts: ReceiptFacts): ReceiptShape {

@@ -54,7 +54,7 @@ export class Coordinator {
     const { key, replicas, level } = pending;
     const reachable = this.#countReachable(pending);
     this.#context.intents.resumeIfReleased(key);
-    if (this.#context.writePaths.start(pending, this.#policy)) return;
+    if (this.#context.writePaths.start(pending)) return;
     this.#refuse(pending, Math.max(requiredReplicas(level, replicas.length), majority(replicas.length)), reachable);
   }
 

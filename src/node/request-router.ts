@@ -70,7 +70,8 @@ export class RequestRouter {
     if (!forwardsWrites || startedMs >= movedAtMs + (wasDelayed ? VERDICT_SPREAD_MS : 0)) return false;
     // This node's own idempotent writes and decisions are steps of an attempt that runs here.
     const isStep = !isTransaction(request) && (request.idempotencyKey !== null || isReservedKey(request.key));
-    return !isStep && request.operation.form !== 'lww' && !this.#isFirstUsableReplica(pending);
+    const isLww = request.operation.form === 'lww' && context.shapes.hasLwwWrites;
+    return !isStep && !isLww && !this.#isFirstUsableReplica(pending);
   }
 
   handOver(pending: PendingRequest<MutateRequest>): void {

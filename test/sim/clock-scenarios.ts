@@ -60,7 +60,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       heal
       b: put x 1 via n1                     => ok linearizable replayed
       run 500ms
-      w: put x 2 at ONE via n1              => ok eventual    # ballots have not run ahead of the clocks
+      w: put x 2 at ONE via n1              => ok quorum    # ballots have not run ahead of the clocks
     `,
   },
   {
@@ -82,6 +82,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'session below',
     title: 'a write ordered before a version that its session has seen is reported as superseded',
     text: `
+      blind-writes on
       own-clocks on
       clock n2 +60s
       clock n3 +60s
@@ -153,6 +154,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'buried, and late',
     title: 'a delayed duplicate of an LWW write does not overwrite later writes',
     text: `
+      blind-writes on
       own-clocks on
       clock n2 +60s
       clock n3 +60s

@@ -16,7 +16,7 @@ export function isAtLeastAsNew(seenState: SeenKeyState | undefined, reply: Value
   if (!isFound(reply)) return true;
   const { accepted, version } = seenState;
   return sameVersion(version, NO_VERSION)
-    ? isCreatedAfterBallot(reply.version, accepted)
+    ? compareBallots(reply.accepted, accepted) > 0 && isCreatedAfterBallot(reply.version, accepted)
     : !sameVersion(reply.version, version);
 }
 

@@ -296,18 +296,18 @@ function retainOutcome(draft: StateDraft, op: Operation, outcome: DecidedOutcome
 }
 
 /**
- * Returns a "superseded" outcome for a last-writer-wins write if a later operation has been applied, so that a delayed
- * duplicate cannot undo newer writes. Deduplication alone may miss such a duplicate. A timestamp after `now` comes from
- * a fast clock, so it counts as later only if the same process created both operations.
+ * Whether a last-writer-wins write must be skipped, because it would undo a later operation (rule 33b). A time beyond
+ * the maximum clock skew comes from a wrong clock, and would block such writes until it has come.
  */
-function supersededOutcome({ window }: StateDraft, { form, id }: Operation, now: Micros): Outcome | undefined {
-  if (form !== 'lww') return undefined;
-  const isLater = ({ applied, opTime, opIncarnation }: WindowEntry): boolean =>
-    applied && opTime > id.time && (opTime <= now || opIncarnation === id.incarnation);
-  if (!window.entries().some(isLater)) return undefined;
+export function isSuperseded({ window }: Pick<State, 'window'>, { form, id }: Operation, now: Micros): boolean {
+  return form === 'lww' && window.hasAppliedAfter(id, now + CLOCK_BOUND_MS * 1_000);
+}
+
+function supersededOutcome(draft: StateDraft, op: Operation, now: Micros): Outcome | undefined {
+  if (!isSuperseded(draft, op, now)) return undefined;
   return {
     kind: 'applied',
-    version: versionOf(id, 0),
+    version: versionOf(op.id, 0),
     existed: false,
     afterLww: false,
     replayed: false,

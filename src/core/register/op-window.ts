@@ -132,6 +132,17 @@ export class OpWindow {
     return latest;
   }
 
+  /** Whether an operation later than `id` was applied. One after `until` counts only if it is from the same process. */
+  hasAppliedAfter({ time, incarnation }: OperationId, until: Micros): boolean {
+    const { bytes } = this;
+    for (let at = firstEntryOffset(bytes); at < bytes.length; at += ENTRY_BYTES) {
+      const opTime = readUint64(bytes, at);
+      if (opTime <= time || (bytes[at + FLAGS_AT]! & APPLIED) === 0) continue;
+      if (opTime <= until || entryAt(bytes, at).opIncarnation === incarnation) return true;
+    }
+    return false;
+  }
+
   /** Returns the recorded operations, in the order in which they were added. */
   entries(): WindowEntry[] {
     const { bytes } = this;

@@ -81,7 +81,8 @@ export const KEEP_EXPIRY = -1;
  * How an operation is replicated. Fixed when the operation is created.
  *
  * - `consensus`: decided by a majority, or not applied.
- * - `lww`: a last-writer-wins write, with the operation id as its ballot (docs/protocol.md rule 11).
+ * - `lww`: a last-writer-wins write, with the operation id as its ballot (docs/protocol.md rule 11). Under PC/EC it
+ *   runs by consensus, with the operation id as its version (rule 33).
  * - `blind`: consensus if a majority is reachable, otherwise a degraded last-writer-wins write.
  *
  * A `blind` operation must not be committed under a ballot below its id, or a degraded copy could apply it again (rule

@@ -77,7 +77,7 @@ export interface OwnerWriteOptions {
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
 export function ownerBallot(
   record: ReplicaRecord,
-  { self, operation, above, uncommitted }: OwnerWriteOptions,
+  { self, operation, above, uncommitted, ordersByTime }: OwnerWriteOptions,
 ): Ballot | undefined {
   const { state, accepted } = record;
   if (state === null || state.blind || state.owner === null || !sameProcess(state.owner, self)) return undefined;
@@ -87,7 +87,8 @@ export function ownerBallot(
   if (ballot === undefined) return undefined;
   // This write may also be sent as last-writer-wins, with its id as the ballot. Require a higher ballot here, or that
   // copy could apply it again.
-  return operation.form !== 'consensus' && compareBallots(ballot, operation.id) <= 0 ? undefined : ballot;
+  const mayBeBlind = operation.form === 'blind' || (operation.form === 'lww' && ordersByTime !== false);
+  return mayBeBlind && compareBallots(ballot, operation.id) <= 0 ? undefined : ballot;
 }
 
 /**

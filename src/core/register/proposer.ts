@@ -301,11 +301,29 @@ export class Proposer {
         ? 2 ** replicas.indexOf(requiredReplica)
         : 0);
     const missing = required & ~this.#promisedMask;
+    if (this.#mayReplaceLostValue && (promises.length < needed || !mayAdopt(promises, replicas.length)))
+      return this.#unansweredMask === 0 ? this.#replaceLostValue(promises, now) : undefined;
     if (promises.length < needed || missing !== 0) {
       const isLost = replicas.length - countBits(this.#refusedMask) < needed || (this.#refusedMask & missing) !== 0;
       return isLost ? this.#onRoundLost() : undefined;
     }
     return mayAdopt(promises, replicas.length) ? this.#adopt(promises, now) : this.#awaitIntactState();
+  }
+
+  /** Whether this is the last try of writes at ONE on a key whose value no replica could repair (rule 28f). */
+  get #mayReplaceLostValue(): boolean {
+    const { operations } = this.#options;
+    const isAtOne = operations.length > 0 && operations.every(({ form }) => form === 'lww');
+    return isAtOne && !this.#isBackdated && this.#damagedRounds === DAMAGED_ROUNDS_MAX - 1;
+  }
+
+  #replaceLostValue(promises: readonly PromiseReply[], now: Micros): Step {
+    if ((this.#promisedMask | this.#damagedMask) !== this.#allReplicasMask) return this.#onRoundLost();
+    const hasIntact = promises.some((promise) => !isDamaged(promise));
+    this.#apply(hasIntact ? adopt(promises).base : State.absent(0), this.#ballot, null, now);
+    if (!this.writesValue) return this.#fail('damaged');
+    this.#state = this.#state.with({ blind: true, retained: null });
+    return this.#propose(this.#ballot, undefined);
   }
 
   #awaitIntactState(): Step | undefined {

@@ -6,9 +6,14 @@
  * than its ballot. A higher ballot is not enough, though: an identity round can commit an older version above a write
  * that only a minority held. The record must also have the seen version, a version created later, or the seen version
  * in its window. Otherwise it counts as behind, which may cause a needless wait but never a stale read.
+ *
+ * Under PC/EC, the version of a write at ONE can be later than its ballot (docs/protocol.md rule 33). Such writes are
+ * ordered by operation time, and the seen ballot is only a lower bound.
  */
-import { compareBallots, isNoBallot, type Ballot } from '../register/ballot.js';
+import { OPERATION_LIFETIME_MS } from '../defaults.js';
+import { buildsOn, compareBallots, isNoBallot, type Ballot } from '../register/ballot.js';
 import type { ReplicaRecord } from '../register/register.js';
+import type { State } from '../register/state.js';
 import { NO_VERSION, sameVersion, type Version } from '../register/version.js';
 
 export interface SeenState {
@@ -25,12 +30,26 @@ export function satisfiesSession(
   { accepted, state }: Pick<ReplicaRecord, 'accepted' | 'state'>,
   seen: SeenState,
 ): boolean {
-  if (state === null || isNoBallot(accepted)) return false;
-  const order = compareBallots(accepted, seen.accepted);
-  if (order <= 0) return order === 0;
+  if (state === null || isNoBallot(accepted) || compareBallots(accepted, seen.accepted) < 0) return false;
   const { version } = seen;
-  if (sameVersion(version, NO_VERSION) || sameVersion(state.version, version)) return true;
-  return isCreatedAfterBallot(state.version, seen.accepted) || state.window.names(version);
+  if (sameVersion(version, NO_VERSION) || sameVersion(state.version, version) || state.window.names(version))
+    return true;
+  if (version.time > seen.accepted.time) return followsWriteAtOne(state, seen);
+  if (buildsOn(accepted, seen.accepted)) return true;
+  return isCreatedAfterBallot(state.version, seen.accepted) && !mayPrecede(state, accepted, version);
+}
+
+/** Whether the value has replaced or superseded a write at ONE that the window does not name. */
+function followsWriteAtOne(state: State, { accepted, version }: SeenState): boolean {
+  if (version.time > state.windowFloor) return state.window.hasAppliedAfter(version, Infinity);
+  // The write can no longer be applied, so it is enough that the value has changed.
+  return state.version.time > version.time || (state.version.sub > 0 && isCreatedAfterBallot(state.version, accepted));
+}
+
+/** Whether the value is from a write at ONE that an earlier chain may have applied before a write that it has lost. */
+function mayPrecede(state: State, accepted: Ballot, lost: Version): boolean {
+  if (state.lww || state.version.time > accepted.time || state.window.find(state.version) === undefined) return false;
+  return state.windowFloor < lost.time - OPERATION_LIFETIME_MS * 1_000;
 }
 
 /**

@@ -24,7 +24,6 @@ import type { AttemptId, Intent, Lock } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { RetentionPolicy } from '../../core/register/owner-path.js';
 import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
-import type { Policy } from '../../core/policy.js';
 import type { DecidedOutcome } from '../../core/register/mutation.js';
 
 export interface CoordinatorContext {
@@ -48,7 +47,7 @@ export interface CoordinatorContext {
   /** Chooses the path of each write (writes/write-paths.ts). */
   readonly writePaths: {
     /** Starts a new write. Returns false, without answering it, if too few replicas are reachable. */
-    start(pending: PendingRequest<MutateRequest>, policy: Policy): boolean;
+    start(pending: PendingRequest<MutateRequest>): boolean;
     /** Starts a write at the head of its key's queue on a fast path, or returns `slow` for the caller to run it. */
     startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath;
   };

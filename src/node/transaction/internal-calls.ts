@@ -60,7 +60,11 @@ export class InternalCalls {
   }
 
   step(key: string, mutation: Lock | Release, deadlineMs: number, done: (reply: Reply) => void): void {
-    this.write(key, { id: this.newId(key), form: 'consensus', mutation, fingerprint: 0 }, deadlineMs, done);
+    const id = this.newId(key);
+    const { time, incarnation } = mutation.attempt;
+    // With the time of its attempt, a late release supersedes no write that began after the commit (rule 33b).
+    const dated = mutation.kind === 'release' && time < id.time ? { ...id, time, incarnation } : id;
+    this.write(key, { id: dated, form: 'consensus', mutation, fingerprint: 0 }, deadlineMs, done);
   }
 
   /** Calls `run` after a random delay that grows with the number of failures. */

@@ -21,8 +21,8 @@ import { FirstWriteBatch } from './first-write-batch.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { RequestBatcher } from '../requests/request-batch.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
-import { servesWithoutMajority, type Policy } from '../../core/policy.js';
-import { isLockOrRelease } from '../../core/register/operation.js';
+import type { ReceiptShapeCache } from '../../core/receipt.js';
+import { isLockOrRelease, type ReplicationForm } from '../../core/register/operation.js';
 import { LwwBatch } from './lww-batch.js';
 import { LwwCall, type HintSender } from './lww-call.js';
 import { MutationCall } from './mutation-call.js';
@@ -35,23 +35,24 @@ import { OwnerWriteBatch } from './owner-write-batch.js';
 const FIRST_WRITE_LOAD_MIN = 16;
 
 type PendingWrite = PendingRequest<MutateRequest>;
+type PolicyTraits = Pick<ReceiptShapeCache, 'hasLwwWrites' | 'mayDegrade'>;
 type ArrivalPath = 'owner' | 'queue' | 'lww-batch' | 'lww-alone' | 'refused';
 
 /** Returns the path that a new write tries first. `isKeyBusy` means that the key's queue is not empty. */
-export function pathOnArrival(pending: PendingWrite, policy: Policy, isKeyBusy: boolean): ArrivalPath {
-  const { form } = pending.request.operation;
+export function pathOnArrival(pending: PendingWrite, policy: PolicyTraits, isKeyBusy: boolean): ArrivalPath {
+  const form = formOf(pending, policy.hasLwwWrites);
   const hasMajority = reachableReplicas(pending) >= majority(pending.replicas.length);
   const hasEnoughReplicas = hasMajority && !isDegraded(pending);
   if (hasEnoughReplicas && !isKeyBusy) return form === 'lww' ? 'lww-batch' : 'owner';
-  if (!hasEnoughReplicas && !servesWithoutMajority(policy)) return 'refused';
+  if (!hasEnoughReplicas && !policy.mayDegrade) return 'refused';
   if (hasMajority && form !== 'lww') return 'queue';
   return form === 'consensus' ? 'refused' : 'lww-alone';
 }
 
 /** Returns the path that a write tries first at the head of its key's queue. */
-export function pathAfterQueue(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath {
+export function pathAfterQueue(write: QueuedWrite, isOnlyWriteOfNewKey: boolean, hasLww: boolean): ConsensusPath {
   const { form, mutation } = write.pending.request.operation;
-  if (write.degraded || write.mayHaveApplied || form === 'lww') return 'slow';
+  if (write.degraded || write.mayHaveApplied || (form === 'lww' && hasLww)) return 'slow';
   if (isOnlyWriteOfNewKey) return 'first';
   // A lock or release that failed on the owner path must take the slow path. It leaves no entry in the key's
   // deduplication window, so the owner path would accept it again endlessly (rule 6d).
@@ -75,8 +76,9 @@ export class WritePaths {
 
   constructor(private readonly deps: WritePathsDeps) {}
 
-  start(pending: PendingWrite, policy: Policy): boolean {
-    switch (pathOnArrival(pending, policy, this.deps.context().queue.isBusy(pending.key))) {
+  start(pending: PendingWrite): boolean {
+    const { shapes, queue } = this.deps.context();
+    switch (pathOnArrival(pending, shapes, queue.isBusy(pending.key))) {
       case 'owner':
         if (!this.#ownerWrites.take(pending)) this.#enqueue(pending);
         return true;
@@ -95,7 +97,7 @@ export class WritePaths {
   }
 
   startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath {
-    switch (pathAfterQueue(write, isOnlyWriteOfNewKey)) {
+    switch (pathAfterQueue(write, isOnlyWriteOfNewKey, this.deps.context().shapes.hasLwwWrites)) {
       case 'first':
         return this.#tryFirstWrite(write.pending) ? 'first' : this.startQueued(write, false);
       case 'owner':
@@ -138,6 +140,11 @@ export class WritePaths {
     const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : links.ranking.primary(replicas) === self.node;
     return shouldOwn && ring.isAt(key, replicas);
   }
+}
+
+/** A write at ONE runs by consensus under PC/EC. So does one that this node has yet to finish, under any policy. */
+function formOf({ request: { operation }, source }: PendingWrite, hasLww: boolean): ReplicationForm {
+  return operation.form === 'lww' && (!hasLww || source.origin === 'self') ? 'consensus' : operation.form;
 }
 
 function reachableReplicas({ replicas, unreachable }: PendingWrite): number {

@@ -45,7 +45,7 @@ export class WriteRouter implements ForwardingNode {
   allowForDistance(pending: PendingWrite): PendingWrite {
     const { context } = this;
     const { request, replicas } = pending;
-    if (!isClientConsensusWrite(pending) || replicas.every((id) => distanceMs(context, id) < FAR_ROUND_TRIP_MS))
+    if (!isRouted(context, pending) || replicas.every((id) => distanceMs(context, id) < FAR_ROUND_TRIP_MS))
       return pending;
     // A transaction waits for locks as long as it may, so it must know when its caller stops waiting (rule T17).
     if (isTransaction(request)) return pending;
@@ -76,7 +76,7 @@ export class WriteRouter implements ForwardingNode {
     const { context } = this;
     const { replicas } = pending;
     const { node } = context.self;
-    if (context.links.ranking.primary(replicas) === node || !isClientConsensusWrite(pending)) return undefined;
+    if (context.links.ranking.primary(replicas) === node || !isRouted(context, pending)) return undefined;
     // Without a quorum, this node refuses or degrades the write itself.
     const reachable = replicas.length - countBits(unreachableMaskOf(context, replicas));
     if (reachable < quorumSize(pending)) return undefined;
@@ -104,8 +104,9 @@ export class WriteRouter implements ForwardingNode {
   }
 }
 
-function isClientConsensusWrite({ source, request }: PendingWrite): boolean {
-  return source.origin === 'client' && request.operation.form !== 'lww';
+/** Whether the write is a client's, runs by consensus and has not been forwarded yet. */
+function isRouted({ shapes }: WriteContext, { source: { origin }, request }: PendingWrite): boolean {
+  return request.operation.form === 'lww' ? origin !== 'peer' && !shapes.hasLwwWrites : origin === 'client';
 }
 
 function quorumSize({ level, replicas }: PendingWrite): number {

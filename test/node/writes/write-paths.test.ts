@@ -1,6 +1,7 @@
 import test from 'ava';
 import type { Level } from '../../../src/core/level.js';
 import type { Policy } from '../../../src/core/policy.js';
+import { ReceiptShapeCache } from '../../../src/core/receipt.js';
 import type { DecidedOutcome } from '../../../src/core/register/mutation.js';
 import type { ReplicationForm, Mutation } from '../../../src/core/register/operation.js';
 import type { ConsensusPath, QueuedWrite } from '../../../src/node/requests/coordinator-context.js';
@@ -22,6 +23,7 @@ function write(
     level,
     replicas: REPLICAS,
     unreachable,
+    source: { origin: 'client' },
     request: { operation: { form, mutation: { kind } } },
   } as unknown as PendingWrite;
 }
@@ -40,6 +42,8 @@ const ON_ARRIVAL: readonly (readonly [
   ['PC/EC', 'consensus', 'ALL', 3, 'owner', 'queue'],
   ['PC/EC', 'consensus', 'ALL', 2, 'refused', 'refused'],
   ['PC/EC', 'blind', 'QUORUM', 1, 'refused', 'refused'],
+  ['PC/EC', 'lww', 'ONE', 2, 'owner', 'queue'],
+  ['PC/EC', 'lww', 'ONE', 1, 'refused', 'refused'],
   ['PC/EL', 'lww', 'ONE', 2, 'lww-batch', 'lww-alone'],
   ['PC/EL', 'lww', 'ONE', 1, 'refused', 'refused'],
   ['PC/EL', 'lww', 'ALL', 2, 'refused', 'refused'],
@@ -55,7 +59,8 @@ const ON_ARRIVAL: readonly (readonly [
 
 for (const [policy, form, level, reachable, idleKey, busyKey] of ON_ARRIVAL) {
   test(`on arrival: ${policy}, form ${form}, level ${level}, ${reachable} of 3 replicas reachable`, (t) => {
-    const paths = [false, true].map((isKeyBusy) => pathOnArrival(write(form, level, reachable), policy, isKeyBusy));
+    const traits = new ReceiptShapeCache(policy, 'n1');
+    const paths = [false, true].map((isKeyBusy) => pathOnArrival(write(form, level, reachable), traits, isKeyBusy));
     t.deepEqual(paths, [idleKey, busyKey]);
   });
 }
@@ -77,6 +82,6 @@ const AFTER_QUEUE: readonly (readonly [string, Partial<QueuedWrite>, newKey: Con
 for (const [title, fields, newKey, other] of AFTER_QUEUE) {
   test(`at the head of the queue: ${title}`, (t) => {
     const queued = { pending: write('consensus'), degraded: false, mayHaveApplied: false, ...fields };
-    t.deepEqual([pathAfterQueue(queued, true), pathAfterQueue(queued, false)], [newKey, other]);
+    t.deepEqual([pathAfterQueue(queued, true, true), pathAfterQueue(queued, false, true)], [newKey, other]);
   });
 }

@@ -276,8 +276,18 @@ export class InvariantChecker implements Observer {
         state.version.sub === ballot.sub
       )
         this.#originBallots.set(originKey(key, state.version), ballot);
+      else this.#noteWritesAtOne(key, ballot, state);
     } else if (!sameState(known, state)) {
       throw new Violation('one state per ballot', `${key} has two different states for ballot ${formatBallot(ballot)}`);
+    }
+  }
+
+  /** An owner applies a write at ONE under a ballot that is older than its version. The lowest such ballot counts. */
+  #noteWritesAtOne(key: string, ballot: Ballot, { window }: State): void {
+    for (const version of window.versions()) {
+      const origin = this.#originBallots.get(originKey(key, version));
+      if (version.time > ballot.time && (origin === undefined || compareBallots(ballot, origin) < 0))
+        this.#originBallots.set(originKey(key, version), ballot);
     }
   }
 

@@ -88,10 +88,10 @@ export class Lineage {
    * Records a fast-path (single round trip) write. Its message carries an operation instead of the resulting state, so
    * its ancestors are taken from the state at its parent ballot.
    */
-  ownerWriteSent({ key, parent }: OwnerWriteMessage): void {
+  ownerWriteSent({ key, parent, operation }: OwnerWriteMessage): void {
     const ballot = successor(parent);
     const known = new Set(this.#knownUnder(key, parent));
-    known.add(versionName(key, versionOf(ballot, 0)));
+    known.add(versionName(key, versionOf(operation.form === 'lww' ? operation.id : ballot, 0)));
     this.#followed.set(ballotName(key, ballot), known);
   }
 

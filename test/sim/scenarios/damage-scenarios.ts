@@ -176,10 +176,10 @@ export const DAMAGE_SCENARIOS: readonly DirectedScenario[] = [
       e: get y via n1                       => 0 linearizable
       run 5s
       damaged                               => n1 n2
-      f: put x 3 at ONE via n1              => ok eventual
+      f: put x 3 at ONE via n1              => ok quorum
       run 1s
       damaged                               => none
-      r: get x at ALL via n2                => 3 quorum
+      r: get x at ALL via n2                => 3 linearizable
     `,
   },
   {

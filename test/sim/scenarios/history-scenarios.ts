@@ -63,6 +63,7 @@ export const HISTORY_SCENARIOS: readonly DirectedScenario[] = [
     name: 'history after an LWW write',
     title: 'a last-writer-wins write discards the history with the window',
     text: `
+      blind-writes on
       z: put x 0 at ALL via n1              => ok linearizable
       fill 40
       w: put x 1 at ONE via n2              => ok eventual

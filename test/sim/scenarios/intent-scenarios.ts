@@ -126,7 +126,8 @@ export const INTENT_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'LWW write over an intent',
     title: "an LWW write that replaces one key's intent leaves the other key's write",
-    text: `${BOTH_ZERO}
+    text: `
+      blind-writes on${BOTH_ZERO}
       cut release:n3>n1 release:n3>n2
       a: atomic x=1 y=1 via n3              => ok linearizable
       b: put x 9 at ONE via n1              => ok eventual

@@ -213,6 +213,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D28',
     title: "a recovering replica copies each key's latest operation timestamp, so a resent write does not apply twice",
     text: `
+      blind-writes on
       z: put x 0 at ALL via n1              => ok linearizable
       run 400ms
       cut accept:n1>n2

@@ -5,6 +5,7 @@
  *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
  *     forwarding on                          replicas forward writes (default: the `via` node coordinates them)
  *     first-writes on                        idle nodes create keys in one round too
+ *     blind-writes on                        writes at ONE skip consensus under PC/EC, as on nodes of release 0.6.0
  *     own-clocks on                          nodes ignore each other's clocks for ballots
  *     grace 60s                              the tombstone grace period
  *     segments large                         checkpoints follow their timer (default: every second WAL entry)
@@ -61,6 +62,7 @@ import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { EPOCH } from '../cluster/sim-clock.js';
+import { withBlindWrites } from '../cluster/blind-writes.js';
 import { withLockedChecks } from './locked-checks.js';
 import { damageStored, describeDamage } from './scenario-damage.js';
 import { describeDisks, describeListing, describeOutcome, describePhases } from './scenario-outcome.js';
@@ -96,6 +98,7 @@ interface Asked {
  * Runs a script and returns it with the actual outcome after each `=>`. An invariant violation becomes the last line.
  */
 export function runScenario(text: string): string {
+  if (text.includes('blind-writes on')) return withBlindWrites(() => runScript(text));
   return text.includes('checks locked') ? withLockedChecks(() => runScript(text)) : runScript(text);
 }
 
@@ -188,6 +191,7 @@ class Scenario {
         'replicas',
         'forwarding',
         'first-writes',
+        'blind-writes',
         'history',
         'own-clocks',
         'grace',

@@ -2,6 +2,7 @@
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import { COMPUTED_WRITE_SCENARIOS } from './computed-write-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
+import { MIXED_LEVEL_SCENARIOS } from './mixed-level-scenarios.js';
 import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
 import { DAMAGE_SCENARIOS } from './damage-scenarios.js';
 import { FULL_DISK_SCENARIOS } from './full-disk-scenarios.js';
@@ -69,6 +70,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D6',
     title: 'a "superseded" reply does not count as an acknowledgement of a consensus write',
     text: `
+      blind-writes on
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
       heal
@@ -83,6 +85,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D7',
     title: 'a read is not labelled linearizable if a future-dated write at ONE overrides a compare-and-set',
     text: `
+      blind-writes on
       z: put x 0 at ALL via n1              => ok linearizable
       cut n3>n1 n3>n2
       w: put x late at ONE minted +400ms via n3 => ok eventual
@@ -134,6 +137,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D16',
     title: 'an operation timestamped just before a last-writer-wins write is rejected with TOO_OLD',
     text: `
+      blind-writes on
       w: put x blind at ONE via n1          => ok eventual
       a: put x 1 minted -30ms via n2        => TOO_OLD
       b: put x 1 via n2                     => ok quorum
@@ -160,6 +164,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'retry after an LWW overwrite',
     title: 'retrying an operation that a last-writer-wins write overwrote fails with TOO_OLD',
     text: `
+      blind-writes on
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
       heal
@@ -220,6 +225,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
     name: 'resent LWW write',
     title: 'a resent LWW write does not overwrite a newer one',
     text: `
+      blind-writes on
       w: put x 1 at ONE via n1              => ok eventual
       run 20ms
       v: put x 2 at ONE via n2              => ok eventual
@@ -294,6 +300,7 @@ export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...HOT_KEY_SCENARIOS,
   ...INCREMENT_SCENARIOS,
   ...WRITE_ORDER_SCENARIOS,
+  ...MIXED_LEVEL_SCENARIOS,
   ...FIRST_WRITE_SCENARIOS,
   ...LOG_SCENARIOS,
   ...DAMAGE_SCENARIOS,
