@@ -1,5 +1,5 @@
 /** Prepares a history with transactions for the checkers, most of which look at one key at a time. */
-import type { HistoryItem } from '../../history.js';
+import type { HistoryItem, HistoryReceipt } from '../../history.js';
 import {
   byKey,
   isConditional,
@@ -74,7 +74,8 @@ function lwwWrites(operations: readonly Operation[]): Operation[] {
 function toPerKeyOperation(transaction: Operation, item: HistoryItem, isIsolated: boolean): Operation | undefined {
   const { key, value, version, expect, by, min, max, ttlMs = 0 } = item;
   if (value === undefined && by === undefined) return undefined;
-  const { kind, index, start, end, startMs, endMs, outcome, receipt, session, final } = transaction;
+  const { kind, index, start, end, startMs, endMs, outcome, session, final } = transaction;
+  const receipt = perKeyReceipt(transaction.receipt);
   const process = `${transaction.process} (${kind} ${index + 1})`;
   const part = {
     process,
@@ -96,4 +97,10 @@ function toPerKeyOperation(transaction: Operation, item: HistoryItem, isIsolated
   if (isIsolated || outcome === 'fail') return { ...write, expect };
   // An LWW write can erase the lock, and with it the transaction's write to this key.
   return { ...write, outcome: 'unknown', end: Infinity, receipt: undefined };
+}
+
+/** Outside PC/EC a transaction says at most `quorum`, but on each key it is as linearizable as a conditional write. */
+function perKeyReceipt(receipt: HistoryReceipt | undefined): HistoryReceipt | undefined {
+  if (receipt?.guarantee !== 'quorum' || receipt.afterLatencyWrite === true) return receipt;
+  return (receipt.policy ?? 'PC/EC') === 'PC/EC' ? receipt : { ...receipt, guarantee: 'linearizable' };
 }

@@ -35,7 +35,7 @@ function commit(at: number, items: string, end = OK, asked: Fields = {}): Histor
   return call(`c${at}`, at, at + 9, 'commit', { key: '', items: itemsOf(items), ...asked }, end);
 }
 
-function snapshot(at: number, text: string): HistoryEvent[] {
+function snapshot(at: number, text: string, end = OK): HistoryEvent[] {
   const items = itemsOf(text);
   return call(
     `c${at}`,
@@ -43,7 +43,7 @@ function snapshot(at: number, text: string): HistoryEvent[] {
     at + 9,
     'snapshot',
     { key: '', items: items.map(({ key }) => ({ key })) },
-    { ...OK, items },
+    { ...end, items },
   );
 }
 
@@ -233,4 +233,14 @@ test('malformed transactions are refused', (t) => {
   refuses({ items: [{ key: 'k', min: 0 }] }, /need "by"/);
   refuses({ kind: 'put' }, /only a commit or a snapshot/);
   refuses({ kind: 'snapshot', type: 'ok', items: [{ key: 'k' }] }, /"items\[0\].value" is missing/);
+});
+
+test('a snapshot of a key with an LWW write must be linearizable if only its policy weakened the receipt', (t) => {
+  const verdictOf = (afterLatencyWrite: boolean): string | undefined => {
+    const end: Fields = { receipt: { guarantee: 'quorum', policy: 'PC/EL', afterLatencyWrite } };
+    const calls = [weakPut('p', 20, 21, '7', 'v7'), put('p', 30, 31, '2', 'v2'), snapshot(40, 'k=1@v1', end)];
+    return checked(calls).verdicts[0]?.verdict;
+  };
+  t.is(verdictOf(false), 'invalid');
+  t.is(verdictOf(true), 'valid');
 });
