@@ -407,8 +407,8 @@ export class Client {
   /**
    * Runs a function that reads and writes up to 100 keys through `tx`, commits its writes atomically, and resolves with
    * its result. If a key that it read has changed, the function runs again, so it must not have side effects. If it
-   * throws, nothing is written, and the error is passed on once the reads have proved current. A key that also receives
-   * plain writes at ONE or under an EL policy is not isolated.
+   * throws, nothing is written, and the error is passed on once the reads have proved current. Under an EL or PA policy,
+   * a key that also receives plain writes is not isolated.
    *
    * @throws CONDITION_FAILED after `attempts` conflicts, or TIMEOUT after `timeoutMs`, which covers all attempts.
    * @throws OUTCOME_UNKNOWN if the commit was not confirmed. Pass `error.operation` to `client.resolveTransaction`.
@@ -435,8 +435,8 @@ export class Client {
   }
 
   /**
-   * Starts an atomic write to up to 100 keys, with up to 1 MiB of values. It needs majorities under every policy. A key
-   * that also receives plain writes at ONE or under an EL policy is not isolated.
+   * Starts an atomic write to up to 100 keys, with up to 1 MiB of values. It needs majorities under every policy. Under
+   * EL or PA, a plain write to one of its keys can erase that part of the commit, so the receipt says `quorum`.
    *
    * @example
    * await client.atomic().check('email/ada', 'absent').put('email/ada', 1).put('user/1', { name: 'Ada' }).commit();
@@ -447,6 +447,7 @@ export class Client {
 
   /**
    * Reads up to 100 keys at one instant, and returns one result per key, in order. A key without a value has no version.
+   * Under an EL or PA policy it can miss plain writes, so its receipts say `quorum`.
    *
    * @throws INVALID_ARGUMENT if the values exceed 1 MiB together. The errors of `get` also apply.
    * @example
@@ -588,7 +589,8 @@ export class Client {
   /**
    * Acquires a distributed lock, by default waiting without a time limit. The lease (default `ttlMs`: 10000) is renewed
    * automatically until it is released. `lease.signal` is aborted if the lock is lost. `lease.token` is a fencing
-   * token, which increases with every holder.
+   * token, which increases with every holder. Under an EL or PA policy, a plain write to the key can erase a later
+   * holder's lock.
    *
    * @throws TIMEOUT after `waitMs`, ABORTED if `signal` fires, or INVALID_ARGUMENT if the key holds other data.
    * @example

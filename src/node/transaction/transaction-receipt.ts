@@ -30,13 +30,17 @@ export function readOnlyFinalReceipt(reads: StepReplies): ReceiptShape {
   return { ...reads.at(-1)!.receipt, rounds: 0 };
 }
 
-/** Combines the receipts of a transaction's steps. The weakest step sets the guarantee. */
+/**
+ * Combines the receipts of a transaction's steps. The weakest step sets the guarantee. It is at most `quorum` while the
+ * policy allows last-writer-wins writes, because one can replace an intent without any step noticing.
+ */
 export function transactionReceipt(
   { shapes }: TransactionContext,
   { replicas }: PendingRequest,
   { operation, last, earlier, replayed }: ReceiptParts,
 ): ReceiptShape {
   let { guarantee, afterLatencyWrite } = last;
+  if (shapes.ordersByTime && guarantee === 'linearizable') guarantee = 'quorum';
   let rounds = 0;
   for (const { receipt } of earlier) {
     if (receipt.guarantee !== 'linearizable') guarantee = 'quorum';
@@ -62,6 +66,5 @@ export function transactionReceipt(
     rounds,
     replayed,
     afterLatencyWrite,
-    decided: true,
   });
 }
