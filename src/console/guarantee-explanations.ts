@@ -39,7 +39,7 @@ export function explainMissedGuarantee(level: Level, figures: LevelMetrics, situ
     ...new Set(refused.map(failureReason)),
     ...weaker,
     ...(isOdd && !isFull ? [weakerReason(afterLatencyWrites, situation)] : []),
-    ...(isOdd && stale > 0 ? [`Some reads missed a write that was made ${withoutConsensusText(situation)}.`] : []),
+    ...(isOdd && stale > 0 ? [staleReason(situation)] : []),
   ];
 }
 
@@ -50,11 +50,17 @@ function weakerReason(afterLatencyWrites: number | undefined, situation: PolicyC
   return `A key last written ${withoutConsensusText(situation)} gets the weaker “quorum” guarantee until its next consensus write.`;
 }
 
+function staleReason(situation: PolicyContext): string {
+  if (situation.policy === 'PC/EC' && situation.hasWritesAtOne === true)
+    return 'Some reads missed a write, such as one at ONE that had not yet reached a majority.';
+  return `Some reads missed a write that was made ${withoutConsensusText(situation)}.`;
+}
+
 /** A receipt does not say why a write skipped consensus, so this names only the causes that can apply. */
 function withoutConsensusText({ policy, hasWritesAtOne = false }: PolicyContext): string {
   const causes = [
     ...(policy !== null && servesWithoutMajority(policy) ? ['on the minority side of a partition'] : []),
-    ...(hasWritesAtOne ? ['at ONE'] : []),
+    ...(hasWritesAtOne && policy !== 'PC/EC' ? ['at ONE'] : []),
   ];
   return `without consensus${causes.length > 0 ? ` (such as ${causes.join(' or ')})` : ''}`;
 }

@@ -12,7 +12,7 @@ export const RATE_MAX = 2_000;
 /** Prefix of every key that the console writes. All these keys have a TTL. */
 export const KEY_PREFIX = 'console/';
 export const KEY_TTL_MS = 600_000;
-/** Each level has its own keys, because a write at ONE weakens the guarantee of later reads at any level. */
+/** Each level has its own keys, so that a read can miss only writes at its own level. */
 const KEYS_PER_LEVEL = 8;
 const TICK_MS = 20;
 /** Maximum number of requests in flight. Requests beyond the limit are skipped. */

@@ -49,8 +49,8 @@ export interface ReceiptShape {
   /** True if a replica or the caller's session had already seen a newer write, so readers will not see this one. */
   readonly superseded: boolean;
   /**
-   * True if the result depends on a last-writer-wins write, such as one at level ONE. The guarantee is then at most
-   * `quorum` until the key's next consensus write.
+   * True if the result depends on a last-writer-wins write, such as a plain put under EL. The guarantee is then at
+   * most `quorum` until the key's next consensus write.
    */
   readonly afterLatencyWrite: boolean;
 }

@@ -3,6 +3,7 @@ import type { LevelMetrics } from '../../src/console/api.js';
 import { LevelStats } from '../../src/console/level-stats.js';
 import { expectedGuarantee, explainMissedGuarantee } from '../../src/console/guarantee-explanations.js';
 import type { ErrorCode } from '../../src/core/errors.js';
+import type { Policy } from '../../src/core/policy.js';
 import type { Receipt } from '../../src/core/receipt.js';
 import { receiptOf } from './scripted-cluster.js';
 
@@ -37,9 +38,14 @@ test('weaker and stale responses after a partition are not attributed to writes 
   }
 });
 
-test('writes at ONE are named as a cause if there were any', (t) => {
-  const situation = { ...SETTLED, hasWritesAtOne: true };
-  t.regex(explainMissedGuarantee('QUORUM', figures([AFTER_LWW_WRITE]), situation).join(), /such as at ONE/);
+test('under PC/EC, writes at ONE are named as a cause of stale reads, but not of weaker receipts', (t) => {
+  const metrics = { ...figures([AFTER_LWW_WRITE]), stale: 1 };
+  const namesOne = (policy: Policy): boolean[] =>
+    explainMissedGuarantee('QUORUM', metrics, { policy, settling: false, hasWritesAtOne: true }).map((reason) =>
+      reason.includes('at ONE'),
+    );
+  t.deepEqual(namesOne('PA/EC'), [true, true]);
+  t.deepEqual(namesOne('PC/EC'), [false, true]);
 });
 
 test('weaker receipts from a finished policy change are not attributed to earlier writes', (t) => {
