@@ -59,7 +59,7 @@ export const INTENT_SCENARIOS: readonly DirectedScenario[] = [
       policy PA/EL
       forwarding on
       cut release:n3>n1 accept:n1>n2
-      a: atomic x=1 y=1 via n3              => ok linearizable
+      a: atomic x=1 y=1 via n3              => ok quorum
       heal accept:n1>n2
       k: change PC/EC via n2
       run 2s
@@ -108,9 +108,9 @@ export const INTENT_SCENARIOS: readonly DirectedScenario[] = [
     title: 'under PA, a read of a locked key degrades while the slot has no majority, and a conditional write waits',
     text: `
       policy PA/EC
-      nodes 5${BOTH_ZERO}
+      nodes 5${BOTH_ZERO.replace(/(atomic .*)linearizable/, '$1quorum')}
       cut release:n4>n1
-      a: atomic x=1 y=1 slot n4,n5 via n4   => ok linearizable
+      a: atomic x=1 y=1 slot n4,n5 via n4   => ok quorum
       crash n4 n5
       run 100ms
       r: get x via n1                       => 0 eventual

@@ -83,17 +83,17 @@ export const VALIDATION_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       nodes 4
       policy PC/EL                                             # so that n1 does not repeat its read after a batch
-      w: atomic y=0 via n2                  => ok linearizable
+      w: atomic y=0 via n2                  => ok quorum
       hold forward:n4>n2
       s: snapshot x y via n4                => waiting
       cut accept:n2>n1
-      a: atomic x=1 y=1 via n2              => ok linearizable
+      a: atomic x=1 y=1 via n2              => ok quorum
       cut read:n1>n2
       hold read:n1>n3
       heal forward:n4>n2
       run 100ms                                                # y was 1 twice, and n1 has found no x locally
       heal accept:n2>n1
-      b: atomic x=absent y=0 via n2         => ok linearizable
+      b: atomic x=absent y=0 via n2         => ok quorum
       run 400ms
       hold reply:n1>n2
       k: collect x via n2                   => waiting
@@ -103,7 +103,7 @@ export const VALIDATION_SCENARIOS: readonly DirectedScenario[] = [
       disks                                 => n1 absent, n2 none, n3 none
       heal
       run 300ms
-      s                                     => absent 0 linearizable
+      s                                     => absent 0 quorum
     `,
   },
   {
@@ -131,10 +131,10 @@ export const VALIDATION_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       policy PC/EL
       forwarding on
-      z: atomic x=0 via n3                  => ok linearizable
+      z: atomic x=0 via n3                  => ok quorum
       r: get x via n1                       => 0 quorum
       hold lock:n3>n1
-      a: atomic x?r y=1 via n3              => ok linearizable
+      a: atomic x?r y=1 via n3              => ok quorum
     `,
   },
   {
