@@ -12,6 +12,8 @@ import type { MemberRequest, RepairReply, RepairRequest } from '../core/repair/r
 import type { MerkleRequest } from '../core/repair/merkle-forest.js';
 import type { Ring } from '../core/placement/ring.js';
 import { RepairWatermarks } from '../core/repair/repair-watermarks.js';
+import type { Operation } from '../core/register/operation.js';
+import type { StoredHint } from '../core/repair/hints.js';
 import type { State } from '../core/register/state.js';
 import type { ConflictsCallback } from '../ports/admin.js';
 import type { Kv } from '../ports/kv.js';
@@ -88,7 +90,8 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     this.throttle = new TransferThrottle(context.clock, deps.calls, isUrgent, deps.transferLimits);
     this.trees = new MerkleIndex({ ...deps, throttle: this.throttle });
     this.keyRepair = new KeyRepair(context, ring);
-    this.#hints = new HintedHandoff({ context, store, codec, keyRepair: this.keyRepair });
+    const onOwnHint = (hint: StoredHint): void => context.backlog.restore(hint);
+    this.#hints = new HintedHandoff({ context, store, codec, keyRepair: this.keyRepair, onOwnHint });
     this.#ledger = new LocalConflictLedger({ context, store, codec });
     this.#collector = new TombstoneCollector({ context, ring, store, graceMs: deps.graceMs });
     this.#sweeper = new ExpirySweeper({ context, ring, store, execute: deps.execute });
@@ -139,11 +142,21 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
   changed(change: RecordChange): void {
     const { ring, context } = this.#deps;
     const { key, before, after } = change;
-    if (before.accepted !== after.accepted)
+    if (before.accepted !== after.accepted && !this.#willRepeatWrite(key))
       this.#ledger.changed(change, this.#watermarks.until(ring.replicasOf(key), context.self.node));
     if (isDamaged(before)) this.damage.changed(change);
     this.trees.trackAhead(key, after);
     this.ownerWriteApplied(change);
+  }
+
+  /** A write that this node repeats is not lost when its record is replaced. {@link dropped} reports it if it is. */
+  #willRepeatWrite(key: string): boolean {
+    const { backlog, uncommitted, shapes } = this.#deps.context;
+    return !shapes.hasLwwWrites && (backlog.at(key) !== undefined || uncommitted.newest(key) !== undefined);
+  }
+
+  dropped(key: string, operation: Operation): void {
+    this.#ledger.dropped(key, operation);
   }
 
   ownerWriteApplied(step: RecordStep): void {

@@ -87,6 +87,15 @@ export class Coordinator {
   }
 
   #read(pending: PendingRequest<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
+    const { backlog } = this.#context;
+    const { key, request } = pending;
+    if (backlog.at(key) === undefined || request.validation === 'no-wait')
+      return this.#readReplicas(pending, required, consistent, degraded);
+    // A caller reads its own asynchronous write, but one that is stuck must not fail the read (rule 33).
+    backlog.afterAttempt(key, request.timeoutMs / 2, () => this.#readReplicas(pending, required, consistent, degraded));
+  }
+
+  #readReplicas(pending: PendingRequest<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
     const isUsual = !degraded && consistent === isConsensus(this.#policy, pending.level);
     if (isUsual && this.#readBatchers[pending.level].take(pending)) return;
     new ReadCall(this.#context, pending, { required, consistent, degraded }).start();

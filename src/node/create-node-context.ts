@@ -29,6 +29,7 @@ interface LaterComponents {
   readonly execute: Kv['execute'];
   readonly recover: IntentWaits['recover'];
   readonly hintSender: () => HintSender;
+  readonly backlog: CoordinatorContext['backlog'];
   /** Returns the number of client requests answered so far. */
   readonly calls: () => number;
   readonly onSlowNode: () => void;
@@ -39,7 +40,7 @@ export function createNodeContext(
   heard: PeerWalPositions,
   ring: Ring,
   admission: Admission,
-  { execute, recover, hintSender, calls, onSlowNode }: LaterComponents,
+  { execute, recover, hintSender, backlog, calls, onSlowNode }: LaterComponents,
 ): CoordinatorContext {
   const { self, random, memory, firstWriteLoadMin } = options;
   const { policyState, floor, membershipConfig } = memory;
@@ -83,6 +84,7 @@ export function createNodeContext(
     retention: new OutcomeRetention(() => context, execute, self.incarnation),
     intents: new IntentWaits(() => context, recover),
     writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
+    backlog,
     firstWrites: { peerFloor: 0 },
     handover: { hasMoved: () => false, handOver: () => undefined },
     sampleWrite: () => undefined,

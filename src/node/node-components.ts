@@ -23,6 +23,7 @@ import { RequestRouter } from './request-router.js';
 import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
 import type { NodeOptions } from './node-options.js';
+import { WriteBacklog } from './writes/write-backlog.js';
 import { RequestLifecycle } from './request-lifecycle.js';
 
 const NO_USER_REGISTRY: UserListVersion = { isKnown: true, epoch: 0, heard: () => undefined };
@@ -45,6 +46,7 @@ export class NodeComponents {
   readonly requests: RequestLifecycle;
   readonly now = (): Micros => this.context.links.now();
   readonly executeInternal: Kv['execute'] = (request, done) => this.requests.execute(request, done, INTERNAL_SOURCE);
+  readonly #backlog: WriteBacklog;
   #users = NO_USER_REGISTRY;
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
@@ -58,10 +60,17 @@ export class NodeComponents {
       lost: lostNodesIn(memory.membershipConfig),
     });
     const heard = new PeerWalPositions(self.node, memory.heard, options.onFatal);
+    this.#backlog = new WriteBacklog({
+      context: () => this.context,
+      codec: options.metadataCodec,
+      execute: this.executeInternal,
+      onDropped: (key, operation) => this.background.dropped(key, operation),
+    });
     this.context = createNodeContext(options, heard, this.ring, this.admission, {
       execute: this.executeInternal,
       recover: (key, { attempt }, done) => this.router.transactions.releases.recover(attempt, [key], done),
       hintSender: () => this.background,
+      backlog: this.#backlog,
       onSlowNode: () => {
         this.router.coordinatorsChanged();
         options.onSlowNode?.();
@@ -126,6 +135,8 @@ export class NodeComponents {
       context: this.context,
       coordinator: new Coordinator(this.context, this.background.policy),
       ...this.membership,
+      admission: this.admission,
+      backlog: this.#backlog,
       execute: this.executeInternal,
       onRead: (pending) => this.live.reading(pending),
       forwardsWrites: this.options.forwardsWrites !== false,
@@ -174,6 +185,7 @@ export class NodeComponents {
     this.membership.members.stop();
     this.membership.rebalancer.stop();
     this.background.stop();
+    this.#backlog.stop();
     this.live.stop();
     this.router.stop();
   }

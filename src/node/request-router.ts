@@ -12,6 +12,9 @@ import { IdempotentWriteQueue } from './idempotency/idempotent-write-queue.js';
 import { KeyReservations } from './reads/key-reservations.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { readFromWrite } from './reads/answer-read-from-write.js';
+import type { Admission } from './admission/load-shedding.js';
+import { AsyncWrites } from './writes/async-writes.js';
+import type { WriteBacklog } from './writes/write-backlog.js';
 import { WriteRouter } from './writes/write-router.js';
 import { SpaceGate } from './admission/space-gate.js';
 import { TransactionService } from './transaction/transaction-service.js';
@@ -26,6 +29,8 @@ const VERDICT_SPREAD_MS = 1_000;
 interface RequestRouterDeps {
   readonly context: CoordinatorContext;
   readonly coordinator: Coordinator;
+  readonly admission: Admission;
+  readonly backlog: WriteBacklog;
   readonly members: Pick<MemberLifecycle, 'votes' | 'refusal'>;
   readonly gate: {
     blocks(pending: PendingRequest): boolean;
@@ -45,6 +50,7 @@ export class RequestRouter {
   forwarded = 0;
   readonly #idempotentWrites: IdempotentWriteQueue;
   readonly #writes: WriteRouter;
+  readonly #asyncWrites: AsyncWrites;
   readonly #space: SpaceGate;
   readonly #start = (pending: PendingRequest): void => this.#routeAfterSpaceCheck(pending);
 
@@ -54,6 +60,7 @@ export class RequestRouter {
     this.transactions = new TransactionService(context, execute);
     this.#idempotentWrites = new IdempotentWriteQueue(context, execute);
     this.#writes = new WriteRouter(context, (pending) => this.#coordinateWrite(pending));
+    this.#asyncWrites = new AsyncWrites({ ...deps, run: (pending) => this.#routeWrite(pending) });
     this.#space = new SpaceGate(context, execute);
   }
 
@@ -119,7 +126,11 @@ export class RequestRouter {
   #write(pending: PendingRequest<MutateRequest>): void {
     const { mutation } = pending.request.operation;
     if (isTransactional(mutation) || isTentative(mutation)) this.#routeTransactionWrite(pending);
-    else if (this.deps.forwardsWrites && this.#writes.tryForward(pending)) this.forwarded += 1;
+    else if (!this.#asyncWrites.take(pending)) this.#routeWrite(pending);
+  }
+
+  #routeWrite(pending: PendingRequest<MutateRequest>): void {
+    if (this.deps.forwardsWrites && this.#writes.tryForward(pending)) this.forwarded += 1;
     else this.#writes.coordinate(pending);
   }
 

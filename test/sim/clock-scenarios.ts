@@ -60,7 +60,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       heal
       b: put x 1 via n1                     => ok linearizable replayed
       run 500ms
-      w: put x 2 at ONE via n1              => ok quorum    # ballots have not run ahead of the clocks
+      w: put x 2 at ONE via n1              => ok eventual    # ballots have not run ahead of the clocks
     `,
   },
   {
@@ -146,7 +146,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       f: put x fast via n3                  => CLOCK_SKEW
       clock n3 -3600s
       a: put x 1 at ALL via n1              => ok linearizable # above the promise at n3: an hour ahead
-      w: put x 2 at ONE via n1              => ok quorum
+      w: put x 2 at ONE via n1              => ok eventual
       r: get x via n3                       => 2 linearizable
     `,
   },

@@ -152,11 +152,18 @@ export class Rebalancer {
     return majority(arc.replicas.length);
   }
 
+  /** A leaving node first finishes its asynchronous writes, of which it may have the only copy (rule 33). */
+  get #mustFinishWrites(): boolean {
+    const { members, context } = this.#deps;
+    const move = members.config.layout?.move;
+    return move?.isSettling === true && !move.to.nodes.includes(context.self.node) && context.backlog.size > 0;
+  }
+
   get #progressPermille(): number {
     const { ring } = this.#deps;
     const all = ring.arcs.filter((arc) => this.#hasWorkFor(arc)).length;
     const left = this.#remainingRanges;
-    if (left.length === 0) return 1_000;
+    if (left.length === 0) return this.#mustFinishWrites ? 999 : 1_000;
     const { node } = this.#deps.context.self;
     const progressWith = (replica: string): number => {
       if (replica === node || this.#syncedPeers.has(replica)) return 1;

@@ -48,7 +48,7 @@ export class LocalReadFastPath {
     if (!admission.hasCapacityFor(sizeOf(request), caller?.connection)) return undefined;
     const replicas = context.ring.replicasOf(request.key);
     if (!replicas.includes(context.self.node) || unreachableMaskOf(context, replicas) !== 0) return undefined;
-    if (context.space.isBypassed(request.key)) return undefined;
+    if (context.space.isBypassed(request.key) || context.backlog.at(request.key) !== undefined) return undefined;
     const record = context.replica.cachedDurable(request);
     if (record === undefined) return undefined;
     const { accepted, state } = record;

@@ -2,7 +2,7 @@
  * This node's conflict ledger: a list of acknowledged writes that lost to a concurrent write (see
  * src/core/repair/conflicts.ts). An entry is committed in the same batch as the winning write.
  */
-import { CONFLICT_LIFETIME_MS } from '../../core/defaults.js';
+import { CONCURRENT_WITHIN_MS, CONFLICT_LIFETIME_MS } from '../../core/defaults.js';
 import { messageOf } from '../../core/errors.js';
 import {
   conflictName,
@@ -20,6 +20,8 @@ import {
 import { ReorderedWrites } from '../../core/repair/reordered-writes.js';
 import { sameBallot } from '../../core/register/ballot.js';
 import { LEDGER_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import { lwwState } from '../../core/register/mutation.js';
+import type { Operation } from '../../core/register/operation.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { ConflictsCallback } from '../../ports/admin.js';
@@ -74,10 +76,23 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
    * Handles an incoming last-writer-wins write that lost to the local record, and records a conflict if the two were
    * concurrent.
    */
-  late({ key, ballot, state }: AcceptMessage, { accepted, state: winner }: ReplicaRecord): void {
+  late(
+    { key, ballot, state }: Pick<AcceptMessage, 'key' | 'ballot' | 'state'>,
+    { accepted, state: winner }: ReplicaRecord,
+  ): void {
     if (winner === null || winner.isDamaged) return;
     const evidence = { settledUntil: 0, base: null, isLive: true };
     this.#recordIfConflict(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
+  }
+
+  /** Records an acknowledged asynchronous write that was not applied, unless clocks cannot order it and the winner. */
+  dropped(key: string, operation: Operation): void {
+    this.deps.context.replica.newest(key, (record) => {
+      const { state } = record;
+      if (state === null || state.isDamaged) return;
+      if (Math.abs(writtenAt(state) - operation.id.time) > CONCURRENT_WITHIN_MS * 1_000)
+        this.late({ key, ballot: operation.id, state: lwwState(operation) }, record);
+    });
   }
 
   /** Records what a write was based on, and removes the possible conflicts that this disproves. */

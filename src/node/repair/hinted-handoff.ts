@@ -22,6 +22,8 @@ interface HintedHandoffDeps {
   readonly store: Store;
   readonly codec: MetadataCodec;
   readonly keyRepair: KeyRepair;
+  /** Called with each stored asynchronous write (rule 33). */
+  readonly onOwnHint: (hint: StoredHint) => void;
 }
 
 /** Number of hints loaded per disk read at startup. */
@@ -146,7 +148,8 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
         this.deps.context.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
       for (const { bytes } of metadata) {
         const kept = this.#decodeHint(bytes);
-        if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });
+        if (kept?.target === this.deps.context.self.node) this.deps.onOwnHint(kept);
+        else if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });
       }
       if (metadata.length === HINTS_PER_PAGE) this.#load(metadata.at(-1)!.name);
     });
@@ -182,6 +185,6 @@ function hintName(target: string, key: string): string {
   return `${target}\n${key}`;
 }
 
-function hintEntry(target: string, key: string, bytes: Uint8Array | null): MetadataChange {
+export function hintEntry(target: string, key: string, bytes: Uint8Array | null): MetadataChange {
   return { space: 'hint', name: hintName(target, key), bytes };
 }

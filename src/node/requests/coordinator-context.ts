@@ -24,6 +24,8 @@ import type { AttemptId, Intent, Lock } from '../../core/register/intent.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { RetentionPolicy } from '../../core/register/owner-path.js';
 import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
+import type { Operation } from '../../core/register/operation.js';
+import type { StoredHint } from '../../core/repair/hints.js';
 import type { DecidedOutcome } from '../../core/register/mutation.js';
 
 export interface CoordinatorContext {
@@ -50,6 +52,13 @@ export interface CoordinatorContext {
     start(pending: PendingRequest<MutateRequest>): boolean;
     /** Starts a write at the head of its key's queue on a fast path, or returns `slow` for the caller to run it. */
     startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath;
+  };
+  /** The asynchronous writes that this node has stored and not finished (writes/write-backlog.ts). */
+  readonly backlog: {
+    readonly size: number;
+    at(key: string): { readonly operation: Operation; readonly accepted: Ballot } | undefined;
+    afterAttempt(key: string, timeoutMs: number, done: () => void): void;
+    restore(hint: StoredHint): void;
   };
   /** What the writes to keys without a state must know about the other replicas (docs/protocol.md rule 27). */
   readonly firstWrites: {

@@ -7,6 +7,7 @@ import { TransientMap } from '../../core/util/transient-map.js';
 import type { OwnWrite } from '../replica/owner-path.js';
 
 export interface UncommittedWrite {
+  readonly pending: object;
   readonly write: OwnWrite;
   readonly batch: {
     /** Moves the batch's uncommitted writes to the key onto the slow path. */
@@ -40,9 +41,13 @@ export class UncommittedWrites {
     return this.#byKey.get(key)?.[0]!.write.record.accepted;
   }
 
+  newest(key: string): UncommittedWrite | undefined {
+    return this.#byKey.get(key)?.at(-1);
+  }
+
   /** Sends the key's writes now. A prepare that overtook them would make the replicas refuse them. */
   send(key: string): void {
-    this.#byKey.get(key)?.at(-1)!.batch.close();
+    this.newest(key)?.batch.close();
   }
 
   /** Moves the key's uncommitted writes onto the slow path, oldest first. */

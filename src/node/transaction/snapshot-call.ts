@@ -68,7 +68,7 @@ export class SnapshotCall extends TransactionCallBase {
     };
     forEachLimited(items.filter(isOutdated), READS_IN_FLIGHT_MAX, read, () => {
       if (failure !== undefined || !items.some(isOutdated)) proceed(failure);
-      else proceed(refusals.timeout('the keys did not stay unchanged, as happens with writes at ONE or under EL,'));
+      else proceed(refusals.timeout('the keys did not stay unchanged, as happens with plain writes under EL or PA,'));
     });
   }
 

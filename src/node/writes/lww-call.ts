@@ -230,13 +230,13 @@ export function lwwReply(
   { clock }: WriteContext,
   { request, startedMs }: PendingRequest<MutateRequest>,
   receipt: ReceiptShape,
+  accepted = request.operation.id,
 ): MutateReply {
-  const { id } = request.operation;
-  const version = versionOf(id, 0);
+  const version = versionOf(request.operation.id, 0);
   return {
     kind: 'mutated',
     version,
-    accepted: id,
+    accepted,
     existed: null,
     receipt,
     serverMicros: serverMicros(clock, startedMs),

@@ -29,7 +29,7 @@ import { isOrderedByTime, buildRepairAccept } from '../requests/key-replicas.js'
 import type { WriteContext } from './context.js';
 import type { UncommittedWrite } from '../requests/uncommitted-writes.js';
 
-interface BatchedOwnerWrite extends BatchedRequest<MutateRequest>, UncommittedWrite {
+interface BatchedOwnerWrite extends BatchedRequest<MutateRequest>, Omit<UncommittedWrite, 'pending'> {
   /** Bitmask of the replicas that could not apply the operation and did not accept the full state either. */
   refused: number;
 }
@@ -193,6 +193,7 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
   /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
   protected runIndividually({ pending, write }: BatchedOwnerWrite): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
+    pending.source.onFallback?.(pending.request);
     new MutationCall(this.context, { pending, degraded: false, mayHaveApplied, ownerOutcome: write.outcome }).start();
   }
 

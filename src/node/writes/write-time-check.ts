@@ -10,11 +10,12 @@ import {
   needsSupportedTime,
   withTtlStart,
 } from '../../core/peers/time-rules.js';
-import { servesWithoutMajority, type Policy } from '../../core/policy.js';
+import { hasLwwWrites, servesWithoutMajority, type Policy } from '../../core/policy.js';
 import { raiseToFloor } from '../../core/register/register.js';
 import * as refusals from '../../core/requests/refusals.js';
 import type { ErrorReply, MutateRequest } from '../../core/requests/request.js';
 import { shortfallOf } from './consensus-reply.js';
+import { isCompletion } from './write-backlog.js';
 import type { WriteContext } from './context.js';
 import { reachesMajority } from '../requests/key-replicas.js';
 import type { RequestSource } from '../requests/request-check.js';
@@ -39,7 +40,9 @@ export function checkWriteTime(
   const { id, form } = operation;
   const time = links.clocks.read();
   const { now, latest } = time;
-  const dated = withTtlStart(request, time, terms.waitedMs);
+  // The TTL of an asynchronous write started when it was acknowledged.
+  const isLate = isCompletion(request, terms.source) && (terms.source.origin === 'self' || !hasLwwWrites(terms.policy));
+  const dated = isLate ? request : withTtlStart(request, time, terms.waitedMs);
   if (terms.source.origin === 'self') return done(dated);
   const refusal = lateRefusalOf(self.node, request, terms, time);
   const ahead = id.time - (latest ?? now);

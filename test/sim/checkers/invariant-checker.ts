@@ -41,7 +41,7 @@ import { NO_PLACEMENT, type ReplicaPlacement } from '../cluster/replica-placemen
 import type { Floors, Observer } from './observer.js';
 import { Lineage } from './lineage.js';
 import { RangeChecker } from './range-checker.js';
-import { checkReceipt, type Disks } from './receipt-checker.js';
+import { checkReceipt, holdsOwnHint, type Disks } from './receipt-checker.js';
 import { Violation } from './violation.js';
 import { formatBallot } from './transcript.js';
 import { WriteOrderChecker } from './write-order-checker.js';
@@ -253,6 +253,7 @@ export class InvariantChecker implements Observer {
   #holds(node: string, key: string, version: Version): boolean {
     // A lost disk cannot be checked, so trust the node's earlier acknowledgement.
     if (this.#nodesWithLostDisk.has(node)) return true;
+    if (holdsOwnHint(this.#diskOf(node), node, key, version)) return true;
     const accepted = this.#highestDurable(node, key);
     const originBallot = this.#originBallots.get(originKey(key, version));
     return originBallot === undefined ? accepted.time >= version.time : compareBallots(accepted, originBallot) >= 0;

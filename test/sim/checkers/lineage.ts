@@ -146,6 +146,8 @@ export class Lineage {
       for (const earlier of this.#answeredBy(node, key)) made.add(earlier);
     }
     this.#known.set(name, made);
+    // An asynchronous write may never be in a state.
+    if (!this.#times.has(name)) this.#times.set(name, version.time);
     const known = this.#known.get(ballotName(key, held));
     for (const earlier of [name, ...(this.#known.get(name) ?? [])]) known?.add(earlier);
     const what = `${receipt.operation} ${formatVersion(version)}, acknowledged by ${node} as ${receipt.guarantee}`;

@@ -71,6 +71,11 @@ function mayClaim(disk: Durable): boolean {
   return decodeMetadata(disk.metadata('meta', METADATA_ENTRIES_MAX), 'PC/EC').policyState.settled;
 }
 
+/** Whether the node has stored this asynchronous write, or a later one, in a hint to itself (rule 33). */
+export function holdsOwnHint(disk: Durable, node: string, key: string, version: Version): boolean {
+  return isHinted(node, key, version, disk.metadata('hint', HINTS_MAX));
+}
+
 function isHinted(target: string, key: string, version: Version, hints: readonly MetadataEntry[]): boolean {
   return hints.some(
     ({ name, bytes }) =>

@@ -57,7 +57,7 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 ttl 600s minted -1300ms via n2 => ok linearizable
       b: put x 2 op-id b minted -1200ms via n2 => ok linearizable
       run 2s
-      c: put x 3 at ONE minted -1200ms via n2 => ok quorum
+      c: put x 3 at ONE minted -1200ms via n2 => ok eventual
     `,
   },
   {

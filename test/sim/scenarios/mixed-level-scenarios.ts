@@ -2,6 +2,8 @@
 import type { DirectedScenario } from './directed-scenario.js';
 import { BOTH_ZERO } from './transaction-setups.js';
 
+const N1_CUT = 'cut n1>n2 n2>n1 n1>n3 n3>n1';
+
 export const MIXED_LEVEL_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'D43',
@@ -15,6 +17,20 @@ export const MIXED_LEVEL_SCENARIOS: readonly DirectedScenario[] = [
       heal
       run 3s
       r: get x at ALL via n2                => 2 linearizable
+    `,
+  },
+  {
+    name: 'D44',
+    title: 'a failed condition does not erase a write at ONE on a node that was cut off',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      ${N1_CUT}
+      a: put x 1 at ONE via n1              => ok eventual
+      run 2s
+      b: put x 2 if absent via n2           => CONDITION_FAILED
+      heal
+      run 3s
+      r: get x at ALL via n2                => 1 linearizable
     `,
   },
   {

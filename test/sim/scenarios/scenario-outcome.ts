@@ -9,7 +9,7 @@ import type { Transaction } from '../../../src/core/register/transaction.js';
 export function describeOutcome(reply: Reply, request?: Request): string {
   switch (reply.kind) {
     case 'value':
-      return `${text(reply.value)} ${reply.receipt.guarantee}`;
+      return `${text(reply.value)} ${reply.receipt.guarantee}${reply.behind ? ' behind' : ''}`;
     case 'mutated': {
       const { guarantee, replayed, superseded } = reply.receipt;
       return `${reply.counter ?? reply.sums?.join(' ') ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;

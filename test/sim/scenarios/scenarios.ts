@@ -2,6 +2,7 @@
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import { COMPUTED_WRITE_SCENARIOS } from './computed-write-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
+import { ASYNC_WRITE_SCENARIOS } from './async-write-scenarios.js';
 import { MIXED_LEVEL_SCENARIOS } from './mixed-level-scenarios.js';
 import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
 import { DAMAGE_SCENARIOS } from './damage-scenarios.js';
@@ -301,6 +302,7 @@ export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...INCREMENT_SCENARIOS,
   ...WRITE_ORDER_SCENARIOS,
   ...MIXED_LEVEL_SCENARIOS,
+  ...ASYNC_WRITE_SCENARIOS,
   ...FIRST_WRITE_SCENARIOS,
   ...LOG_SCENARIOS,
   ...DAMAGE_SCENARIOS,

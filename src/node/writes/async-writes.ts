@@ -1,0 +1,120 @@
+/**
+ * Answers a write at ONE under PC/EC once it is on the local disk, while it runs by consensus (docs/protocol.md rule
+ * 33). `WriteBacklog` keeps and repeats those that the owner path does not finish.
+ */
+import { ballotBound, prospectOf } from '../../core/register/async-write.js';
+import { compareBallots, maxBallot, type Ballot } from '../../core/register/ballot.js';
+import { raiseToFloor, type ReplicaRecord } from '../../core/register/register.js';
+import { sizeOf, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
+import type { Admission } from '../admission/load-shedding.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { reachesMajority, unreachableMaskOf } from '../requests/key-replicas.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import type { RequestSource } from '../requests/request-check.js';
+import { lwwReceipt, lwwReply } from './lww-call.js';
+import { completionOf, isCompletion, type WriteBacklog } from './write-backlog.js';
+
+/** The most writes, and bytes of them, that a node has answered and not finished. Further writes wait for consensus. */
+const UNFINISHED_MAX = { writes: 2_048, bytes: 16 * 1024 * 1024 };
+const ONE_COPY = { required: 1, degraded: false };
+
+type PendingWrite = PendingRequest<MutateRequest>;
+
+interface AsyncWritesDeps {
+  readonly context: CoordinatorContext;
+  readonly admission: Admission;
+  readonly backlog: WriteBacklog;
+  /** Forwards or coordinates a consensus write. */
+  readonly run: (pending: PendingWrite) => void;
+}
+
+export class AsyncWrites {
+  readonly #running = { writes: 0, bytes: 0 };
+  readonly #source: RequestSource = {
+    origin: 'self',
+    connection: '',
+    onFallback: ({ key, operation }) => this.deps.backlog.keep(key, operation),
+  };
+
+  constructor(private readonly deps: AsyncWritesDeps) {}
+
+  /** Returns false if the write is of another kind, or must be refused. */
+  take(pending: PendingWrite): boolean {
+    const { context } = this.deps;
+    const { key, level, request, replicas, source } = pending;
+    if (request.operation.form !== 'lww' || context.shapes.hasLwwWrites || request.idempotencyKey !== null)
+      return false;
+    if ((level !== 'ONE' && !isCompletion(request, source)) || !reachesMajority(context, replicas)) return false;
+    context.replica.newest(key, (record) => this.#start(pending, raiseToFloor(record, context.replica.floor)), 'lent');
+    return true;
+  }
+
+  #start(pending: PendingWrite, record: ReplicaRecord): void {
+    const { context, backlog, run } = this.deps;
+    const { key, level, request } = pending;
+    const { operation } = request;
+    const prospect = prospectOf(record, operation, context.links.now());
+    const kept = backlog.at(key)?.operation.id;
+    if (
+      prospect === 'superseded' ||
+      (prospect === 'new' && kept !== undefined && compareBallots(kept, operation.id) > 0)
+    )
+      return this.#answerAfterSync(pending, record.accepted, true);
+    // A stored write counts its TTL from its ID (rule 30g).
+    const mayBeStored = operation.ttlStart === undefined && !context.space.isFull && this.#hasRoom;
+    if (level !== 'ONE' || prospect === 'undecided' || !mayBeStored) return run(pending);
+    const attempt = this.#firstAttempt(pending);
+    run(attempt);
+    const owned = context.uncommitted.newest(key);
+    if (owned?.pending === attempt) return this.#answerAfterSync(pending, owned.write.record.accepted, false);
+    const accepted = maxBallot(record.accepted, request.above ?? record.accepted);
+    if (!attempt.isAnswered) backlog.keep(key, operation, accepted);
+    this.#answerAfterSync(pending, accepted, false);
+  }
+
+  get #hasRoom(): boolean {
+    const { size, bytes } = this.deps.backlog;
+    const running = this.#running;
+    return running.writes + size < UNFINISHED_MAX.writes && running.bytes + bytes < UNFINISHED_MAX.bytes;
+  }
+
+  /** The attempt counts as a request in flight, so that a stopping node waits for it. */
+  #firstAttempt(pending: PendingWrite): PendingWrite {
+    const { admission, backlog } = this.deps;
+    const { key, request } = pending;
+    const bytes = sizeOf(request);
+    this.#count(1, bytes);
+    admission.force(bytes, '');
+    const attempt = pending.attempt(completionOf(key, request.operation, request.above), (reply) => {
+      this.#count(-1, -bytes);
+      // Consensus can be faster than the local disk.
+      if (backlog.attempted(key, request.operation, reply, pending.isAnswered)) pending.answer(atOne(reply));
+      admission.release(bytes, '');
+    });
+    attempt.source = this.#source;
+    return attempt;
+  }
+
+  #count(writes: number, bytes: number): void {
+    this.#running.writes += writes;
+    this.#running.bytes += bytes;
+  }
+
+  #answerAfterSync(pending: PendingWrite, accepted: Ballot, superseded: boolean): void {
+    const { context } = this.deps;
+    context.replica.whenWritten(() => {
+      if (pending.isAnswered) return;
+      const own = 2 ** pending.replicas.indexOf(context.self.node);
+      pending.unreachable = unreachableMaskOf(context, pending.replicas);
+      const copies = { accepted: superseded ? 0 : own, acknowledged: own, superseded, hinted: 0 };
+      const receipt = lwwReceipt(context, pending, ONE_COPY, copies);
+      pending.answer(lwwReply(context, pending, receipt, ballotBound(accepted, pending.request.operation.id)));
+    });
+  }
+}
+
+/** The node that a write was forwarded to does not know its level. */
+function atOne(reply: Reply): Reply {
+  if (reply.kind !== 'mutated' || reply.receipt.level === 'ONE') return reply;
+  return { ...reply, receipt: { ...reply.receipt, level: 'ONE', required: 1 } } satisfies MutateReply;
+}
