@@ -142,17 +142,11 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
   changed(change: RecordChange): void {
     const { ring, context } = this.#deps;
     const { key, before, after } = change;
-    if (before.accepted !== after.accepted && !this.#willRepeatWrite(key))
+    if (before.accepted !== after.accepted && (context.shapes.hasLwwWrites || !context.backlog.replaced(change)))
       this.#ledger.changed(change, this.#watermarks.until(ring.replicasOf(key), context.self.node));
     if (isDamaged(before)) this.damage.changed(change);
     this.trees.trackAhead(key, after);
     this.ownerWriteApplied(change);
-  }
-
-  /** A write that this node repeats is not lost when its record is replaced. {@link dropped} reports it if it is. */
-  #willRepeatWrite(key: string): boolean {
-    const { backlog, uncommitted, shapes } = this.#deps.context;
-    return !shapes.hasLwwWrites && (backlog.at(key) !== undefined || uncommitted.newest(key) !== undefined);
   }
 
   dropped(key: string, operation: Operation): void {

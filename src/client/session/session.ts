@@ -42,8 +42,8 @@ const SESSION_KEYS_MAX = 10_000;
  * Provides read-your-writes and monotonic reads per key, at every level. Created by `client.session()`.
  *
  * A read never returns an older state than the session has seen. It waits for a replica to catch up, and fails with
- * UNAVAILABLE at its timeout. A write at ONE that never reached a majority can lose to another write; reads of that key
- * then fail until it is written again or passed to `forget`.
+ * UNAVAILABLE at its timeout. If a write at ONE is lost, as with its node's disk, reads of that key can fail until it
+ * is written again or passed to `forget`.
  *
  * Writes are ordered after the states that the session has seen, which can cost an extra round trip. The guarantees do
  * not cover concurrent calls, failed writes, writes with an unknown outcome, or writes with `receipt.superseded`. See

@@ -1,7 +1,7 @@
 /** What a replica can tell about an asynchronous write from its own record (docs/protocol.md rule 33). */
 import { isNoBallot, type Ballot, type Micros } from './ballot.js';
 import { isSuperseded } from './mutation.js';
-import { makeOperation, type Operation } from './operation.js';
+import type { Mutation, Operation } from './operation.js';
 import type { ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
@@ -26,9 +26,26 @@ export function ballotBound(accepted: Ballot, id: Ballot): Ballot {
   return accepted.time < id.time ? accepted : { ...id, time: id.time - 1 };
 }
 
-/** The inverse of `lwwState`. */
-export function operationOf(id: Ballot, { value, encoding, expiresAt }: State): Operation {
-  if (value === null) return makeOperation(id, 'lww', { kind: 'delete', expect: null });
-  const ttlMs = expiresAt === 0 ? 0 : Math.round((expiresAt - id.time) / 1_000);
-  return makeOperation(id, 'lww', { kind: 'put', value, encoding, ttlMs, expect: null });
+/** Returns the write at ONE that created the state's value, unless there is none or the window has forgotten it. */
+export function writeOf({ version, value, encoding, expiresAt, window }: State, node: string): Operation | undefined {
+  // Only such a write has its ID as its version. Deduplication ignores the ID's node.
+  const id = { time: version.time, node, incarnation: version.incarnation, sub: 0 };
+  const entry = window.find(id);
+  if (entry === undefined) return undefined;
+  const ttlMs = expiresAt === 0 ? 0 : Math.max(1, Math.round((expiresAt - id.time) / 1_000));
+  const mutation: Mutation =
+    value === null ? { kind: 'delete', expect: null } : { kind: 'put', value, encoding, ttlMs, expect: null };
+  return { id, form: 'lww', mutation, fingerprint: entry.fingerprint };
+}
+
+/** Returns the write at ONE that a replica discards when it replaces `before`, if that write can still be applied. */
+export function discardedWrite(
+  { state }: ReplicaRecord,
+  after: ReplicaRecord,
+  node: string,
+  now: Micros,
+): Operation | undefined {
+  if (state === null || state.isDamaged || state.lww || after.state === null) return undefined;
+  const operation = writeOf(state, node);
+  return operation !== undefined && prospectOf(after, operation, now) === 'new' ? operation : undefined;
 }

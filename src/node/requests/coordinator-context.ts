@@ -21,7 +21,7 @@ import type { PrepareQuorums } from './prepare-quorums.js';
 import type { SampledWrite, WriteToTime } from './sampled-write.js';
 import type { UncommittedWrites } from './uncommitted-writes.js';
 import type { AttemptId, Intent, Lock } from '../../core/register/intent.js';
-import type { RecordStep } from '../replica/record-watcher.js';
+import type { RecordChange, RecordStep } from '../replica/record-watcher.js';
 import type { RetentionPolicy } from '../../core/register/owner-path.js';
 import type { RetainedOutcomes } from '../../core/register/retained-outcomes.js';
 import type { Operation } from '../../core/register/operation.js';
@@ -59,6 +59,7 @@ export interface CoordinatorContext {
     at(key: string): { readonly operation: Operation; readonly accepted: Ballot } | undefined;
     afterAttempt(key: string, timeoutMs: number, done: () => void): void;
     restore(hint: StoredHint): void;
+    replaced(change: RecordChange): boolean;
   };
   /** What the writes to keys without a state must know about the other replicas (docs/protocol.md rule 27). */
   readonly firstWrites: {

@@ -28,8 +28,6 @@ export interface RequestSource {
   readonly onLoad?: Caller['onLoad'];
   /** Called when the request begins to wait for a transaction's lock, and so needs no capacity. */
   readonly onWait?: () => void;
-  /** Called when a write has failed on the owner path. */
-  readonly onFallback?: (request: MutateRequest) => void;
   /** How much of its timeout the request has spent in this node's queue. Its `timeoutMs` is the rest. */
   readonly waitedMs?: number;
 }

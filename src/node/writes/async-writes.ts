@@ -3,14 +3,14 @@
  * 33). `WriteBacklog` keeps and repeats those that the owner path does not finish.
  */
 import { ballotBound, prospectOf } from '../../core/register/async-write.js';
-import { compareBallots, maxBallot, type Ballot } from '../../core/register/ballot.js';
+import { maxBallot, type Ballot } from '../../core/register/ballot.js';
 import { raiseToFloor, type ReplicaRecord } from '../../core/register/register.js';
 import { sizeOf, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { Admission } from '../admission/load-shedding.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { reachesMajority, unreachableMaskOf } from '../requests/key-replicas.js';
 import type { PendingRequest } from '../requests/pending-request.js';
-import type { RequestSource } from '../requests/request-check.js';
+import { INTERNAL_SOURCE } from '../requests/request-check.js';
 import { lwwReceipt, lwwReply } from './lww-call.js';
 import { completionOf, isCompletion, type WriteBacklog } from './write-backlog.js';
 
@@ -30,11 +30,6 @@ interface AsyncWritesDeps {
 
 export class AsyncWrites {
   readonly #running = { writes: 0, bytes: 0 };
-  readonly #source: RequestSource = {
-    origin: 'self',
-    connection: '',
-    onFallback: ({ key, operation }) => this.deps.backlog.keep(key, operation),
-  };
 
   constructor(private readonly deps: AsyncWritesDeps) {}
 
@@ -54,11 +49,8 @@ export class AsyncWrites {
     const { key, level, request } = pending;
     const { operation } = request;
     const prospect = prospectOf(record, operation, context.links.now());
-    const kept = backlog.at(key)?.operation.id;
-    if (
-      prospect === 'superseded' ||
-      (prospect === 'new' && kept !== undefined && compareBallots(kept, operation.id) > 0)
-    )
+    const isOvertaken = (backlog.at(key)?.operation.id.time ?? 0) > operation.id.time;
+    if (prospect === 'superseded' || (prospect === 'new' && isOvertaken))
       return this.#answerAfterSync(pending, record.accepted, true);
     // A stored write counts its TTL from its ID (rule 30g).
     const mayBeStored = operation.ttlStart === undefined && !context.space.isFull && this.#hasRoom;
@@ -68,7 +60,7 @@ export class AsyncWrites {
     const owned = context.uncommitted.newest(key);
     if (owned?.pending === attempt) return this.#answerAfterSync(pending, owned.write.record.accepted, false);
     const accepted = maxBallot(record.accepted, request.above ?? record.accepted);
-    if (!attempt.isAnswered) backlog.keep(key, operation, accepted);
+    if (!attempt.isAnswered) backlog.keep(key, operation, true, accepted);
     this.#answerAfterSync(pending, accepted, false);
   }
 
@@ -91,7 +83,7 @@ export class AsyncWrites {
       if (backlog.attempted(key, request.operation, reply, pending.isAnswered)) pending.answer(atOne(reply));
       admission.release(bytes, '');
     });
-    attempt.source = this.#source;
+    attempt.source = INTERNAL_SOURCE;
     return attempt;
   }
 

@@ -193,7 +193,6 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
   /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
   protected runIndividually({ pending, write }: BatchedOwnerWrite): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
-    pending.source.onFallback?.(pending.request);
     new MutationCall(this.context, { pending, degraded: false, mayHaveApplied, ownerOutcome: write.outcome }).start();
   }
 

@@ -4,8 +4,8 @@
  */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { ErrorCode } from '../../core/errors.js';
-import { operationOf } from '../../core/register/async-write.js';
-import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import { discardedWrite, writeOf } from '../../core/register/async-write.js';
+import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
 import { lwwState } from '../../core/register/mutation.js';
 import { payloadBytes, type Operation } from '../../core/register/operation.js';
 import type { StoredHint } from '../../core/repair/hints.js';
@@ -14,6 +14,7 @@ import type { MetadataCodec } from '../../ports/codecs.js';
 import type { Kv } from '../../ports/kv.js';
 import type { RepairContext } from '../repair/context.js';
 import { hintEntry } from '../repair/hinted-handoff.js';
+import type { RecordChange } from '../replica/record-watcher.js';
 import { reachesMajority } from '../requests/key-replicas.js';
 import type { RequestSource } from '../requests/request-check.js';
 
@@ -28,7 +29,7 @@ interface KeptWrite {
   readonly accepted: Ballot;
   isRunning: boolean;
   /** The reads that wait, each for the write that was the latest when it arrived. */
-  waiters: { readonly id: Ballot; readonly resume: () => void }[];
+  waiters: { readonly time: Micros; readonly resume: () => void }[];
 }
 
 interface WriteBacklogDeps {
@@ -61,9 +62,9 @@ export class WriteBacklog {
     this.#isStopped = true;
   }
 
-  /** Stores a write whose attempt is running, in the next commit. */
-  keep(key: string, operation: Operation, accepted = NO_BALLOT): void {
-    if (!this.#add(key, { operation, accepted, isRunning: true, waiters: [] })) return;
+  /** Stores a write in the next commit. */
+  keep(key: string, operation: Operation, isRunning: boolean, accepted = NO_BALLOT): void {
+    if (!this.#add(key, { operation, accepted, isRunning, waiters: [] })) return;
     const { self, clock, replica } = this.deps.context();
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
     const hint = { target: self.node, key, ballot: operation.id, state: lwwState(operation), storedAtMs };
@@ -72,21 +73,28 @@ export class WriteBacklog {
 
   /** Takes a hint that an earlier process has stored. */
   restore({ key, ballot, state }: StoredHint): void {
-    this.#add(key, { operation: operationOf(ballot, state), accepted: NO_BALLOT, isRunning: false, waiters: [] });
-    this.#repeatLater();
+    this.#add(key, { operation: writeOf(state, ballot.node)!, accepted: NO_BALLOT, isRunning: false, waiters: [] });
+  }
+
+  /** Keeps a write that only the replaced record had, as after its owner was cut off. Returns true if there is one. */
+  replaced({ key, before, after }: RecordChange): boolean {
+    const { self, links } = this.deps.context();
+    const operation = discardedWrite(before, after, self.node, links.now());
+    if (operation !== undefined) this.keep(key, operation, false);
+    return operation !== undefined;
   }
 
   /** Handles the end of an attempt. Returns true if the write is decided, and otherwise keeps it. */
   attempted(key: string, operation: Operation, reply: Reply, isAcknowledged = true): boolean {
     const isDecided = reply.kind !== 'error' || FINAL_REFUSALS.includes(reply.error.code);
-    if (!isDecided) this.keep(key, operation);
+    if (!isDecided) this.keep(key, operation, false);
     else if (isAcknowledged && (reply.kind !== 'mutated' || reply.receipt.superseded))
       this.deps.onDropped(key, operation);
     const kept = this.at(key);
     if (kept === undefined) return isDecided;
-    const isCovered = ({ id }: { readonly id: Ballot }): boolean => compareBallots(id, operation.id) <= 0;
-    while (kept.waiters.length > 0 && isCovered(kept.waiters[0]!)) kept.waiters.shift()!.resume();
-    if (!isCovered(kept.operation)) return isDecided;
+    const { time } = operation.id;
+    while (kept.waiters.length > 0 && kept.waiters[0]!.time <= time) kept.waiters.shift()!.resume();
+    if (kept.operation.id.time > time) return isDecided;
     kept.isRunning = false;
     if (isDecided) this.#remove(key, kept);
     else this.#repeatLater();
@@ -104,16 +112,17 @@ export class WriteBacklog {
       isWaiting = false;
     };
     const timer = clock.setTimer(timeoutMs, resume);
-    kept.waiters.push({ id: kept.operation.id, resume });
+    kept.waiters.push({ time: kept.operation.id.time, resume });
     if (!kept.isRunning) this.#repeat(key, kept);
   }
 
   #add(key: string, write: KeptWrite): boolean {
     const earlier = this.#writes.get(key);
-    if (earlier !== undefined && compareBallots(earlier.operation.id, write.operation.id) >= 0) return false;
+    if (earlier !== undefined && earlier.operation.id.time >= write.operation.id.time) return false;
     write.waiters = earlier?.waiters ?? write.waiters;
     this.bytes += payloadBytes(write.operation.mutation) - (earlier ? payloadBytes(earlier.operation.mutation) : 0);
     this.#writes.set(key, write);
+    if (!write.isRunning) this.#repeatLater();
     return true;
   }
 

@@ -39,7 +39,10 @@ export function checkReceipt(node: string, key: string, reply: Answer, disks: Di
   if (receipt.guarantee === 'linearizable' && receipt.coordinator === node && !mayClaim(disks.of(node)))
     throw violation('the receipt claims linearizability before the policy change has completed');
   if (version.time === 0) return;
-  const holding = replicas.of(key).filter((replica) => disks.holds(replica, key, version));
+  // The write that supersedes one at ONE has a later operation time, but may have an older ballot (rule 33).
+  const hasLater = (replica: string): boolean =>
+    receipt.superseded && (disks.of(replica).synced(key)?.maxOpTime ?? 0) > version.time;
+  const holding = replicas.of(key).filter((replica) => disks.holds(replica, key, version) || hasLater(replica));
   if (receipt.durableCopies > holding.length)
     throw violation(
       `the receipt claims ${receipt.durableCopies} durable copies, but the version is on ${holding.join() || 'no disk'}`,

@@ -2,6 +2,7 @@
 import { PRODUCTION_SETTINGS, type NodeSettings } from '../plan/node-settings.js';
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
+import { ASYNC_WRITE_MUTANTS } from './async-write-mutants.js';
 import { HISTORY_MUTANTS } from './history-mutants.js';
 import { SECOND_CLUSTER_MUTANTS } from './member-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
@@ -46,7 +47,10 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a first write accepted from another epoch': 'first write from an old epoch',
   'an operation id replaced although another attempt is listed': 'an outcome that an LWW write erased stays unknown',
   ...Object.fromEntries(
-    [...HISTORY_MUTANTS, ...RETAINED_MUTANTS, ...TIME_MUTANTS].map(({ name, scenario }) => [name, scenario]),
+    [...ASYNC_WRITE_MUTANTS, ...HISTORY_MUTANTS, ...RETAINED_MUTANTS, ...TIME_MUTANTS].map(({ name, scenario }) => [
+      name,
+      scenario,
+    ]),
   ),
   'repair state adopted below the ballot floor': 'D5',
   'one version for a combined batch': 'batch',

@@ -3,6 +3,7 @@ import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { ENABLING_MUTANTS } from './enabling-mutants.js';
 import { FIRST_WRITE_MUTANTS } from './first-write-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
+import { ASYNC_WRITE_MUTANTS } from './async-write-mutants.js';
 import { HISTORY_MUTANTS } from './history-mutants.js';
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
@@ -149,6 +150,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ENABLING_MUTANTS,
   ...RETAINED_MUTANTS,
   ...HISTORY_MUTANTS,
+  ...ASYNC_WRITE_MUTANTS,
   ...TIME_MUTANTS,
   ...LOG_MUTANTS,
   ...DAMAGE_MUTANTS,

@@ -75,13 +75,13 @@ export const ASYNC_WRITE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'owner crash',
-    title: 'an owner stores a write at ONE that has failed on the owner path',
+    title: 'a write at ONE that only the record of its owner has survives a crash and a competing round',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut n1>n2 n2>n1 n1>n3 n3>n1
       a: put x 1 at ONE via n1              => ok eventual
-      run 2s
       crash n1
+      run 2s
       b: put x 2 if absent via n2           => CONDITION_FAILED
       heal
       start n1
