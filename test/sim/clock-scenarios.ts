@@ -50,6 +50,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D14d',
     title: 'a future-dated Paxos promise on one replica does not advance ballots if the other replicas form a majority',
     text: `
+      blind-writes on
       own-clocks on
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +60s

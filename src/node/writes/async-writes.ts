@@ -14,8 +14,8 @@ import { INTERNAL_SOURCE } from '../requests/request-check.js';
 import { lwwReceipt, lwwReply } from './lww-call.js';
 import { completionOf, isCompletion, type WriteBacklog } from './write-backlog.js';
 
-/** The most writes, and bytes of them, that a node has answered and not finished. Further writes wait for consensus. */
-const UNFINISHED_MAX = { writes: 2_048, bytes: 16 * 1024 * 1024 };
+/** Limits both the first attempts and the stored writes. Further writes are answered only after consensus. */
+const UNFINISHED_MAX = { size: 2_048, bytes: 16 * 1024 * 1024 };
 const ONE_COPY = { required: 1, degraded: false };
 
 type PendingWrite = PendingRequest<MutateRequest>;
@@ -29,7 +29,7 @@ interface AsyncWritesDeps {
 }
 
 export class AsyncWrites {
-  readonly #running = { writes: 0, bytes: 0 };
+  readonly #running = { size: 0, bytes: 0 };
 
   constructor(private readonly deps: AsyncWritesDeps) {}
 
@@ -65,9 +65,7 @@ export class AsyncWrites {
   }
 
   get #hasRoom(): boolean {
-    const { size, bytes } = this.deps.backlog;
-    const running = this.#running;
-    return running.writes + size < UNFINISHED_MAX.writes && running.bytes + bytes < UNFINISHED_MAX.bytes;
+    return isBelowLimit(this.#running) && isBelowLimit(this.deps.backlog);
   }
 
   /** The attempt counts as a request in flight, so that a stopping node waits for it. */
@@ -88,7 +86,7 @@ export class AsyncWrites {
   }
 
   #count(writes: number, bytes: number): void {
-    this.#running.writes += writes;
+    this.#running.size += writes;
     this.#running.bytes += bytes;
   }
 
@@ -103,6 +101,10 @@ export class AsyncWrites {
       pending.answer(lwwReply(context, pending, receipt, ballotBound(accepted, pending.request.operation.id)));
     });
   }
+}
+
+function isBelowLimit({ size, bytes }: typeof UNFINISHED_MAX): boolean {
+  return size < UNFINISHED_MAX.size && bytes < UNFINISHED_MAX.bytes;
 }
 
 /** The node that a write was forwarded to does not know its level. */

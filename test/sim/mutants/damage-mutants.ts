@@ -22,7 +22,7 @@ export const DAMAGE_MUTANTS: readonly (Mutant & { readonly caughtBy: string })[]
     name: 'a damaged record read as absent at ONE',
     file: 'node/reads/local-read',
     find: 'return pending.answer(damagedKey());',
-    by: 'state = null;',
+    by: 'record = { ...record, state: null };',
     caughtBy: 'D33',
   },
   {

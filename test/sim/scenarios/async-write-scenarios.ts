@@ -123,6 +123,14 @@ export const ASYNC_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'wrong clock at ONE',
+    title: 'a write at ONE waits for consensus if its TTL cannot count from its ID',
+    text: `
+      a: put x 1 ttl 4s at ONE minted -5s via n2 => ok quorum
+      r: get x via n3                       => 1 linearizable
+    `,
+  },
+  {
     name: 'write at ONE in a session',
     title: 'a session finds its write at ONE under any ballot, and no earlier value',
     text: `${N3_HELD}

@@ -33,6 +33,7 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D36 seconds',
     title: 'a TTL counts from the arrival of a write that a slow clock has dated, on every path',
     text: `
+      blind-writes on
       segments large
       a: put x 1 via n1                     => ok linearizable # n1 now owns x
       run 6s
@@ -136,6 +137,7 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
     name: 'D41',
     title: "after all clocks are set back, a write may follow the key's newest operation, and applies once",
     text: `
+      blind-writes on
       clock n1 +3600s
       clock n2 +3600s
       clock n3 +3600s
