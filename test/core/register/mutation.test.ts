@@ -1,4 +1,5 @@
 import test from 'ava';
+import { CLOCK_BOUND_MS } from '../../../src/core/defaults.js';
 import { applyOperations, lwwState, type ApplyContext, type Outcome } from '../../../src/core/register/mutation.js';
 import { KEEP_EXPIRY, type Operation } from '../../../src/core/register/operation.js';
 import { sameState, State } from '../../../src/core/register/state.js';
@@ -40,8 +41,10 @@ test("an LWW write is superseded by a later write, unless that failed or came fr
   const valueAfter = (op: Operation): string | null => text(apply(after(op), [late]).state.value);
   t.is(valueAfter(putOperation(9, 'earlier')), 'late');
   t.is(valueAfter(ofOther(putOperation(11, 'later'))), 'later');
-  t.is(valueAfter(putOperation(NOW + 1, 'own, ahead')), 'own, ahead');
-  t.is(valueAfter(ofOther(putOperation(NOW + 1, 'ahead'))), 'late');
+  const latest = NOW + CLOCK_BOUND_MS * 1_000;
+  t.is(valueAfter(ofOther(putOperation(latest, 'within the skew'))), 'within the skew');
+  t.is(valueAfter(putOperation(latest + 1, 'own, ahead')), 'own, ahead');
+  t.is(valueAfter(ofOther(putOperation(latest + 1, 'ahead'))), 'late');
   t.is(valueAfter(putOperation(11, 'failed', { expect: versionOf(ballotAt(1), 0) })), 'late');
   t.like(apply(after(putOperation(11, 'later')), [late]).outcomes[0], { kind: 'applied', superseded: true });
 });

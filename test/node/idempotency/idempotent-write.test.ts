@@ -1,4 +1,5 @@
 import test from 'ava';
+import { withBlindWrites } from '../../sim/cluster/blind-writes.js';
 import { idempotencyRecordKey, idempotencyRecordPut } from '../../../src/core/idempotency/idempotency-record.js';
 import { attributeToUser } from '../../../src/core/access/operation-user.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
@@ -18,7 +19,7 @@ function abandoned(
   const operation = makeOperation(id, 'consensus', put);
   const request = { key: idempotencyRecordKey('order'), operation, idempotencyKey: null, timeoutMs: 1_000 };
   cluster.of('n1').node.own.execute({ kind: 'mutate', level: 'QUORUM', ...request }, () => undefined);
-  cluster.mutated(cluster.put('n1', key, 'blind', { level: 'ALL', form: 'lww' }));
+  withBlindWrites(() => cluster.mutated(cluster.put('n1', key, 'blind', { level: 'ALL', form: 'lww' })));
   cluster.written('n1', key, 'later');
   return { cluster, key };
 }

@@ -103,7 +103,7 @@ test('sequential writes under a low-latency (EL) policy record no conflicts', (t
 
 for (const level of ['ONE', 'QUORUM'] as const) {
   test(`sequential writes that reach a replica out of order are no conflict: ONE, ${level}, ONE`, (t) => {
-    const cluster = new TestCluster();
+    const cluster = new TestCluster({ policy: 'PA/EC' });
     const key = cluster.key('n1');
     cluster.written('n1', key, 'a', 'ONE');
     cluster.timeline.advance(200);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { withBlindWrites } from '../../sim/cluster/blind-writes.js';
 import { HISTORY_LIFETIME_MS } from '../../../src/core/defaults.js';
 import { compareBallots } from '../../../src/core/register/ballot.js';
 import { ATTEMPT_TIMEOUT_MS, COMBINED_OPERATIONS_MAX, VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
@@ -56,7 +57,7 @@ test('a write takes an extra round if it must follow a write that the client saw
     cluster.timeline.advance(1_000);
     // Keep writes at ONE on n3 from replicating.
     cluster.network.passes = ({ from, frame }) => from !== 'n3' || !isAccept(frame);
-    const mine = cluster.mutated(cluster.put('n3', key, 'first', { form: 'lww', level: 'ONE' }));
+    const mine = withBlindWrites(() => cluster.mutated(cluster.put('n3', key, 'first', { form: 'lww', level: 'ONE' })));
     const more = above ? { above: mine.accepted } : {};
     const later = cluster.mutated(cluster.put('n1', key, 'second', { level: 'QUORUM', ...more }));
     cluster.network.passes = () => true;

@@ -122,7 +122,7 @@ test('a last-writer-wins write blocked by a Paxos promise uses consensus and rep
 });
 
 test('an operation that follows a last-writer-wins write guarantees only quorum, even on a retry', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n2', key, 'lww', { form: 'lww', level: 'ALL' }));
   t.is(cluster.value(cluster.get('n3', key)).receipt.guarantee, 'quorum');

@@ -1,6 +1,13 @@
 /** Formats replies and records as they appear after `=>` in a scenario. */
 import { sameBallot } from '../../../src/core/register/ballot.js';
-import type { ListReply, MutateRequest, Reply, Request, SnapshotReply } from '../../../src/core/requests/request.js';
+import type {
+  ListReply,
+  MutateRequest,
+  Reply,
+  Request,
+  SnapshotReply,
+  ValueReply,
+} from '../../../src/core/requests/request.js';
 import type { State } from '../../../src/core/register/state.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
@@ -9,7 +16,7 @@ import type { Transaction } from '../../../src/core/register/transaction.js';
 export function describeOutcome(reply: Reply, request?: Request): string {
   switch (reply.kind) {
     case 'value':
-      return `${text(reply.value)} ${reply.receipt.guarantee}${reply.behind ? ' behind' : ''}`;
+      return describeValue(reply);
     case 'mutated': {
       const { guarantee, replayed, superseded } = reply.receipt;
       return `${reply.counter ?? reply.sums?.join(' ') ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
@@ -25,6 +32,10 @@ export function describeOutcome(reply: Reply, request?: Request): string {
     case 'page':
       return reply.items.map((item) => describeOutcome(item)).join(', ') || 'nothing';
   }
+}
+
+function describeValue({ value, receipt, behind }: ValueReply): string {
+  return `${text(value)} ${receipt.guarantee}${behind ? ' behind' : ''}`;
 }
 
 function describeSnapshot({ values, receipt }: SnapshotReply, { items }: Transaction): string {
