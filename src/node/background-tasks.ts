@@ -191,9 +191,10 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     this.policy.exchange(peer);
     this.#hints.drain(peer);
     this.damage.retry();
-    // A restarted peer compares Merkle trees itself to catch up, so starting anti-entropy here too would repair each
-    // key twice.
-    if (!this.#deps.context.links.isCold(peer)) this.#antiEntropy.prioritize(peer);
+  }
+
+  contactBegan(peer: string): void {
+    this.#antiEntropy.catchUpWith(peer);
   }
 
   /** Called when a message from a peer carries a policy or membership epoch that differs from this node's. */

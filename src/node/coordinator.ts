@@ -12,7 +12,7 @@ import { ReadBatch } from './reads/read-batch.js';
 import * as refusals from '../core/requests/refusals.js';
 import { RequestBatcher } from './requests/request-batch.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
-import { unreachableMaskOf } from './requests/key-replicas.js';
+import { mayReadLocally, unreachableMaskOf } from './requests/key-replicas.js';
 import { withBallotFloorInReply } from './reads/floor-report.js';
 import { readLocally } from './reads/local-read.js';
 
@@ -40,7 +40,7 @@ export class Coordinator {
     if (reachable < majority(replicas.length) && !servesWithoutMajority(this.#policy)) {
       if (request.allowStale) readLocally(this.#context, pending);
       else this.#refuse(pending, majority(replicas.length), reachable);
-    } else if (level === 'ONE') readLocally(this.#context, pending);
+    } else if (level === 'ONE') this.#readAtOne(pending);
     else if (reachable >= required) this.#read(pending, required, this.#isConsistent(pending), false);
     else if (!servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
     else {
@@ -86,6 +86,13 @@ export class Coordinator {
     return new ReadBatch(this.#context, plan);
   }
 
+  /** A node that may have missed writes returns the newest state among a majority (rule 9). */
+  #readAtOne(pending: PendingRequest<GetRequest>): void {
+    const { replicas, request } = pending;
+    if (request.allowStale || mayReadLocally(this.#context, replicas)) readLocally(this.#context, pending);
+    else this.#read(pending, majority(replicas.length), false, false);
+  }
+
   #read(pending: PendingRequest<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
     const { backlog } = this.#context;
     const { key, request } = pending;
@@ -96,7 +103,7 @@ export class Coordinator {
   }
 
   #readReplicas(pending: PendingRequest<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
-    const isUsual = !degraded && consistent === isConsensus(this.#policy, pending.level);
+    const isUsual = pending.level !== 'ONE' && !degraded && consistent === isConsensus(this.#policy, pending.level);
     if (isUsual && this.#readBatchers[pending.level].take(pending)) return;
     new ReadCall(this.#context, pending, { required, consistent, degraded }).start();
   }

@@ -83,6 +83,7 @@ export function wireMembership(deps: MembershipWiringDeps): MembershipComponents
       members,
       background: {
         linkUp: (peer) => background.linkUp(peer),
+        contactBegan: (peer) => background.contactBegan(peer),
         otherEpoch: (peer) => {
           background.otherEpoch(peer);
           members.askAgain(peer);

@@ -21,13 +21,13 @@ export async function measure(workload: Workload): Promise<Counts> {
   const [loop, counts] = [new EventLoop(), countsOf(() => 0)];
   const stopCounting = countLevelCalls(counts);
   // Anti-entropy sends and writes on a timer, with or without calls.
-  const antiEntropyStart = mock.method(AntiEntropy.prototype, 'start', () => undefined);
+  const periodicRuns = mock.method(AntiEntropy.prototype as unknown as { begin(): void }, 'begin', () => undefined);
   try {
     return await loop.run(runWorkload(workload, new CountedCluster(folder, loop, counts), loop, counts));
   } finally {
     stopCounting();
-    antiEntropyStart.mock.restore();
-    antiEntropyStart.mock.resetCalls();
+    periodicRuns.mock.restore();
+    periodicRuns.mock.resetCalls();
     await rm(folder, { recursive: true, force: true });
   }
 }

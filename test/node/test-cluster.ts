@@ -1,5 +1,6 @@
 import type { DiskLevel } from '../../src/core/storage/disk-space.js';
 import { UNLIMITED_SPACE } from '../../src/ports/disk-space.js';
+import { HEARTBEAT_QUIET_MS } from '../../src/core/defaults.js';
 import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Level } from '../../src/core/level.js';
 import type { ReplicationForm, Operation } from '../../src/core/register/operation.js';
@@ -97,6 +98,8 @@ export class TestCluster {
     for (const { node } of this.members.values()) node.start();
     this.timeline.settle();
     while (![...this.members.values()].every(({ node }) => node.canServe())) this.timeline.advance(5);
+    // The next heartbeats make the nodes catch up with each other.
+    this.timeline.advance(HEARTBEAT_QUIET_MS);
   }
 
   of(id: string): Member {

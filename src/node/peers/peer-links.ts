@@ -28,7 +28,7 @@ import type {
 import { PendingFrameAcks, type FrameSink, type ReplySink } from './pending-replies.js';
 import { Outbox, type DraftFrame, type FrameKind, type LinkMessage } from './outbox.js';
 import { NO_EPOCH, type PeerWalPositions } from './peer-wal-positions.js';
-import { INITIAL_PEER_PROCESS_STATE, newPeer, recordHeartbeat, type Peer } from './peer.js';
+import { INITIAL_PEER_PROCESS_STATE, newPeer, recordHeartbeat, type Contact, type Peer } from './peer.js';
 import { PeerClocks, type PeerClocksOptions } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { InFlightFrames, type PendingFrame } from './in-flight-frames.js';
@@ -112,6 +112,23 @@ export class PeerLinks implements LinkReceiver {
   reachable(id: string): boolean {
     const peer = this.#peers.get(id);
     return peer?.votes === true && peer.liveness.reachable(this.#pauseAwareNowMs());
+  }
+
+  /** Returns the current contact with the peer, if this node has yet to catch up in it. */
+  contactToCatchUp(id: string): Contact | undefined {
+    const contact = this.#peers.get(id)?.contact;
+    return contact?.isCaughtUp === false ? contact : undefined;
+  }
+
+  /**
+   * Whether the peer is reachable, and this node has missed none of its messages since it caught up with it. Unlike the
+   * failure detector, this counts a pause of this process as silence.
+   */
+  isCaughtUpWith(id: string): boolean {
+    const peer = this.#peers.get(id);
+    if (peer?.contact?.isCaughtUp !== true || !peer.votes) return false;
+    const nowMs = this.#options.clock.monotonicMs();
+    return nowMs - peer.lastHeardMs < SUSPECT_AFTER_MS && peer.liveness.reachable(this.#pauseAwareClock.at(nowMs));
   }
 
   get peers(): Readonly<Peer>[] {
@@ -267,6 +284,8 @@ export class PeerLinks implements LinkReceiver {
       if (peer.end !== undefined) peer.coldUntilMs = Infinity;
     }
     peer.end = end;
+    // A link in either direction is new, so frames may have been lost with the previous one.
+    peer.contact = undefined;
     return true;
   }
 
@@ -277,7 +296,7 @@ export class PeerLinks implements LinkReceiver {
     peer.linkUp = true;
     peer.delays.unansweredMs = [];
     peer.delays.askedAtMs = Infinity;
-    peer.lastHeardMs = this.#options.clock.monotonicMs();
+    this.#heardFrom(peer);
     peer.liveness.linkUp(this.#pauseAwareNowMs());
     this.#options.log.info({ peer: id, incarnation: end.process.incarnation }, 'link up');
     // A starting node needs its peers' clocks by the time it votes.
@@ -304,7 +323,7 @@ export class PeerLinks implements LinkReceiver {
   progressed(from: ProcessId): void {
     const peer = this.#peers.get(from.node);
     if (peer === undefined || !this.#options.heard.isPresent(from)) return;
-    peer.lastHeardMs = this.#options.clock.monotonicMs();
+    this.#heardFrom(peer);
     peer.liveness.heard(this.#pauseAwareNowMs());
     peer.progress.moved(peer.lastHeardMs);
   }
@@ -315,7 +334,7 @@ export class PeerLinks implements LinkReceiver {
     if (peer === undefined || !this.#options.heard.isPresent(from)) return;
     const isOfEpoch = frame.kind !== 'heartbeat' && this.#inFlightFrames.isOfEpoch(frame.to);
     this.#options.heard.heard(from, position, isOfEpoch ? this.#service.epochs().config : NO_EPOCH);
-    peer.lastHeardMs = this.#options.clock.monotonicMs();
+    this.#heardFrom(peer);
     peer.delays.askedAtMs = Infinity;
     if (frame.kind === 'heartbeat') {
       peer.liveness.heartbeat(this.#pauseAwareNowMs());
@@ -323,6 +342,7 @@ export class PeerLinks implements LinkReceiver {
       peer.delays.answered(frame.sentMs, peer.lastHeardMs, frame.load);
       this.clocks.heard(id, frame.sentMs, frame.clock);
       this.#service.users.heard(frame.users);
+      this.#updateContact(peer);
       return;
     }
     peer.liveness.heard(this.#pauseAwareNowMs());
@@ -344,6 +364,21 @@ export class PeerLinks implements LinkReceiver {
     if (frame.kind === 'heartbeat') return respond(this.#answerHeartbeat(from.node, frame));
     this.#isQuiet = false;
     answerFrame(this.#service, this.#options.clock, from.node, frame, respond);
+  }
+
+  #heardFrom(peer: Peer): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - peer.lastHeardMs >= SUSPECT_AFTER_MS) peer.contact = undefined;
+    peer.lastHeardMs = nowMs;
+  }
+
+  /** A peer sends its writes on its own link to this node, so only its view shows whether they arrive. */
+  #updateContact(peer: Peer): void {
+    if (peer.view?.reachesCaller !== true || !peer.votes) peer.contact = undefined;
+    else if (peer.contact === undefined) {
+      peer.contact = { isCaughtUp: false };
+      this.#service.background.contactBegan(peer.id);
+    }
   }
 
   #answerHeartbeat(id: string, heartbeat: Heartbeat): HeartbeatReply {

@@ -30,6 +30,8 @@ export interface PeerService {
   readonly background: {
     /** Called when a peer becomes both connected and a voter. */
     linkUp(peer: string): void;
+    /** Called when this node and a voter begin to reach each other, or do so again after an interruption. */
+    contactBegan(peer: string): void;
     /** Called when a peer's frame has a different policy or membership epoch. */
     otherEpoch(peer: string): void;
     answer(from: string, request: RepairRequest, done: (reply: RepairReply) => void): void;

@@ -5,6 +5,12 @@ import { TransferProgress } from '../../core/peers/transfer-progress.js';
 import type { Heartbeat, LinkEnd, PeerView } from '../../ports/peers.js';
 import { PeerDelays } from './slow-node-detector.js';
 
+/** A period in which this node and a peer reach each other without interruption (docs/protocol.md rule 9). */
+export interface Contact {
+  /** Whether this node has fetched the peer's newer records in a comparison that began in this period. */
+  isCaughtUp: boolean;
+}
+
 export interface Peer {
   readonly id: string;
   linkUp: boolean;
@@ -23,6 +29,7 @@ export interface Peer {
   isFull: boolean;
   /** The view in the last heartbeat reply on the current link. */
   view: PeerView | undefined;
+  contact: Contact | undefined;
   /** When the first and the last heartbeat of the peer's latest process arrived, on its link to this node. */
   firstCallMs: number;
   lastCallMs: number;
@@ -60,6 +67,7 @@ export function newPeer(id: string, nowMs: number): Peer {
     isFull: false,
     coldUntilMs: -Infinity,
     view: undefined,
+    contact: undefined,
     ...INITIAL_PEER_PROCESS_STATE,
     lastHeardMs: -Infinity,
     resetAtMs: -Infinity,

@@ -1,6 +1,6 @@
 /**
- * Synchronous fast path for reads at ONE. It applies if the record is cached and durable and all replicas are
- * reachable. All other reads, including those that will be rejected, take the normal request path.
+ * Synchronous fast path for reads at ONE. It applies if the record is cached and durable and this node has caught
+ * up with all replicas. All other reads, including those that will be rejected, take the normal request path.
  */
 import { defaultLevel, type PolicyState } from '../../core/policy.js';
 import type { ReceiptShape } from '../../core/receipt.js';
@@ -9,7 +9,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { Caller } from '../../ports/kv.js';
 import type { Admission } from '../admission/load-shedding.js';
 import { refusalOf } from '../requests/request-check.js';
-import { unreachableMaskOf } from '../requests/key-replicas.js';
+import { countCaughtUp } from '../requests/key-replicas.js';
 import type { ReadContext } from './context.js';
 import { valueReply } from '../../core/requests/value-reply.js';
 
@@ -47,8 +47,7 @@ export class LocalReadFastPath {
     if (refusalOf(request, 'client') !== undefined) return undefined;
     if (!admission.hasCapacityFor(sizeOf(request), caller?.connection)) return undefined;
     const replicas = context.ring.replicasOf(request.key);
-    if (!replicas.includes(context.self.node) || unreachableMaskOf(context, replicas) !== 0) return undefined;
-    if (context.space.isBypassed(request.key) || context.backlog.at(request.key) !== undefined) return undefined;
+    if (!this.#isRecordCurrent(request.key, replicas)) return undefined;
     const record = context.replica.cachedDurable(request);
     if (record === undefined) return undefined;
     const { accepted, state } = record;
@@ -63,6 +62,12 @@ export class LocalReadFastPath {
     );
     node.live.readLocally(request.key, replicas, reply);
     return reply;
+  }
+
+  #isRecordCurrent(key: string, replicas: readonly string[]): boolean {
+    const { context } = this;
+    if (!replicas.includes(context.self.node) || countCaughtUp(context, replicas) < replicas.length) return false;
+    return !context.space.isBypassed(key) && context.backlog.at(key) === undefined;
   }
 
   #measure(startedMs: number): number {

@@ -216,7 +216,7 @@ export class ReadCall implements ReplySink, TickListener {
    * after the read began, so the value beneath it was current during the read.
    */
   #mustWait(state: State | null): boolean {
-    if (state?.intent == null) return false;
+    if (state?.intent == null || this.#pending.level === 'ONE') return false;
     const { consistent, degraded } = this.#plan;
     if (consistent && this.#isExpired(state)) return true;
     if (!state.hasPendingWrite || (degraded && !consistent)) return false;

@@ -35,7 +35,7 @@ export function readReceipt(
   const { state, expired, holding, answered, rounds } = read;
   const { request } = pending;
   return pending.receipt(shapes, {
-    guarantee: expired ? 'eventual' : guaranteeOf(pending.replicas.length, plan, read),
+    guarantee: expired || pending.level === 'ONE' ? 'eventual' : guaranteeOf(pending.replicas.length, plan, read),
     answered,
     durableCopies: countBits(holding),
     rounds,

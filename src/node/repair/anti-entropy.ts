@@ -1,12 +1,14 @@
 /**
  * Anti-entropy: periodically compares this node's Merkle trees with each peer's and copies the newer record of every
  * differing key. If a replica rejects the copy because it promised a higher ballot, a consensus round rewrites the
- * current value instead (docs/protocol.md rule 16).
+ * current value instead (docs/protocol.md rule 16). After an interruption, it first catches up with the peer (rule 9).
  */
 import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_AGE_MIN_MS } from '../../core/defaults.js';
+import type { Micros } from '../../core/register/ballot.js';
 import type { LeafDifference } from '../../core/repair/merkle-comparison.js';
 import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
 import { sharedArcFilter, type Ring } from '../../core/placement/ring.js';
+import type { Contact } from '../peers/peer.js';
 import { PeriodicTask } from './periodic-task.js';
 import type { KeyRepair } from './key-repair.js';
 import { watermarksEntry } from '../replica/persistent-metadata.js';
@@ -24,6 +26,7 @@ interface AntiEntropyDeps {
 
 export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   readonly #queuedPeers: string[] = [];
+  readonly #peersToCatchUpWith = new Set<string>();
   #current: { readonly peer: string; readonly comparison: TreeComparison } | undefined;
   #completedComparisons = 0;
   readonly #comparedAtMs = new Map<string, number>();
@@ -61,9 +64,9 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
     return comparison;
   }
 
-  /** Puts a reconnected peer first in the queue for Merkle tree comparison, unless it is already queued. */
-  prioritize(peer: string): void {
-    if (!this.#queuedPeers.includes(peer)) this.#queuedPeers.unshift(peer);
+  /** Fetches the peer's newer records before any periodic comparison. If that fails, each period tries again. */
+  catchUpWith(peer: string): void {
+    this.#peersToCatchUpWith.add(peer);
     this.#compareNextPeer();
   }
 
@@ -95,35 +98,55 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   #queueAllPeers(): void {
     if (this.isStopped) return;
     const { ring, context } = this.deps;
-    for (const peer of ring.othersThan(context.self.node))
+    for (const peer of ring.othersThan(context.self.node)) {
+      this.#peersToCatchUpWith.add(peer);
       if (!this.#queuedPeers.includes(peer)) this.#queuedPeers.push(peer);
+    }
     this.#compareNextPeer();
     this.later(ANTI_ENTROPY_PERIOD_MS, () => this.#queueAllPeers());
   }
 
   #compareNextPeer(): void {
     if (this.#current !== undefined || this.isStopped || !this.deps.trees.forest.isComplete) return;
+    const { context, watermarks } = this.deps;
+    for (const peer of this.#peersToCatchUpWith) {
+      this.#peersToCatchUpWith.delete(peer);
+      const contact = context.links.contactToCatchUp(peer);
+      if (contact !== undefined) return this.#catchUp(peer, contact);
+    }
     const peer = this.#queuedPeers.shift();
     if (peer === undefined) return;
-    if (!this.deps.context.links.reachable(peer)) {
-      this.#compareNextPeer();
-      return;
-    }
-    const { context, trees, watermarks } = this.deps;
+    if (!context.links.reachable(peer)) return this.#compareNextPeer();
     const youngFrom = context.clock.physicalMicros() - ANTI_ENTROPY_AGE_MIN_MS * 1_000;
-    const onEnd = (isComplete: boolean): void => {
-      this.#current = undefined;
+    const repairsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
+    watermarks.comparisonBegins(peer, youngFrom);
+    this.#compare(peer, youngFrom, repairsOf, (isComplete) => {
       watermarks.comparisonEnds(peer, isComplete);
       if (isComplete) this.#onComplete(peer);
-      context.clock.defer(() => {
-        this.#compareNextPeer();
-      });
+    });
+  }
+
+  /** Fetches recent writes too, because they may have been lost. It pushes nothing, since the peer catches up itself. */
+  #catchUp(peer: string, contact: Contact): void {
+    const pullsOf = ({ pull }: LeafDifference): RepairAction[] => this.#repairsOf(peer, { push: [], pull });
+    this.#compare(peer, Infinity, pullsOf, (isComplete) => (contact.isCaughtUp = isComplete));
+  }
+
+  #compare(
+    peer: string,
+    youngFrom: Micros,
+    repairsOf: (difference: LeafDifference) => RepairAction[],
+    done: (isComplete: boolean) => void,
+  ): void {
+    const { context, trees } = this.deps;
+    const onEnd = (isComplete: boolean): void => {
+      this.#current = undefined;
+      done(isComplete);
+      context.clock.defer(() => this.#compareNextPeer());
     };
-    const repairsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
     const isSelected = sharedArcFilter(context.self.node, peer);
     const comparison = new TreeComparison({ context, trees, peer, isSelected, youngFrom, repairsOf, onEnd });
     this.#current = { peer, comparison };
-    watermarks.comparisonBegins(peer, youngFrom);
     comparison.begin();
   }
 

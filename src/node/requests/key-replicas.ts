@@ -17,6 +17,22 @@ export function unreachableMaskOf({ links, self }: PeerContext, replicas: readon
   return mask;
 }
 
+/** Returns how many of the replicas are this node, or reachable peers that it has caught up with. */
+export function countCaughtUp({ links, self }: PeerContext, replicas: readonly string[]): number {
+  let count = 0;
+  for (const id of replicas) if (id === self.node || links.isCaughtUpWith(id)) count += 1;
+  return count;
+}
+
+/** Whether this node's own records may answer a read at ONE of a key with these replicas (docs/protocol.md rule 9). */
+export function mayReadLocally(
+  context: PeerContext & Pick<CoordinatorContext, 'shapes'>,
+  replicas: readonly string[],
+): boolean {
+  if (context.shapes.mayDegrade) return true;
+  return replicas.includes(context.self.node) && countCaughtUp(context, replicas) >= majority(replicas.length);
+}
+
 /** Whether docs/protocol.md rule 24 applies to the key. Reserved keys are written only by consensus. */
 export function isOrderedByTime({ shapes }: Pick<CoordinatorContext, 'shapes'>, key: string): boolean {
   return shapes.ordersByTime && !isReservedKey(key);

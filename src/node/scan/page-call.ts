@@ -5,7 +5,7 @@
 import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import type { Level } from '../../core/level.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
-import { isConsensus, servesWithoutMajority, type Policy } from '../../core/policy.js';
+import { isConsensus, type Policy } from '../../core/policy.js';
 import type { ErrorReply, Reply, ScanRequest, ValueReply } from '../../core/requests/request.js';
 import { SPAN_TOMBSTONES_MIN } from '../../core/scan/deleted-spans.js';
 import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
@@ -100,7 +100,7 @@ export class PageCall {
       const { key } = merged.row;
       if (!this.#isOmitted(merged)) {
         if (this.#isFull) return this.#finish();
-        if (!this.#needsRead(merged, read)) {
+        if (!this.#needsRead(merged)) {
           if (!this.#add(key, this.plan.request.returns === 'values' ? agreed.of(merged) : undefined))
             return this.#finish();
         } else {
@@ -127,12 +127,10 @@ export class PageCall {
     return status === 'deleted' || (status === 'expired' && !this.#commitsExpiry);
   }
 
-  #needsRead({ status, content, replicas }: MergedRow, { choice }: RangeRead): boolean {
+  #needsRead({ status, content }: MergedRow): boolean {
     if (status === 'expired') return this.#commitsExpiry;
     if (!this.#needsReplicaAgreement) return false;
-    if (status === 'differs' || (content === null && this.plan.request.returns === 'values')) return true;
-    // A policy that prefers consistency refuses even a read at ONE without a majority. The read of the key does that.
-    return choice.withoutMajority.has(replicas) && !servesWithoutMajority(this.deps.policy());
+    return status === 'differs' || (content === null && this.plan.request.returns === 'values');
   }
 
   /** Reads the next few keys that the range read could not answer, then continues with the row at index `from`. */
@@ -142,7 +140,7 @@ export class PageCall {
     const wanted: MergedRow[] = [];
     for (let at = from; at < read.rows.length && wanted.length < this.#concurrency; at += 1) {
       const merged = read.rows[at]!;
-      if (this.#isOmitted(merged) || !this.#needsRead(merged, read)) continue;
+      if (this.#isOmitted(merged) || !this.#needsRead(merged)) continue;
       if (wanted.length >= READ_CONCURRENCY && merged.status !== 'expired') break;
       wanted.push(merged);
     }

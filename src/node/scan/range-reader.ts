@@ -10,9 +10,10 @@ import { afterSpan, type DeletedSpan, type DeletedSpans } from '../../core/scan/
 import type { KeyRange } from '../../core/scan/key-range.js';
 import { mergeListings, type MergedRange } from '../../core/scan/range-merge.js';
 import type { Epochs } from '../../ports/peers.js';
+import { mayReadLocally } from '../requests/key-replicas.js';
 import type { LocalRangeDeps } from './local-range.js';
 import { RangeRound, type RoundPlan, type RoundResult } from './parallel-range-read.js';
-import type { ReplicaChoice, ReplicaChooser } from './replica-choice.js';
+import type { ReplicaChooser } from './replica-choice.js';
 
 /** How long to wait for a policy or membership change to reach the other nodes before reading again. */
 const EPOCH_RETRY_MS = 20;
@@ -33,7 +34,6 @@ interface RangeReaderOptions extends Pick<RoundPlan, 'withValues' | 'graceMs' | 
 }
 
 export interface RangeRead extends MergedRange {
-  readonly choice: ReplicaChoice;
   /** The members that were unreachable, or that were asked and did not reply. */
   readonly missing: readonly string[];
 }
@@ -44,6 +44,8 @@ type Done = (read: RangeRead | ErrorReply) => void;
 interface RangeAttempt {
   readonly range: KeyRange;
   readonly keys: number;
+  /** The level that decides how many replicas are asked. */
+  readonly level: Level;
   readonly epochs: Epochs;
   readonly signature: string;
   readonly plan: RoundPlan;
@@ -65,21 +67,33 @@ export class RangeReader {
   /** Reads about `keys` keys from the start of the range. Each call must continue where the previous one ended. */
   read(range: KeyRange, keys: number, done: Done): void {
     const { context, chooser, spans } = this.deps;
-    const { level, asksAll, withValues, graceMs, deadlineMs } = this.options;
+    const { asksAll, withValues, graceMs, deadlineMs } = this.options;
     const epochs = this.deps.epochs();
     if (epochs === undefined) return done(refusals.starting('the node stopped voting during the scan'));
     if (context.clock.monotonicMs() >= deadlineMs)
       return done(refusals.timeout('the replicas did not return the range'));
     const usable = this.#usableNodes();
+    const level = this.#levelToAsk();
     const choice = chooser.choose(usable, level, asksAll);
     if (choice.short !== undefined)
-      return done(refusals.scanIncomplete(choice.short, this.#shortfall(choice.short, usable)));
+      return done(refusals.scanIncomplete(choice.short, this.#shortfall(choice.short, usable, level)));
     const signature = `${epochs.policy} ${epochs.config} ${level} ${choice.asked.join(' ')}`;
     const skipped = this.#skipsDeletedSpans ? spans.at(range, signature) : undefined;
     const rest = skipped === undefined ? range : afterSpan(range, skipped);
     const plan = { choice, range: rest, limit: this.#limitFor(keys), withValues, skipped, graceMs, deadlineMs };
-    const attempt = { range, keys, epochs, signature, plan, done };
+    const attempt = { range, keys, level, epochs, signature, plan, done };
     new RangeRound(this.deps, plan, (result) => this.#onRoundEnded(attempt, result)).start();
+  }
+
+  /**
+   * A node knows only of itself whether it has missed writes, so a scan at ONE asks a majority unless the node may read
+   * every key locally (rule 9). A listing of candidates is exempt, because its caller reads each key.
+   */
+  #levelToAsk(): Level {
+    const { context } = this.deps;
+    const { level, asksAll } = this.options;
+    if (level !== 'ONE' || asksAll) return level;
+    return context.ring.userReplicaSets.every((replicas) => mayReadLocally(context, replicas)) ? 'ONE' : 'QUORUM';
   }
 
   /** Returns this node and its usable peers. Among equals, each node prefers its successors to spread the load. */
@@ -99,7 +113,7 @@ export class RangeReader {
   }
 
   #onRoundEnded(attempt: RangeAttempt, result: RoundResult | Error): void {
-    const { range, keys, epochs, plan, done } = attempt;
+    const { range, keys, level, epochs, plan, done } = attempt;
     if (result instanceof Error) return done(refusals.unreadable(result.message));
     const { clock, self, links } = this.deps.context;
     const again = (): void => this.read(range, keys, done);
@@ -112,7 +126,7 @@ export class RangeReader {
     if (short !== undefined) {
       if (result.wasDeclined && clock.monotonicMs() + EPOCH_RETRY_MS < plan.deadlineMs)
         return void clock.setTimer(EPOCH_RETRY_MS, again);
-      const shortfall = this.#shortfall(short, nodes);
+      const shortfall = this.#shortfall(short, nodes, level);
       const reachable = [...nodes, ...result.late.filter((node) => links.reachable(node))];
       return plan.choice.findUncovered(reachable) === undefined
         ? done(refusals.timeout('the replicas did not return the range', shortfall))
@@ -150,13 +164,12 @@ export class RangeReader {
       this.#previous = this.deps.spans.learn({ signature, marks, range, rows, skipped, previous });
     }
     const silent = choice.asked.filter((node) => !replies.has(node));
-    return { rows, through, choice, missing: [...choice.missing, ...silent] };
+    return { rows, through, missing: [...choice.missing, ...silent] };
   }
 
-  #shortfall(replicas: readonly string[], answered: readonly string[]): ReplicaShortfall {
-    const { level } = this.options;
+  #shortfall(replicas: readonly string[], answered: readonly string[], asked: Level): ReplicaShortfall {
     const missing = replicas.filter((node) => !answered.includes(node));
-    const required = requiredReplicas(level, replicas.length);
-    return { level, required, received: replicas.length - missing.length, missing };
+    const required = requiredReplicas(asked, replicas.length);
+    return { level: this.options.level, required, received: replicas.length - missing.length, missing };
   }
 }

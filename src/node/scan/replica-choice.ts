@@ -1,5 +1,5 @@
 /** Chooses the nodes that a range read asks: as few as cover every replica set at the requested level. */
-import { majority, requiredReplicas, type Level } from '../../core/level.js';
+import { requiredReplicas, type Level } from '../../core/level.js';
 import type { Ring } from '../../core/placement/ring.js';
 
 /** Choices are cached per combination of usable nodes and level. The cache is cleared at this size. */
@@ -14,8 +14,6 @@ export interface ReplicaChoice {
   readonly missing: readonly string[];
   /** True if every asked node replicates every key, so that equal digests prove agreement. */
   readonly isMirrored: boolean;
-  /** The replica sets of which no majority can be reached. */
-  readonly withoutMajority: ReadonlySet<readonly string[]>;
   /** A replica set that has too few usable replicas for the level, if there is one. */
   readonly short: readonly string[] | undefined;
   /** Returns a replica set that has too few replicas among `nodes` for the level, or undefined if there is none. */
@@ -59,7 +57,6 @@ function choiceOf(ring: Ring, usable: readonly string[], level: Level, asksAll: 
     spares: usable.filter((node) => !asked.includes(node)),
     missing: ring.nodes.filter((node) => !usable.includes(node)),
     isMirrored: sets.every((replicas) => countIn(replicas, asked) === asked.length),
-    withoutMajority: new Set(sets.filter((replicas) => countIn(replicas, usable) < majority(replicas.length))),
     short: findUncovered(usable),
     findUncovered,
   };

@@ -95,6 +95,7 @@ class Bench {
       },
       background: {
         linkUp: ignore,
+        contactBegan: ignore,
         otherEpoch: ignore,
         answer: (_from, request, done) => {
           done({ kind: 'declined', reason: request.kind });

@@ -41,8 +41,8 @@ test('a hint is delivered and deleted once its replica is reachable', (t) => {
   const { cluster, key, replicas } = partitioned();
   cluster.mutated(cluster.put(replicas[0]!, key, 'v'));
   // The coordinator is down, so only the hints hold the write.
-  cluster.network.isolate(replicas[0]!);
   for (const replica of replicas.slice(1)) cluster.network.reconnect(replica);
+  cluster.network.isolate(replicas[0]!);
   t.true(awaitThat(cluster, () => replicas.slice(1).every((replica) => held(cluster, replica, key) === 'v')));
   t.true(awaitThat(cluster, () => kept(cluster) === 0));
   t.is(cluster.of('n1').store.storedMetadata.list('hint', '', '', 10).length, 0);
@@ -53,8 +53,8 @@ test('a hint that is not yet durable when its replica returns is delivered after
   const fallbackStores = NODES.filter((node) => !replicas.includes(node)).map((node) => cluster.of(node).store);
   for (const store of fallbackStores) store.holdWrites = true;
   t.like(cluster.mutated(cluster.put(replicas[0]!, key, 'v')).receipt, { degraded: true, hinted: 0 });
-  cluster.network.isolate(replicas[0]!);
   for (const replica of replicas.slice(1)) cluster.network.reconnect(replica);
+  cluster.network.isolate(replicas[0]!);
   cluster.timeline.advance(1_000);
   t.deepEqual(
     [replicas.slice(1).map((replica) => held(cluster, replica, key)), kept(cluster)],
@@ -73,8 +73,8 @@ test('a hint is kept after a read error and delivered later', (t) => {
   cluster.mutated(cluster.put(replicas[0]!, key, 'v'));
   const fallbackStores = NODES.filter((node) => !replicas.includes(node)).map((node) => cluster.of(node).store);
   for (const store of fallbackStores) store.metadataFailure = new Error('the disk does not answer');
-  cluster.network.isolate(replicas[0]!);
   for (const replica of replicas.slice(1)) cluster.network.reconnect(replica);
+  cluster.network.isolate(replicas[0]!);
   cluster.timeline.advance(1_000);
   t.is(kept(cluster), 2);
   for (const store of fallbackStores) store.metadataFailure = null;
@@ -104,8 +104,8 @@ test('a hinted write is applied by consensus if its replica has promised a highe
   const none = { time: 0, node: '', incarnation: '', sub: 0 };
   for (const replica of replicas.slice(1))
     cluster.of(replica).store.records.set(key, { promised, accepted: none, state: null, maxOpTime: 0 });
-  cluster.network.isolate(replicas[0]!);
   for (const replica of replicas.slice(1)) cluster.network.reconnect(replica);
+  cluster.network.isolate(replicas[0]!);
   t.true(awaitThat(cluster, () => replicas.slice(1).every((replica) => held(cluster, replica, key) === 'v')));
 });
 

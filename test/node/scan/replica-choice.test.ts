@@ -34,8 +34,6 @@ for (const [size, replicas] of [
         t.is(choice.isMirrored, size === replicas);
         if (asksAll) t.deepEqual(asked, usable);
         else for (const peer of asked.slice(1)) t.false(covers(asked.filter((node) => node !== peer)));
-        for (const replicaIds of ['a', 'b', 'c'].map((key) => ring.replicasOf(key)))
-          t.is(choice.withoutMajority.has(replicaIds), count(replicaIds, usable) <= replicas / 2);
       }),
       { numRuns: 60 },
     );

@@ -178,6 +178,12 @@ export class SimNetwork {
     this.#cut.set(way, stall);
   }
 
+  /** Closes the link that `from` has opened to `to`, and refuses new ones. The opposite link keeps working. */
+  refuseCalls(from: string, to: string): void {
+    this.cut(`dial ${path(from, to)}`, false);
+    this.loseLink(from, to);
+  }
+
   healLink(way: string): void {
     this.#cut.delete(way);
     const arriving = this.#stalled.filter((frame) => way.endsWith(frame.path));
@@ -282,7 +288,8 @@ export class SimNetwork {
   #dial(from: NetworkEndpoint, to: string): void {
     const { node } = from.process;
     const peer = this.#endpoints.get(to);
-    const isCut = this.#cut.has(path(node, to)) || this.#cut.has(path(to, node)) || peer?.host.isStopped === true;
+    const ways = [path(node, to), path(to, node), `dial ${path(node, to)}`];
+    const isCut = ways.some((way) => this.#cut.has(way)) || peer?.host.isStopped === true;
     if (this.options.refusesNonMembers && !isCut && peer?.receiver !== undefined && !peer.peers.has(node)) {
       if (from.membership !== undefined) peer.onNonMember?.({ node, ...from.membership() });
       return this.#dialLater(from, to);

@@ -4,6 +4,7 @@ import { describeError } from '../checkers/violation.js';
 import { drawPlan } from '../plan/draw-plan.js';
 import { withPinnedSettings, type NodeSettings } from '../plan/node-settings.js';
 import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from '../cluster/ballot-uniqueness.js';
+import { MISSED_WRITE_CHECKS } from '../reads-at-one/missed-writes.js';
 import { runPlan } from '../run-plan.js';
 import { expectedOf, runScenario } from '../scenarios/scenario.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
@@ -41,7 +42,7 @@ export function look(limits: SearchLimits): Caught {
   for (const { name, text } of SCENARIOS) if (isAsked(name)) failures.set(name, failureOf(text));
   if (isAsked('enabling')) failures.set('enabling', errorOf(checkEnabling));
   if (isAsked('backup reads')) failures.set('backup reads', errorOf(checkBackupReads));
-  for (const [title, check] of Object.entries({ ...RETAINED_CHECKS, ...SECOND_CLUSTER_CHECKS }))
+  for (const [title, check] of Object.entries({ ...RETAINED_CHECKS, ...SECOND_CLUSTER_CHECKS, ...MISSED_WRITE_CHECKS }))
     if (isAsked(title)) failures.set(title, errorOf(check));
   for (const failure of failures.values()) checkPatchRuns(failure);
   const directed = [...failures.keys()].filter((name) => failures.get(name) !== undefined);

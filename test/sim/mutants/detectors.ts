@@ -5,6 +5,7 @@ import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { ASYNC_WRITE_MUTANTS } from './async-write-mutants.js';
 import { HISTORY_MUTANTS } from './history-mutants.js';
 import { SECOND_CLUSTER_MUTANTS } from './member-mutants.js';
+import { MISSED_WRITE_MUTANTS } from './missed-write-mutants.js';
 import { TRANSACTION_MUTANTS } from './transaction-mutants.js';
 import { RETAINED_MUTANTS } from './retained-mutants.js';
 import { TIME_MUTANTS } from './time-mutants.js';
@@ -91,6 +92,7 @@ export const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a saved key filter kept after a copied page': 'crash after a copy',
   'a summary delta logged before its copied page is stored': 'crash during a copy',
   'a summary restored without the deltas in the log': 'saved indexes',
+  ...Object.fromEntries(MISSED_WRITE_MUTANTS.map(({ name, scenario }) => [name, scenario])),
   'a digest accepted without comparing it': 'stale page',
   'a range read that asks no peer': 'stale page',
   'a range read that misses unflushed keys': 'unflushed write',

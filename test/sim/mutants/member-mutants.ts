@@ -32,12 +32,20 @@ const EPOCH_UNCHECKED: Patch = {
   by: 'true',
 };
 
+/** A voter also fetches newer records whenever a contact begins (rule 9), which soon repairs a faulty start. */
+const NO_CATCH_UP_ON_CONTACT: Patch = {
+  file: 'node/background-tasks',
+  find: 'this.#antiEntropy.catchUpWith(peer);',
+  by: '',
+};
+
 const START_MUTANTS: readonly Mutant[] = [
   {
     name: 'startup catch-up (rule 2d) skipped',
     file: 'node/members/member-lifecycle',
     find: 'return this.#learn(false);',
     by: 'return this.#becomeVoter();',
+    and: [NO_CATCH_UP_ON_CONTACT],
   },
   {
     name: 'startup catch-up (rule 2d) skipped for an outgoing replica',
@@ -50,6 +58,7 @@ const START_MUTANTS: readonly Mutant[] = [
     file: 'node/repair/periodic-task',
     find: 'this.isStopped = true; } start() {',
     by: 'this.isStopped = false; } start() {',
+    and: [{ file: 'node/peers/peer-links', find: 'peer.view?.reachesCaller !== true ||', by: '' }],
   },
   {
     name: 'a policy written before the startup WAL check',
@@ -62,6 +71,7 @@ const START_MUTANTS: readonly Mutant[] = [
     file: 'core/register/replica-catch-up',
     find: 'const record = raiseToFloor(before, floor);',
     by: "const none = { time: 0, node: '', incarnation: '', sub: 0 }; const record = raiseToFloor(compareBallots(before.accepted, floor) > 0 ? before : { promised: none, accepted: none, state: null, maxOpTime: 0 }, floor);",
+    and: [NO_CATCH_UP_ON_CONTACT],
   },
   {
     name: 'startup WAL check waits for only a majority',
@@ -117,7 +127,7 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
     by: 'if (isReplacement && this.#syncedPeers.size > 0)',
     and: [COPIED_UNSETTLED],
   },
-  { name: 'a local record copied instead of the committed one', ...COPIED_UNSETTLED },
+  { name: 'a local record copied instead of the committed one', ...COPIED_UNSETTLED, and: [NO_CATCH_UP_ON_CONTACT] },
   {
     name: 'pending promises not resolved before a copy',
     ...PROMISES_NOT_SETTLED[0]!,
@@ -174,6 +184,13 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
     file: 'core/register/replica-catch-up',
     find: 'const latest = Math.max(before.maxOpTime, maxOpTime);',
     by: 'const latest = Math.max(before.maxOpTime, state?.opTimeMax ?? 0);',
+    and: [
+      {
+        file: 'core/register/replica-catch-up',
+        find: 'return { promised: accepted, accepted, state, maxOpTime };',
+        by: 'return { promised: accepted, accepted, state, maxOpTime: state?.opTimeMax ?? 0 };',
+      },
+    ],
   },
 ];
 

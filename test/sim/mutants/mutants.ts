@@ -7,6 +7,7 @@ import { ASYNC_WRITE_MUTANTS } from './async-write-mutants.js';
 import { HISTORY_MUTANTS } from './history-mutants.js';
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
+import { MISSED_WRITE_MUTANTS } from './missed-write-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PATH_MUTANTS } from './path-mutants.js';
 import { SCAN_MUTANTS } from './scan-mutants.js';
@@ -156,6 +157,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DAMAGE_MUTANTS,
   ...FULL_DISK_MUTANTS,
   ...SCAN_MUTANTS,
+  ...MISSED_WRITE_MUTANTS,
   ...ZONE_MUTANTS,
   ...TRANSACTION_MUTANTS,
 ];
