@@ -4,9 +4,13 @@ import { connect, type Client, type ConnectOptions } from '../index.js';
 
 /**
  * Connects an SDK client for the gateway, the Redis endpoint or the console. These servers decode every user's values,
- * so the client uses a codec with resource limits.
+ * so the client uses a codec with resource limits. Their users cannot set `allowStale`, so errors must not offer it.
  */
 export function connectForServer(options: ConnectOptions): Promise<Client> {
-  const bounded: ConnectOptions & CodecOption = { ...options, [VALUE_CODEC]: new ServerValueCodec() };
+  const bounded: ConnectOptions & CodecOption = {
+    allowStale: false,
+    ...options,
+    [VALUE_CODEC]: new ServerValueCodec(),
+  };
   return connect(bounded);
 }

@@ -13,7 +13,7 @@ import {
   type Explanation,
 } from '../core/errors.js';
 import { OVERLOAD_RETRY_AFTER_MS, RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
-import { mayHaveBeenApplied } from '../core/requests/refusals.js';
+import { mayHaveBeenApplied, reachesOnlyMinority, withStaleReadHint } from '../core/requests/refusals.js';
 
 /** The fields of a call that determine its error. */
 export interface CallSummary {
@@ -94,6 +94,13 @@ function adaptUnknownOutcome({ isSafeToRepeat, resolveCall }: CallSummary, failu
 function withRemedy(failure: FulcrumError, remedy: string): string {
   const cause = causeTextOf(failure);
   return cause === undefined ? `${failure.message}. ${remedy}` : mayHaveBeenApplied(cause, remedy).message;
+}
+
+/** Names `allowStale` in the error of a read that it would serve, unless the call or the client has set that option. */
+export function readError(error: FulcrumError, allowStale: boolean | undefined): FulcrumError {
+  if (allowStale !== undefined || !reachesOnlyMinority(error)) return error;
+  const details = withStaleReadHint({ ...error.toJSON(), causeText: causeTextOf(error) }, 'allowStale: true');
+  return new FulcrumError(details, { cause: error.cause });
 }
 
 /**

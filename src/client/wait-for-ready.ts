@@ -34,7 +34,7 @@ async function probe(open: () => Promise<Client>): Promise<FulcrumError | undefi
   let client: Client | undefined;
   try {
     client = await open();
-    await client.get(PROBE_KEY, { timeoutMs: PROBE_TIMEOUT_MS });
+    await client.get(PROBE_KEY, { timeoutMs: PROBE_TIMEOUT_MS, allowStale: false });
     return undefined;
   } catch (error) {
     if (!(error instanceof FulcrumError)) throw error;

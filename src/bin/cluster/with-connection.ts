@@ -12,7 +12,8 @@ export async function withClient<T>(
   run: (client: Client) => Promise<T>,
   settings: Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs' | 'waitForRateLimit' | 'zone'> = {},
 ): Promise<T> {
-  const client = await connect({ ...(await locateStore(options)), ...settings });
+  // No command has a flag for stale reads, so errors must not offer them.
+  const client = await connect({ allowStale: false, ...(await locateStore(options)), ...settings });
   try {
     return await run(client);
   } finally {

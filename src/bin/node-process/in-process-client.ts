@@ -30,7 +30,7 @@ export function connectInProcess(
   let own: InProcessPipe | undefined;
   const given = nodes.map((node) => ({ id: node.id, address: clientAddress(node) }));
   return Client.open(
-    { ...settingsOf({ name }, given), localNodeId: self.id },
+    { ...settingsOf({ name, allowStale: false }, given), localNodeId: self.id },
     {
       transport: {
         open: (address, client, events) => {

@@ -363,7 +363,7 @@ export class NearCache {
     const sentMs = clock.monotonicMs();
     // A commit is acknowledged before its keys are released. Until then, a read at ONE would cache the old value.
     const mayBeLocked = level === 'ONE' && known === undefined && this.#recentlyCommittedKeys.has(key, sentMs);
-    const asked = mayBeLocked ? POST_COMMIT_READ_OPTIONS : { level, knownVersion: known?.version };
+    const asked = mayBeLocked ? POST_COMMIT_READ_OPTIONS : { level, knownVersion: known?.version, allowStale: false };
     const { promise: answer, resolve, reject } = Promise.withResolvers<FetchResult>();
     const flight: PendingRead = { level, sentMs, answer, deadlineMs, latestDeadlineMs: deadlineMs, isOutdated: false };
     this.#pendingReads.set(key, (this.#pendingReads.get(key) ?? new Set()).add(flight));

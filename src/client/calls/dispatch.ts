@@ -81,7 +81,7 @@ export class Dispatch {
   directWrites: { onWrite(): void } | undefined;
 
   constructor(
-    private readonly settings: Pick<Settings, 'level' | 'timeoutMs' | 'hasDefaultTimeout'>,
+    private readonly settings: Pick<Settings, 'level' | 'allowStale' | 'timeoutMs' | 'hasDefaultTimeout'>,
     private readonly engine: Engine,
     private readonly codec: ValueCodec,
     readonly warn: Warn = () => undefined,
@@ -95,7 +95,7 @@ export class Dispatch {
     { after, target = null, reservation }: ReadConstraints = NO_READ_CONSTRAINTS,
   ): void {
     checkKey(key);
-    const { allowStale = false, knownVersion } = options;
+    const { allowStale = this.settings.allowStale, knownVersion } = options;
     const known = knownVersion === undefined ? undefined : checkVersion('knownVersion', knownVersion);
     const read = { level: this.level(options), allowStale, known, after, target, reservation };
     this.#start(

@@ -9,6 +9,7 @@ import type { Reply, Request } from '../../core/requests/request.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { Call, type AttemptChannel, type CallClass, type Waiter } from '../call.js';
+import { readError } from '../failures.js';
 import { toGetResult, type GetResult } from '../results.js';
 import { newestTime } from './reply-timestamp.js';
 
@@ -22,7 +23,7 @@ const CALL_CLASS_BY_LEVEL: Readonly<Record<Level, CallClass>> = {
 interface ReadParams {
   readonly reservation?: Reservation | undefined;
   readonly level: Level;
-  readonly allowStale: boolean;
+  readonly allowStale: boolean | undefined;
   readonly known: Version | undefined;
   /** For a session read, the newest state of the key that the session has seen. */
   readonly after: SeenState | undefined;
@@ -53,7 +54,7 @@ export class GetCall extends Call {
   }
 
   request(timeoutMs: number): Request {
-    const { level, allowStale, known, after, reservation } = this.read;
+    const { level, allowStale = false, known, after, reservation } = this.read;
     return { kind: 'get', key: this.key, level, allowStale, known, after, reservation, timeoutMs };
   }
 
@@ -66,7 +67,7 @@ export class GetCall extends Call {
   }
 
   fail(error: FulcrumError): void {
-    this.waiter.reject(error);
+    this.waiter.reject(readError(error, this.read.allowStale));
   }
 
   override newestTimeIn(reply: Reply): Micros {

@@ -15,6 +15,11 @@ export interface ClientOptions {
    */
   readonly level?: Level | undefined;
   /**
+   * The default `allowStale` of gets, scans, pages and counts. Updates, transactions, locks, watches, `deletePrefix`
+   * and the near cache never use it. Default: false.
+   */
+  readonly allowStale?: boolean | undefined;
+  /**
    * The total timeout of a call including retries, in milliseconds. Default: 5000, which for a batch restarts whenever
    * it makes progress. Maximum: 30000.
    */
@@ -142,12 +147,15 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface GetOptions extends CallOptions {
+export interface StaleReadOptions extends CallOptions {
   /**
-   * Returns one node's possibly stale value instead of failing when no majority is reachable. Matters only if the
-   * cluster's policy favors consistency during partitions (PC). Default: false.
+   * Returns possibly stale data, with the guarantee `eventual`, instead of failing when no majority is reachable. A get
+   * at ONE then always reads one node, even one that is still catching up. Default: the client's `allowStale`.
    */
   readonly allowStale?: boolean | undefined;
+}
+
+export interface GetOptions extends StaleReadOptions {
   /**
    * The version of a value that the caller already has. If the read finds this version, the result has `unchanged:
    * true` and no value.
@@ -219,7 +227,8 @@ export interface UpdateOptions extends CallOptions {
 }
 
 export const CALL_OPTION_NAMES: OptionNames<CallOptions> = { level: true, timeoutMs: true, signal: true };
-export const GET_OPTION_NAMES: OptionNames<GetOptions> = { ...CALL_OPTION_NAMES, allowStale: true, knownVersion: true };
+export const STALE_READ_OPTION_NAMES: OptionNames<StaleReadOptions> = { ...CALL_OPTION_NAMES, allowStale: true };
+export const GET_OPTION_NAMES: OptionNames<GetOptions> = { ...STALE_READ_OPTION_NAMES, knownVersion: true };
 export const RESOLVE_OPTION_NAMES: OptionNames<Omit<CallOptions, 'level'>> = { timeoutMs: true, signal: true };
 const MUTATE_OPTION_NAMES: OptionNames<MutateOptions> = { ...CALL_OPTION_NAMES, opId: true };
 export const PUT_OPTION_NAMES: OptionNames<PutOptions> = { ...MUTATE_OPTION_NAMES, ttlMs: true };
@@ -246,6 +255,7 @@ export const HEDGE_OPTION_NAMES: OptionNames<HedgeOption> = { ...HEDGE_DELAY_OPT
 export const THROTTLE_OPTION_NAMES: OptionNames<ThrottleOption> = { ...THROTTLE_OPTIONS, perByte: true };
 export const CLIENT_OPTION_NAMES: OptionNames<ClientOptions> = {
   level: true,
+  allowStale: true,
   timeoutMs: true,
   attemptTimeoutMs: true,
   lingerMs: true,

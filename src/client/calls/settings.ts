@@ -52,6 +52,7 @@ export interface CacheSettings {
 export interface Settings extends EngineOptions {
   readonly name: string;
   readonly level: Level | undefined;
+  readonly allowStale: boolean | undefined;
   readonly timeoutMs: number;
   /** True if the application did not set `timeoutMs` on the client. */
   readonly hasDefaultTimeout: boolean;
@@ -61,7 +62,7 @@ export interface Settings extends EngineOptions {
 
 /** Validates the client options and fills in the defaults. Throws INVALID_ARGUMENT. */
 export function settingsOf(options: ClientOptions, given: readonly SeedNode[]): Settings {
-  const { name = CLIENT_NAME_DEFAULT, discover = true, waitForRateLimit = false } = options;
+  const { name = CLIENT_NAME_DEFAULT, discover = true, waitForRateLimit = false, allowStale } = options;
   if (given.length === 0) refuse('a client needs the address of at least one node');
   for (const { address } of given) checkAddress(address);
   if (typeof name !== 'string' || name.length === 0 || name.length > NODE_NAME_LENGTH_MAX) {
@@ -69,8 +70,10 @@ export function settingsOf(options: ClientOptions, given: readonly SeedNode[]): 
   }
   if (typeof discover !== 'boolean') refuse('discover must be true or false');
   if (typeof waitForRateLimit !== 'boolean') refuse('waitForRateLimit must be true or false');
+  if (!['boolean', 'undefined'].includes(typeof allowStale)) refuse('allowStale must be true or false');
   return {
     given,
+    allowStale,
     waitForRateLimit,
     discover,
     name,

@@ -17,7 +17,8 @@ export function lockCalls(dispatch: Dispatch, traffic: 'lock' | 'lease'): LockCa
   return {
     get: <T>(key: string, options: GetOptions) =>
       new Promise<GetResult<T>>((resolve, reject) => {
-        dispatch.get(key, options, dispatch.deadline(options), { resolve, reject, traffic } as Waiter<GetResult>);
+        const current = { ...options, allowStale: false };
+        dispatch.get(key, current, dispatch.deadline(options), { resolve, reject, traffic } as Waiter<GetResult>);
       }),
     compareAndSet: (key, value, options, above) =>
       new Promise((resolve, reject) => {

@@ -73,7 +73,8 @@ class PrefixDeletion {
     let cursor: string | undefined;
     try {
       do {
-        const page = await this.store.pageKeys({ ...this.options, prefix: this.prefix, limit: BATCH_KEYS, cursor });
+        const listing = { prefix: this.prefix, limit: BATCH_KEYS, cursor, allowStale: false };
+        const page = await this.store.pageKeys({ ...this.options, ...listing });
         for (let { keys } = page; keys.length > 0;) keys = await this.#delete(keys);
         cursor = page.pagination.nextCursor;
       } while (cursor !== undefined);

@@ -1,13 +1,15 @@
 /**
- * Builds one scan page on an external back end, which coordinates no scans. Lists the keys of its index and reads their values until
- * an item, size or time limit is reached. The index also holds deleted keys, so a keys-only scan reads each key too.
+ * Builds one scan page that no node coordinates: on an external back end, or from a minority of the replicas. Lists
+ * candidate keys and reads their values until an item, size or time limit is reached. The candidates include deleted
+ * keys, so a keys-only scan reads each key too.
  */
-import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
+import { LIST_BATCH_MAX, LIST_GRACE_MS, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
+import type { Level } from '../../core/level.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
 import { rangeAfterKey } from '../../core/scan/key-range.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import { runBatch } from '../calls/batch.js';
-import { startPageCall } from './request-page.js';
+import { requestPage, startPageCall } from './request-page.js';
 import { GetCall } from '../calls/get-call.js';
 import { listIndexedKeys } from './list-call.js';
 import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
@@ -17,8 +19,8 @@ import { withoutDecoding } from './raw-value-reader.js';
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
 const READ_CONCURRENCY = 256;
 
-export function readIndexedPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
-  return new PageReader(deps, plan).read();
+export function readIndexedPage(deps: PageDeps, plan: PagePlan, listingLevel: Level = plan.level): Promise<PageResult> {
+  return new PageReader(deps, plan, listingLevel).read();
 }
 
 class PageReader {
@@ -37,6 +39,7 @@ class PageReader {
   constructor(
     private readonly deps: PageDeps,
     private readonly plan: PagePlan,
+    private readonly listingLevel: Level,
   ) {
     // Request one extra record to find out whether there is a next page.
     this.#nextFetchSize = Math.min(plan.items + plan.skip + 1, LIST_BATCH_MAX);
@@ -78,9 +81,12 @@ class PageReader {
   }
 
   async #fetchMoreKeys(): Promise<void> {
-    const { range, level } = this.plan;
+    const { engine } = this.deps;
+    const { range } = this.plan;
     const rest = this.#listedThrough == null ? range : rangeAfterKey(range, this.#listedThrough);
-    const page = await listIndexedKeys(this.deps.engine, { ...rest, level, limit: this.#nextFetchSize }, this.plan);
+    const [level, limit] = [this.listingLevel, this.#nextFetchSize];
+    const query = { ...rest, level, limit, returns: 'candidates', graceMs: LIST_GRACE_MS } as const;
+    const page = await (engine.nodes.isExternal ? listIndexedKeys : requestPage)(engine, query, this.plan);
     this.#listed = [...page.keys];
     this.#listedThrough = page.through;
     this.#examinedCount += this.#nextFetchSize;
@@ -127,8 +133,8 @@ class PageReader {
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
   async #readValues(keys: readonly string[]): Promise<ValueReply[]> {
     const { engine, codec } = this.deps;
-    const { level, deadlineMs, isExtendable, signal } = this.plan;
-    const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
+    const { level, allowStale = false, deadlineMs, isExtendable, signal } = this.plan;
+    const read = { level, allowStale, known: undefined, after: undefined, target: null };
     const entries = await runBatch<ValueReply>(keys, (index) => (waiter) => {
       const call = new GetCall(keys[index]!, deadlineMs, read, withoutDecoding(codec), {
         resolve: (_, reply) => waiter.resolve(reply as ValueReply, reply),

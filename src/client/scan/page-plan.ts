@@ -19,6 +19,7 @@ export interface PageDeps {
 export interface PagePlan extends PageRequestOptions {
   readonly range: KeyRange;
   readonly level: Level;
+  readonly allowStale: boolean | undefined;
   readonly returns: 'values' | 'keys';
   /** The maximum number of items. */
   readonly items: number;

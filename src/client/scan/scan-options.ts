@@ -4,7 +4,7 @@ import { boundProblem, endOfPrefix, intersectRanges, type KeyRange } from '../..
 import type { Level } from '../../core/level.js';
 import type { OptionNames } from '../../core/options/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
-import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
+import { STALE_READ_OPTION_NAMES, type StaleReadOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 
 /** Selects a range of keys. Keys are ordered by their UTF-8 bytes. */
@@ -20,7 +20,7 @@ export interface RangeOptions {
 }
 
 /** The options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
-export interface ScanOptions extends RangeOptions, CallOptions {
+export interface ScanOptions extends RangeOptions, StaleReadOptions {
   /** The maximum number of items. Default: unlimited. */
   readonly limit?: number | undefined;
   /** Starts after the page that had this `nextCursor`. The range and level must be the same as for that page. */
@@ -28,7 +28,7 @@ export interface ScanOptions extends RangeOptions, CallOptions {
 }
 
 /** The options of `page`. A null cursor selects the first page. */
-export interface PageOptions extends RangeOptions, CallOptions {
+export interface PageOptions extends RangeOptions, StaleReadOptions {
   /** The maximum number of items in the page, 1 to 1000. Default: 50. */
   readonly limit?: number | undefined;
   /** The `nextCursor` of the previous page. The range and level must be the same as for that page. */
@@ -41,7 +41,7 @@ export interface PageOptions extends RangeOptions, CallOptions {
 }
 
 /** The options of `count`. `timeoutMs` applies to each page of keys, not to the whole count. */
-export interface CountOptions extends Omit<RangeOptions, 'reverse'>, CallOptions {
+export interface CountOptions extends Omit<RangeOptions, 'reverse'>, StaleReadOptions {
   /** Called after each page with the number of keys counted so far. */
   readonly onProgress?: ((progress: { readonly count: number }) => unknown) | undefined;
 }
@@ -49,13 +49,13 @@ export interface CountOptions extends Omit<RangeOptions, 'reverse'>, CallOptions
 const RANGE_OPTION_NAMES: OptionNames<RangeOptions> = { prefix: true, from: true, to: true, reverse: true };
 export const SCAN_OPTION_NAMES: OptionNames<ScanOptions> = {
   ...RANGE_OPTION_NAMES,
-  ...CALL_OPTION_NAMES,
+  ...STALE_READ_OPTION_NAMES,
   limit: true,
   cursor: true,
 };
 export const PAGE_OPTION_NAMES: OptionNames<PageOptions> = { ...SCAN_OPTION_NAMES, offset: true };
 export const COUNT_OPTION_NAMES: OptionNames<CountOptions> = {
-  ...CALL_OPTION_NAMES,
+  ...STALE_READ_OPTION_NAMES,
   prefix: true,
   from: true,
   to: true,

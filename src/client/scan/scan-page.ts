@@ -1,8 +1,11 @@
 /** Reads one page of a scan from a coordinating node, in as many requests as it takes to fill the page. */
 import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
+import { FulcrumError } from '../../core/errors.js';
 import { utf8Length } from '../../core/limits/key-value-limits.js';
+import { reachesOnlyMinority } from '../../core/requests/refusals.js';
 import type { PageReply, ValueReply } from '../../core/requests/request.js';
 import { rangeAfterKey } from '../../core/scan/key-range.js';
+import { readError } from '../failures.js';
 import { readIndexedPage } from './indexed-page.js';
 import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { requestPage } from './request-page.js';
@@ -10,8 +13,20 @@ import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import { createRawValueReader } from './raw-value-reader.js';
 
 export async function readPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
+  const { isExternal } = deps.engine.nodes;
+  try {
+    return await (isExternal ? readIndexedPage(deps, plan) : readCoordinatedPage(deps, plan));
+  } catch (error) {
+    if (!(error instanceof FulcrumError)) throw error;
+    const lacksMajority = isExternal ? error.code === 'UNAVAILABLE' : reachesOnlyMinority(error);
+    // A scan request cannot allow stale reads, but the read of a single key can.
+    if (plan.allowStale && lacksMajority) return readIndexedPage(deps, plan, 'ONE');
+    throw readError(error, plan.allowStale);
+  }
+}
+
+async function readCoordinatedPage(deps: PageDeps, plan: PagePlan): Promise<PageResult> {
   const { engine } = deps;
-  if (engine.nodes.isExternal) return readIndexedPage(deps, plan);
   const { level } = plan;
   const page = new PageBuilder();
   let { range, skip } = plan;

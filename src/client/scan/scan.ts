@@ -8,7 +8,7 @@ import { afterSending } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
-import type { CallOptions } from '../calls/options.js';
+import type { StaleReadOptions } from '../calls/options.js';
 import { Cursors } from './cursors.js';
 import { flattenPages } from './flatten-pages.js';
 import {
@@ -39,16 +39,17 @@ const PAGE_GROWTH_FACTOR = 4;
 /** After this fraction of its timeout, a page is returned partially filled rather than risk timing out. */
 const SOFT_DEADLINE_SHARE = 0.5;
 
-/** The timeout and abort signal of each page. */
-interface TimeoutOptions {
+/** The options that apply to each page. */
+interface PageTerms {
+  readonly allowStale: boolean | undefined;
   readonly timeoutMs: number;
   readonly isExtendable: boolean;
   readonly signal: AbortSignal | undefined;
 }
 
 type PageReader = (
-  plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | 'signal'>,
-  bounds: TimeoutOptions,
+  plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | keyof PageTerms>,
+  terms: PageTerms,
 ) => Promise<PageResult>;
 
 /** What a scan requests from the nodes, and what it takes from each page. */
@@ -84,12 +85,12 @@ export class Scanner {
     return this.#iterate(options, KEY_PROJECTION);
   }
 
-  count({ prefix, from, to, level, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
+  count({ prefix, from, to, level, allowStale, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
     checkOnProgress(onProgress);
     const { gate } = this.deps.engine;
     const start = async (): Promise<number> => {
       let count = 0;
-      for await (const keys of this.#scan({ prefix, from, to, level, timeoutMs, signal }, KEY_PROJECTION)) {
+      for await (const keys of this.#scan({ prefix, from, to, level, allowStale, timeoutMs, signal }, KEY_PROJECTION)) {
         count += keys.length;
         await gate.callBack(() => onProgress?.({ count }));
       }
@@ -104,8 +105,8 @@ export class Scanner {
    */
   #iterate<Item>(options: ScanOptions, projection: Projection<Item>): AsyncGenerator<Item, void, undefined> {
     let refusal: FulcrumError | undefined;
-    const read: PageReader = (plan, bounds) =>
-      refusal === undefined ? this.#read(plan, bounds) : Promise.reject(refusal);
+    const read: PageReader = (plan, terms) =>
+      refusal === undefined ? this.#read(plan, terms) : Promise.reject(refusal);
     return flattenPages(this.#scan(options, projection, read), (next) =>
       this.deps.engine.gate.run('scan', next, (error) => {
         refusal = error;
@@ -123,7 +124,7 @@ export class Scanner {
     const offset = offsetOf(options);
     const { rest, level } = this.#applyCursor(range, options);
     const plan = { range: rest, anchor: range.from, level, returns, items, enough: items, skip: offset ?? 0 };
-    const page = await this.#read(plan, this.#parseTimeoutOptions(options));
+    const page = await this.#read(plan, this.#termsOf(options));
     const [decoded = []] = itemsOf(page, this.deps.codec);
     const position = decoded.length < page.count ? page.keys[decoded.length - 1] : page.position;
     const hasMore = position !== undefined;
@@ -149,7 +150,7 @@ export class Scanner {
       level: options.level,
       cursor: options.cursor || undefined,
     });
-    return this.#pages(rest, level, parseScanLimit(options), this.#parseTimeoutOptions(options), projection, reader);
+    return this.#pages(rest, level, parseScanLimit(options), this.#termsOf(options), projection, reader);
   }
 
   /** Returns the part of the range that follows the cursor, and the level at which to read it. */
@@ -165,7 +166,7 @@ export class Scanner {
     range: KeyRange,
     level: Level,
     limit: number,
-    bounds: TimeoutOptions,
+    terms: PageTerms,
     { returns, itemsOf }: Projection<Item>,
     reader: PageReader,
   ): AsyncGenerator<readonly Item[], void, undefined> {
@@ -175,7 +176,7 @@ export class Scanner {
     const read = (): Promise<PageResult> => {
       requestedMs = engine.exactNow();
       const plan = { range: rest, anchor: range.from, level, returns, items: Math.min(left, size), enough: 1, skip: 0 };
-      return reader(plan, bounds);
+      return reader(plan, terms);
     };
     let next: Prefetch | undefined;
     // Prefetching stops once a page was wasted, because the caller is then slow or writes as it scans.
@@ -184,7 +185,7 @@ export class Scanner {
       const prefetched = await next?.take();
       prefetches &&= next === undefined || prefetched !== undefined;
       // The caller may have aborted the scan after the prefetch completed.
-      const page = prefetched === undefined || bounds.signal?.aborted === true ? await read() : prefetched;
+      const page = prefetched === undefined || terms.signal?.aborted === true ? await read() : prefetched;
       const { position } = page;
       const isFirst = rest === range;
       left -= page.count;
@@ -201,7 +202,7 @@ export class Scanner {
     }
   }
 
-  readonly #read: PageReader = (plan, { timeoutMs, isExtendable, signal }) => {
+  readonly #read: PageReader = (plan, { allowStale, timeoutMs, isExtendable, signal }) => {
     const nowMs = this.deps.engine.exactNow();
     const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, returns, items, enough, skip } = plan;
@@ -209,6 +210,7 @@ export class Scanner {
       range,
       anchor,
       level,
+      allowStale,
       returns,
       items,
       enough,
@@ -228,9 +230,9 @@ export class Scanner {
     return this.settings.level ?? defaultLevel(this.deps.engine.nodes.policy);
   }
 
-  #parseTimeoutOptions(options: CallOptions): TimeoutOptions {
-    const { timeoutMs = this.settings.timeoutMs } = options;
+  #termsOf(options: StaleReadOptions): PageTerms {
+    const { allowStale = this.settings.allowStale, timeoutMs = this.settings.timeoutMs } = options;
     const isExtendable = options.timeoutMs === undefined && this.settings.hasDefaultTimeout;
-    return { timeoutMs: checkTimeout('timeoutMs', timeoutMs), isExtendable, signal: signalOf(options) };
+    return { allowStale, timeoutMs: checkTimeout('timeoutMs', timeoutMs), isExtendable, signal: signalOf(options) };
   }
 }

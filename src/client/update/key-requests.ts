@@ -51,7 +51,13 @@ export function readEncoded(
       const { value, encoding } = reply as ValueReply;
       resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
     };
-    dispatch.get(key, options, deadlineMs, { resolve: onRead, reject, steps }, { reservation });
+    dispatch.get(
+      key,
+      { ...options, allowStale: false },
+      deadlineMs,
+      { resolve: onRead, reject, steps },
+      { reservation },
+    );
   });
 }
 

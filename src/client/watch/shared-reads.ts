@@ -47,7 +47,7 @@ export class SharedReads {
   #sendQuorumRead(key: string): Promise<ValueReply> {
     return new Promise((resolve, reject) => {
       this.context.run(() =>
-        this.dispatch.get(key, { level: 'QUORUM' }, this.dispatch.deadline({}), {
+        this.dispatch.get(key, { level: 'QUORUM', allowStale: false }, this.dispatch.deadline({}), {
           resolve: (_, reply) => resolve(reply as ValueReply),
           reject,
           traffic: 'watch',

@@ -46,8 +46,8 @@ function formatNodeNames(missing: readonly string[]): string {
 }
 
 /**
- * Builds the error for too few reachable replicas. It offers a lower level only if that would succeed, and never
- * `allowStale`, which most calls and interfaces do not have.
+ * Builds the error for too few reachable replicas. It offers a lower level only if that would succeed. The
+ * interfaces that allow stale reads add that remedy with {@link withStaleReadHint}.
  * @param subject - what needs the replicas
  */
 export function unavailable(shortfall: ReplicaShortfall, subject: string = shortfall.level): ErrorReply {
@@ -63,6 +63,17 @@ export function unavailable(shortfall: ReplicaShortfall, subject: string = short
           `Retry when ${missing.length === 1 ? 'it is' : 'they are'} back${lowerLevel}`,
         );
   return retryableReply('UNAVAILABLE', text, shortfallDetails(shortfall));
+}
+
+/** Whether a request was refused because only a minority of the replicas can be reached. */
+export function reachesOnlyMinority({ code, received = 0, missing = [] }: ErrorDetails): boolean {
+  return code === 'UNAVAILABLE' && received > 0 && received <= missing.length;
+}
+
+/** Adds the option that allows stale reads to the message of a read's error, if that option would serve the read. */
+export function withStaleReadHint(error: ErrorDetails, option: string): ErrorDetails {
+  if (!reachesOnlyMinority(error)) return error;
+  return { ...error, message: `${error.message}. To read possibly stale data now, set ${option}` };
 }
 
 /** Builds the error for a read that reaches enough replicas, of which some have no space for the key's value. */

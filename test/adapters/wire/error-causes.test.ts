@@ -26,7 +26,7 @@ const TRANSACTION = transactionOf('commit', [{ key: 'k', expect: null, write: AD
 const replyOf = (error: ErrorDetails): ErrorReply => ({ kind: 'error', error });
 const overPipe = (error: ErrorDetails): ErrorDetails => overWire(replyOf(error)).error;
 
-type Builder = Exclude<keyof typeof refusals, 'describeClockSkew' | 'mayHaveBeenApplied'>;
+type Builder = Exclude<keyof typeof refusals, 'describeClockSkew' | 'mayHaveBeenApplied' | 'reachesOnlyMinority'>;
 
 /** The type makes a new refusal fail to compile until it has a sample. */
 const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
@@ -69,6 +69,7 @@ const SAMPLES: Record<Builder, readonly ErrorReply[]> = {
   unconfirmedClock: [refusals.unconfirmedClock('n1')],
   unknownAfterRebalance: [refusals.unknownAfterRebalance(refusals.stopping()) as ErrorReply],
   unreadable: [refusals.unreadable('transaction slot 1 is damaged')],
+  withStaleReadHint: [replyOf(refusals.withStaleReadHint(refusals.unavailable(SHORT).error, 'allow_stale'))],
 };
 
 const OTHER_SAMPLES = {

@@ -46,7 +46,7 @@ import { executeNewWrite, type MintId, type NewWriteDeps } from '../../../core/r
 import { formatOperationId } from '../../../core/register/operation-id.js';
 import { interpretLookupReply, toResolveLookup, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 import { scanReplyMessage, toScanRequest, type UnaryScan } from './unary-scan.js';
-import { callerError } from '../../../core/requests/refusals.js';
+import { callerError, withStaleReadHint } from '../../../core/requests/refusals.js';
 import {
   asReadError,
   toCommitRequest,
@@ -246,8 +246,11 @@ export class UnaryServer {
     const absentKey =
       request.kind === 'mutate' && request.operation.mutation.expect === 'absent' ? request.key : undefined;
     const done = (reply: Reply, operationId = operationIdOf(request)): void => {
-      if (reply.kind === 'error') answer(statusOf({ ...reply, error: callerError(reply, absentKey) }, operationId));
-      else if (reply.kind === 'page') answerWithPage(() => scanReplyMessage(reply, asJson), answer);
+      if (reply.kind === 'error') {
+        const error =
+          request.kind === 'get' ? withStaleReadHint(reply.error, 'allow_stale') : callerError(reply, absentKey);
+        answer(statusOf({ ...reply, error }, operationId));
+      } else if (reply.kind === 'page') answerWithPage(() => scanReplyMessage(reply, asJson), answer);
       else if (asJson && reply.kind === 'value' && reply.encoding === 'msgpack' && reply.value !== null)
         answerAsJson(reply, reply.value, answer);
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));

@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { OUTCOME_LOOKUP } from '../../../../src/core/register/operation.js';
 import { formatOperationId } from '../../../../src/core/register/operation-id.js';
+import { unavailable } from '../../../../src/core/requests/refusals.js';
 import type { Reply } from '../../../../src/core/requests/request.js';
 import { formatVersion, parseVersion } from '../../../../src/core/register/version.js';
 import { RECEIPT } from '../../../core/receipts.js';
@@ -181,6 +182,16 @@ test('Resolve finds a write by ID or idempotency key, and returns UNKNOWN as a n
     ]) {
       t.is((await errorOf(kv, 'Resolve', wrong)).code, status.INVALID_ARGUMENT);
     }
+  });
+});
+
+test('only a Get that reaches a minority of the replicas is told about allow_stale', async (t) => {
+  await withWire(async ({ kv: fake }, kv) => {
+    fake.override = unavailable({ level: 'ONE', required: 2, received: 1, missing: ['n2', 'n3'] });
+    t.regex((await errorOf(kv, 'Get', { key: 'k' })).details, /set allow_stale$/);
+    t.notRegex((await errorOf(kv, 'Delete', { key: 'k' })).details, /stale/);
+    fake.override = unavailable({ level: 'ALL', required: 3, received: 2, missing: ['n3'] });
+    t.notRegex((await errorOf(kv, 'Get', { key: 'k' })).details, /stale/);
   });
 });
 
