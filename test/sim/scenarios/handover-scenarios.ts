@@ -36,6 +36,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       run 300ms
       a: put x 1 via n1                     => ok linearizable
       disks                                 => n1 1, n2 1, n3 0
+      cut repair:n3>n1                                        # n3 must not fetch b's first attempt
       crash n2
       r: get x meanwhile via n1             => waiting
       b: put x 2 meanwhile via n1           => waiting

@@ -91,7 +91,9 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       cut n3>n1 n3>n2
       w: put x late at ONE minted +400ms via n3 => ok eventual
       c: put x 1 if z via n1                => ok linearizable
-      r: get x via n1                       => 1 linearizable
+      r: get x via n1
+      run 100ms                                               # the read may ask n3 first
+      r                                     => 1 linearizable
       heal
       s: get x via n3                       => late quorum
     `,
