@@ -151,7 +151,7 @@ export class SlowNodeDetector {
     if (longestMs !== undefined) average.delayMs = averaged(average.delayMs, longestMs);
     // The cause stays while the peer is on time again, but has not returned yet.
     if (Math.max(silentMs, longestMs ?? 0) > LATE_MARGIN_MS)
-      peer.cause = causeOf({ ...average, roundTripMs: beyondDistance(average.roundTripMs) }, silentMs);
+      peer.cause = causeOf({ ...average, roundTripMs: beyondDistance(average.roundTripMs) }, silentMs, loads.get(id)!);
     return { longestMs, silentMs, excusedMs: isBusyWithRequests(id, loads) ? LATE_TOTAL_MS : 0 };
   }
 }
@@ -168,10 +168,14 @@ function isBusyWithRequests(id: string, loads: ReadonlyMap<string, NodeLoad>): b
   return utilization >= TRANSFER_SATURATION && [...loads.values()].every(isAsCostly);
 }
 
-function causeOf({ delayMs, roundTripMs, syncMs, lagMs }: PeerDelays['average'], silentMs: number): SlowCause {
+function causeOf(
+  { delayMs, roundTripMs, syncMs, lagMs }: PeerDelays['average'],
+  silentMs: number,
+  { utilization }: NodeLoad,
+): SlowCause {
   if (silentMs >= Math.max(LATE_TOTAL_MS, PAUSE_SPREAD * roundTripMs)) return 'unresponsive';
   if (syncMs > PAUSE_SPREAD * Math.max(roundTripMs, lagMs) && PAUSE_SPREAD * syncMs > delayMs) return 'disk';
   // The lag is sampled once per heartbeat, and can miss short delays, so it gets the margin that every delay has.
-  const isLinkLate = roundTripMs > LATE_MARGIN_MS + PAUSE_SPREAD * lagMs;
+  const isLinkLate = utilization < TRANSFER_SATURATION && roundTripMs > LATE_MARGIN_MS + PAUSE_SPREAD * lagMs;
   return isLinkLate && PAUSE_SPREAD * roundTripMs > delayMs ? 'network' : 'cpu';
 }
