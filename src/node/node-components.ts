@@ -60,12 +60,7 @@ export class NodeComponents {
       lost: lostNodesIn(memory.membershipConfig),
     });
     const heard = new PeerWalPositions(self.node, memory.heard, options.onFatal);
-    this.#backlog = new WriteBacklog({
-      context: () => this.context,
-      codec: options.metadataCodec,
-      execute: this.executeInternal,
-      onDropped: (key, operation) => this.background.dropped(key, operation),
-    });
+    this.#backlog = this.#createBacklog();
     this.context = createNodeContext(options, heard, this.ring, this.admission, {
       execute: this.executeInternal,
       recover: (key, { attempt }, done) => this.router.transactions.releases.recover(attempt, [key], done),
@@ -114,6 +109,15 @@ export class NodeComponents {
     this.context.handover = this.router;
     this.context.sampleWrite = (write) => this.live.sampleWrite(write);
     this.context.replica.watchedBy(this.background);
+  }
+
+  #createBacklog(): WriteBacklog {
+    return new WriteBacklog({
+      context: () => this.context,
+      codec: this.options.metadataCodec,
+      execute: this.executeInternal,
+      onDropped: (key, operation) => this.background.dropped(key, operation),
+    });
   }
 
   #createBackgroundTasks(options: NodeOptions): BackgroundTasks {
