@@ -348,6 +348,9 @@ export abstract class TransactionCallBase {
       if (refusal !== undefined) return this.#giveUp(locked, refusal);
       const released = releases.droppable(view);
       locked.isSent = true;
+      // By the caller's clock, so that the caller's next write is later whatever this node's clock says.
+      const committedAt =
+        this.pending.request.operation.id.time + 1_000 * (context.clock.monotonicMs() - this.pending.startedMs);
       slots.replace(
         view,
         withCommit(view.slot, entry, released, context.links.now()),
@@ -356,7 +359,7 @@ export abstract class TransactionCallBase {
         (reply) => {
           if (reply.kind !== 'mutated' || reply.receipt.replayed) return this.#onCommitReply(locked, reply);
           releases.dropped(this.slot, released);
-          releases.complete(this.slot, entry, locked.keys);
+          releases.complete(this.slot, entry, locked.keys, undefined, committedAt);
           this.onDecided(reply, locked.steps);
         },
       );

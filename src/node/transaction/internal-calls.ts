@@ -1,7 +1,7 @@
 /** The reads and writes of single keys that a transaction is made of. They all need a majority. */
 import { exponentialBackoffMs } from '../../core/util/backoff.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { Ballot } from '../../core/register/ballot.js';
+import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { ErrorReply, GetRequest, Reply, ValueReply } from '../../core/requests/request.js';
 import type { Lock, Release } from '../../core/register/intent.js';
@@ -11,6 +11,8 @@ import type { TransactionContext } from './context.js';
 
 const BACKOFF_MIN_MS = 5;
 const BACKOFF_MAX_MS = 100;
+/** Releases are never looked up, so their IDs need only differ from those of other operations. */
+const RELEASE_INCARNATION = '0'.repeat(16);
 
 export class InternalCalls {
   constructor(
@@ -59,12 +61,15 @@ export class InternalCalls {
     executeInternalWrite(this.context, this.execute, write, done);
   }
 
-  step(key: string, mutation: Lock | Release, deadlineMs: number, done: (reply: Reply) => void): void {
-    const id = this.newId(key);
-    const { time, incarnation } = mutation.attempt;
-    // With the time of its attempt, a late release supersedes no write that began after the commit (rule 33b).
-    const dated = mutation.kind === 'release' && time < id.time ? { ...id, time, incarnation } : id;
-    this.write(key, { id: dated, form: 'consensus', mutation, fingerprint: 0 }, deadlineMs, done);
+  lock(key: string, mutation: Lock, deadlineMs: number, done: (reply: Reply) => void): void {
+    this.write(key, { id: this.newId(key), form: 'consensus', mutation, fingerprint: 0 }, deadlineMs, done);
+  }
+
+  /** @param committedAt - the release supersedes the writes at ONE up to this time (rule 33b) */
+  release(key: string, mutation: Release, committedAt: Micros, deadlineMs: number, done: (reply: Reply) => void): void {
+    const time = Math.floor(Math.min(committedAt, this.context.links.now()));
+    const id = { time, node: this.context.self.node, incarnation: RELEASE_INCARNATION, sub: 0 };
+    this.write(key, { id, form: 'consensus', mutation, fingerprint: 0 }, deadlineMs, done);
   }
 
   /** Calls `run` after a random delay that grows with the number of failures. */

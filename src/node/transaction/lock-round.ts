@@ -117,7 +117,7 @@ export class LockRound {
     const { attempt, items, deadlineMs } = this.plan;
     const { key, expect, write } = items[index]!;
     this.#sent.add(items[index]!);
-    calls.step(key, { kind: 'lock', attempt, holdMs: this.#holdMs, waits, write, expect }, deadlineMs, (reply) => {
+    calls.lock(key, { kind: 'lock', attempt, holdMs: this.#holdMs, waits, write, expect }, deadlineMs, (reply) => {
       // The lock may have been applied after its release.
       if (this.#isAbandoned) return mayHold(reply) ? releases.abort(attempt, [key]) : undefined;
       const endsEarly = !isLocked(reply) && this.#hasWaitingLock;

@@ -1,4 +1,5 @@
 /** Releases intents, and tracks which commit entries can be dropped (docs/protocol.md rules T6 and T9). */
+import type { Micros } from '../../core/register/ballot.js';
 import type { Version } from '../../core/register/version.js';
 import { sameAttempt, type TransactionAttempt, type AttemptId, type Release } from '../../core/register/intent.js';
 import { commitOf, type CommitEntry } from '../../core/transaction/slot.js';
@@ -36,7 +37,7 @@ export class IntentReleaser {
   /** Releases an attempt that can never commit. */
   abort(attempt: TransactionAttempt, keys: readonly string[], done: () => void = ignore): void {
     this.#deactivate(attempt);
-    this.#release({ attempt, writes: [] }, keys, done);
+    this.#release({ attempt, writes: [] }, attempt.time, keys, done);
   }
 
   /** Keeps the attempt's commit entry from counting as abandoned until its keys are released. */
@@ -44,10 +45,16 @@ export class IntentReleaser {
     this.#entriesOf(attempt.slot).active.push(attempt);
   }
 
-  /** Applies the writes of a chosen commit entry, and releases the other `keys`. */
-  complete(slot: number, entry: CommitEntry, keys: readonly string[], done: () => void = ignore): void {
+  /** Applies the writes of a chosen commit entry, and releases the other `keys`. Only its coordinator knows the time. */
+  complete(
+    slot: number,
+    entry: CommitEntry,
+    keys: readonly string[],
+    done: () => void = ignore,
+    committedAt = entry.attempt.time,
+  ): void {
     const { attempt, writes } = entry;
-    this.#release(entry, keys, (acknowledged) => {
+    this.#release(entry, committedAt, keys, (acknowledged) => {
       const entries = this.#entriesOf(slot);
       entries.active = without(entries.active, [attempt]);
       if (writes.length > 0 && writes.every(({ key }) => acknowledged.includes(key)))
@@ -108,14 +115,19 @@ export class IntentReleaser {
     });
   }
 
-  #release({ attempt, writes }: CommitEntry, keys: readonly string[], done: (acknowledged: string[]) => void): void {
+  #release(
+    { attempt, writes }: CommitEntry,
+    time: Micros,
+    keys: readonly string[],
+    done: (acknowledged: string[]) => void,
+  ): void {
     const acknowledged: string[] = [];
     const deadlineMs = this.#deadlineMs;
     let left = keys.length;
     if (left === 0) done(acknowledged);
     for (const key of keys) {
       const stamp: Version | null = writes.find((write) => write.key === key)?.stamp ?? null;
-      this.#send(key, { kind: 'release', attempt, stamp, expect: null }, deadlineMs, (isAcknowledged) => {
+      this.#send(key, { kind: 'release', attempt, stamp, expect: null }, time, deadlineMs, (isAcknowledged) => {
         if (isAcknowledged) acknowledged.push(key);
         left -= 1;
         if (left === 0) done(acknowledged);
@@ -123,12 +135,19 @@ export class IntentReleaser {
     }
   }
 
-  #send(key: string, release: Release, deadlineMs: number, done: (isAcknowledged: boolean) => void, tries = 1): void {
+  #send(
+    key: string,
+    release: Release,
+    time: Micros,
+    deadlineMs: number,
+    done: (isAcknowledged: boolean) => void,
+    tries = 1,
+  ): void {
     const { calls } = this;
-    calls.step(key, release, deadlineMs, (reply) => {
+    calls.release(key, release, time, deadlineMs, (reply) => {
       if (reply.kind === 'mutated' || tries === TRIES_MAX || calls.timeLeft(deadlineMs) === 0)
         done(reply.kind === 'mutated');
-      else calls.backOff(tries + 2, () => this.#send(key, release, deadlineMs, done, tries + 1));
+      else calls.backOff(tries + 2, () => this.#send(key, release, time, deadlineMs, done, tries + 1));
     });
   }
 

@@ -41,8 +41,15 @@ export const ASYNC_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: string
     name: 'a release with the time at which it is sent',
     scenario: 'write at ONE after a commit',
     file: 'node/transaction/internal-calls',
-    find: "mutation.kind === 'release' && time < id.time",
-    by: 'false',
+    find: 'Math.min(committedAt, this.context.links.now())',
+    by: 'this.context.links.now()',
+  },
+  {
+    name: 'a release with the time at which its commit began',
+    scenario: 'write at ONE during a commit',
+    file: 'node/transaction/attempts',
+    find: 'undefined, committedAt',
+    by: '',
   },
   {
     name: 'a write at ONE acknowledged before the sync',

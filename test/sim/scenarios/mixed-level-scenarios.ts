@@ -71,6 +71,30 @@ export const MIXED_LEVEL_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'write at ONE during a commit',
+    title: 'a write at ONE does not undo half of a commit that a read has shown to be later',
+    text: `${BOTH_ZERO}
+      hold lock:n3>n2
+      a: atomic x=1 y=1 via n3              => waiting
+      b: put x 2 at ONE via n1              => ok eventual
+      r: get y via n2                       => 0 linearizable
+      heal
+      run 100ms
+      a                                     => ok linearizable
+      s: snapshot x y via n2                => 1 1 linearizable
+    `,
+  },
+  {
+    name: 'write at ONE after a commit by a fast node',
+    title: "a coordinator's fast clock does not make a commit supersede its client's next write",
+    text: `${BOTH_ZERO}
+      clock n3 +300ms
+      a: atomic x=1 y=1 via n3              => ok linearizable
+      b: put x 2 at ONE via n1              => ok eventual
+      s: snapshot x y via n2                => 2 1 linearizable
+    `,
+  },
+  {
     name: 'write at ONE before a commit',
     title: 'a delayed write at ONE does not undo half of a later commit',
     text: `
