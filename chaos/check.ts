@@ -8,6 +8,7 @@ import { checkEffectOnce } from './checkers/effect-once.js';
 import { checkLinearizability } from './checkers/linearizability.js';
 import { checkLostWrites, type DiscardedWrite } from './checkers/lost-writes.js';
 import { isTransactional, keysOf, pairOperations, withoutWeakVersion, type Operation } from './checkers/operation.js';
+import type { AsyncWriteLimits } from './checkers/async-writes.js';
 import { checkReceipts, type DurableCopies } from './checkers/receipts.js';
 import { checkMonotonicReads, checkReadYourWrites } from './checkers/session-guarantees.js';
 import { checkSuccessors, checkVersionValues } from './checkers/version-values.js';
@@ -32,6 +33,11 @@ export interface CheckOptions {
   readonly dumps?: readonly ReplicaDump[];
   /** Returns the node ids of a key's replicas. Default: every node in `dumps`. */
   readonly replicasOf?: (key: string) => readonly string[];
+  /**
+   * Set this if the whole history ran under PC/EC on Fulcrum's own nodes, all newer than release 0.6.0. A write at ONE
+   * must then weaken no other call. If omitted, it counts as a last-writer-wins write.
+   */
+  readonly asyncWrites?: AsyncWriteLimits | undefined;
 }
 
 const CHECK_OPTION_NAMES: OptionNames<CheckOptions> = {
@@ -41,6 +47,7 @@ const CHECK_OPTION_NAMES: OptionNames<CheckOptions> = {
   discarded: true,
   dumps: true,
   replicasOf: true,
+  asyncWrites: true,
 };
 
 export interface CheckResult {
@@ -68,27 +75,30 @@ export interface CheckResult {
 export function check(history: readonly HistoryEvent[], options: CheckOptions = {}): CheckResult {
   checkOptions('check', options, CHECK_OPTION_NAMES);
   const operations = pairOperations(history);
-  const split = splitHistory(operations);
+  const { budget, discarded, replicas, copies, asyncWrites } = options;
+  const split = splitHistory(operations, asyncWrites);
   const { committed } = split;
   const perKey = withReplaysBackdated(split.perKey);
   const normalized = perKey.map(withoutWeakVersion);
+  const needsSerialOrder = operations.some(isTransactional) || split.isolated.size > 0;
+  const ends = asyncWrites === undefined ? isolationEnds(operations) : [];
   const verdicts = [
     checkLinearizability(
       normalized.filter(({ key }) => !committed.has(key)),
-      { budget: options.budget },
+      { budget },
     ),
-    ...(operations.some(isTransactional) ? [checkTransactions(history, operations, split, options.budget)] : []),
+    ...(needsSerialOrder ? [checkTransactions(history, ends, split, budget)] : []),
     checkReadYourWrites(perKey),
     checkMonotonicReads(perKey),
-    checkLostWrites(normalized, { discarded: options.discarded }),
+    checkLostWrites(normalized, { discarded, asyncWrites }),
     checkEffectOnce(perKey),
     checkDefiniteFailures(perKey),
     checkDeletedKeys(perKey),
     checkVersionValues(perKey),
     checkSuccessors(perKey),
   ];
-  if (options.replicas !== undefined) {
-    verdicts.push(checkReceipts(operations, { replicas: options.replicas, copies: options.copies }));
+  if (replicas !== undefined) {
+    verdicts.push(checkReceipts(operations, { replicas, copies, hasNoLwwWrites: asyncWrites !== undefined }));
   }
   if (options.dumps !== undefined) verdicts.push(checkConvergence(options.dumps, options.replicasOf));
   const result = {
@@ -107,16 +117,17 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
 
 /**
  * Checks the history for serializability. The check skips keys that may have had a last-writer-wins write, so if a
- * key's first such write is unanswered, the history before that write is checked too.
+ * key's first such write is unanswered, the history before that write is checked too. `ends` has the
+ * positions of those writes.
  */
 function checkTransactions(
   history: readonly HistoryEvent[],
-  operations: readonly Operation[],
+  ends: readonly number[],
   split: SplitHistory,
   budget: number | undefined,
 ): Verdict {
   const whole = checkSerializability(split, budget);
-  for (const end of whole.verdict === 'invalid' ? [] : isolationEnds(operations)) {
+  for (const end of whole.verdict === 'invalid' ? [] : ends) {
     const prefix = history.toSorted((a, b) => a.time - b.time).slice(0, end);
     const verdict = checkSerializability(splitHistory(pairOperations(prefix)), budget);
     if (verdict.verdict === 'invalid') return verdict;

@@ -38,13 +38,13 @@ export function attemptGroupKey({ op, kind, value, expect, expectValue, by, min,
  * repeat reports the effect of that attempt.
  */
 export function withReplaysBackdated(operations: readonly Operation[]): Operation[] {
-  const starts = new Map<string, number>();
+  const starts = new Map<string, Pick<Operation, 'start' | 'startMs'>>();
   return operations.map((one) => {
     if (one.op === undefined || !mayHaveApplied(one)) return one;
     const name = attemptGroupKey(one) + one.key;
-    const start = starts.get(name);
-    if (start === undefined) starts.set(name, one.start);
-    return start === undefined ? one : { ...one, start };
+    const first = starts.get(name);
+    if (first === undefined) starts.set(name, { start: one.start, startMs: one.startMs });
+    return first === undefined ? one : { ...one, ...first };
   });
 }
 

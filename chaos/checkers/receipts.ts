@@ -18,6 +18,8 @@ interface ReceiptOptions {
   /** The replication factor. */
   readonly replicas: number;
   readonly copies?: readonly DurableCopies[];
+  /** Whether the history has no last-writer-wins write, which would weaken the receipts of other calls. */
+  readonly hasNoLwwWrites?: boolean;
 }
 
 export function checkReceipts(operations: readonly Operation[], options: ReceiptOptions): Verdict {
@@ -29,7 +31,10 @@ export function checkReceipts(operations: readonly Operation[], options: Receipt
     if (receipt === undefined || outcome !== 'ok') continue;
     checked += 1;
     const there = version === undefined ? undefined : copies.get(JSON.stringify([key, version]));
-    const problem = receiptProblem(operation, receipt, options.replicas) ?? copiesProblem(operation, receipt, there);
+    const problem =
+      receiptProblem(operation, receipt, options.replicas) ??
+      copiesProblem(operation, receipt, there) ??
+      (options.hasNoLwwWrites === true ? weaknessProblem(operation, receipt) : undefined);
     if (problem === undefined) continue;
     violations.push({ key, explanation: `${describe(operation)}: ${problem}`, operations: [operation] });
   }
@@ -109,6 +114,16 @@ function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, replica
   return GUARANTEES.indexOf(guarantee) < GUARANTEES.indexOf(max)
     ? `the receipt claims ${guarantee} at ${at}, but the strongest possible guarantee is ${max}`
     : undefined;
+}
+
+/** The other checkers trust a weak receipt, so one without a cause would hide a violation from them. */
+function weaknessProblem(operation: Operation, receipt: HistoryReceipt): string | undefined {
+  const { guarantee, level, degraded, replayed, afterLatencyWrite } = receipt;
+  if (afterLatencyWrite === true) return 'the receipt reports a last-writer-wins write under PC/EC';
+  const mayBeWeak = (level === 'ONE' && !usesConsensus(operation)) || degraded === true || replayed === true;
+  return guarantee === 'linearizable' || mayBeWeak || operation.kind === 'resolve'
+    ? undefined
+    : `the call must be linearizable under PC/EC, but its receipt says ${guarantee}`;
 }
 
 function usesConsensus(operation: Operation): boolean {

@@ -15,7 +15,8 @@ import { claimsIsolation, type ExclusiveAttempts } from './outcomes.js';
 import type { SplitHistory } from './split-history.js';
 import { isRequired, type Condition, type Step } from './step.js';
 
-export function buildSteps({ transactions, alternatives, singles, perKey, isolated }: SplitHistory): Step[] {
+export function buildSteps(history: SplitHistory): Step[] {
+  const { transactions, alternatives, singles, perKey, isolated, supersededFrom } = history;
   const onIsolated = (operations: readonly Operation[]): [string, Operation[]][] => [
     ...byKey(operations.filter(({ key }) => isolated.has(key)).map(withoutWeakVersion)),
   ];
@@ -25,7 +26,9 @@ export function buildSteps({ transactions, alternatives, singles, perKey, isolat
   return [
     ...transactions.filter((one) => !exclusive.has(one)).map((one) => transactionStep(one, keys)),
     ...alternatives.flatMap((one) => alternativeSteps(one, keys)),
-    ...onIsolated(singles).flatMap(([key, ofKey]) => callsOf(ofKey).map((call) => singleKeyStep(call, keys.get(key)!))),
+    ...onIsolated(singles).flatMap(([key, ofKey]) =>
+      callsOf(ofKey).map((call) => singleKeyStep(call, keys.get(key)!, supersededFrom.get(call.operation.index))),
+    ),
     ...[...keys.values()].flatMap(({ firstWithTtl }) => (firstWithTtl ? [expiryStep(firstWithTtl)] : [])),
   ].filter((step) => step.writes.length > 0 || (isRequired(step) && step.conditions.length > 0));
 }
@@ -115,12 +118,19 @@ function alternativeSteps({ commits, confirmation }: ExclusiveAttempts, keys: Co
   return [...steps, { operation: confirmation, start, end, conditions: [{ key, present: true }], writes: [] }];
 }
 
-function singleKeyStep(call: Call, conditions: KeyConditions): Step {
+function singleKeyStep(call: Call, conditions: KeyConditions, supersededFrom: number | undefined): Step {
   const { operation, start, end, isReadOnly } = call;
   const { key, version, ttlMs } = operation;
   const increment = incrementOf(operation);
   const writes = isReadOnly ? [] : [{ key, value: writtenValue(operation), version, expires: ttlMs > 0, increment }];
-  return { operation, start, end, conditions: [{ ...singleKeyCondition(call, conditions), increment }], writes };
+  return {
+    operation,
+    start,
+    end,
+    conditions: [{ ...singleKeyCondition(call, conditions), increment }],
+    writes,
+    supersededFrom,
+  };
 }
 
 function singleKeyCondition({ operation, binding }: Call, conditions: KeyConditions): Condition {

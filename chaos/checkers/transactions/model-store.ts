@@ -6,8 +6,10 @@ import { isRequired, mayMeet, versionId, type Condition, type KeyState, type Ste
 /** Why a step cannot run now. */
 export interface Obstacle {
   readonly state: KeyState;
-  /** Undefined if the step would overwrite a version that another call has yet to observe. */
+  /** Undefined if the step is superseded, or would overwrite a version that another call has yet to observe. */
   readonly unmet?: Condition;
+  /** True if the step is an asynchronous write that would undo a later write. */
+  readonly isSuperseded?: true;
 }
 
 interface VersionUse {
@@ -27,6 +29,8 @@ export class ModelStore {
   /** A Zobrist hash of the keys' states and the required steps that have run. */
   hash = 0;
   readonly #states = new Map<string, KeyState>();
+  /** The latest start among the applied writes of each key. It follows from the applied steps, so it is not hashed. */
+  readonly #latestWriteStarts = new Map<string, number>();
   readonly #versionUses = new Map<KeyState | Condition, VersionUse>();
   /** Caches the results of `#asObserved`, so that backtracking does not add states. */
   readonly #observedStateCache = new Map<Condition, readonly KeyState[]>();
@@ -56,6 +60,7 @@ export class ModelStore {
   }
 
   obstacleTo(step: Step): Obstacle | undefined {
+    if (this.#isSuperseded(step)) return { state: this.#stateOf(step.writes[0]!), isSuperseded: true };
     const unmet = step.conditions.find((condition) => !this.meets(this.#stateOf(condition), condition));
     if (unmet !== undefined) return { state: this.#stateOf(unmet), unmet };
     for (const write of step.writes) {
@@ -81,10 +86,13 @@ export class ModelStore {
     );
   }
 
-  /** Whether the step needs a version that has been overwritten. */
-  isObsolete({ conditions }: Step): boolean {
-    return conditions.some(
-      (one) => this.#versionUses.get(one)?.occurred === true && this.#stateOf(one).version !== one.version,
+  /** Whether the step is superseded, or needs a version that has been overwritten. */
+  isObsolete(step: Step): boolean {
+    return (
+      this.#isSuperseded(step) ||
+      step.conditions.some(
+        (one) => this.#versionUses.get(one)?.occurred === true && this.#stateOf(one).version !== one.version,
+      )
     );
   }
 
@@ -93,6 +101,7 @@ export class ModelStore {
     for (const condition of step.conditions)
       if (this.#assignsVersion(condition)) this.#set(this.#asObserved(condition));
     for (const write of step.writes) this.#set(this.#stateAfterWrite(write));
+    if (step.repeats !== true) for (const { key } of step.writes) this.#noteWriteStart(key, step.start);
     const observed = isRequired(step) ? step.conditions.flatMap((one) => this.#versionUses.get(one) ?? []) : [];
     for (const use of observed) use.observers -= 1;
     if (isRequired(step)) this.#addToHash(this.#hashCodeOf(step));
@@ -100,6 +109,16 @@ export class ModelStore {
       this.hash = hash;
       for (const use of observed) use.observers += 1;
     });
+  }
+
+  #isSuperseded({ supersededFrom, writes }: Step): boolean {
+    return supersededFrom !== undefined && (this.#latestWriteStarts.get(writes[0]!.key) ?? -1) >= supersededFrom;
+  }
+
+  #noteWriteStart(key: string, start: number): void {
+    const before = this.#latestWriteStarts.get(key) ?? -1;
+    this.#latestWriteStarts.set(key, Math.max(before, start));
+    this.undoLog.push(() => this.#latestWriteStarts.set(key, before));
   }
 
   #stateOf({ key }: KeyState | Condition): KeyState {

@@ -68,7 +68,7 @@ class SerialOrderSearch {
     this.#store = new ModelStore(steps, this.#undoLog);
     let previous = this.#head;
     for (const step of steps) {
-      const effect = isRequired(step) ? undefined : JSON.stringify([step.conditions, step.writes]);
+      const effect = isRequired(step) ? undefined : JSON.stringify([step.conditions, step.writes, step.supersededFrom]);
       const entry: Entry = { step, keys: keysOfStep(step), effect, previous, next: undefined, applied: false };
       previous.next = entry;
       previous = entry;

@@ -1,6 +1,7 @@
 /**
  * Checks strict serializability: commits, snapshots and the linearizable single-key calls on their keys must fit one
- * order that respects real time. Keys with LWW writes are left to the linearizability checker.
+ * order that respects real time. An asynchronous write may apply at any time after its start, but not after a write
+ * that began more than the clock skew after it ended. Keys with LWW writes are left to the linearizability checker.
  */
 import { SEARCH_BUDGET_DEFAULT } from '../linearizability.js';
 import { describe, describeValue, groupBy } from '../operation.js';
@@ -44,22 +45,22 @@ function independentGroups(steps: readonly Step[]): Iterable<Step[]> {
   return groupBy(steps, (step) => rootOf(keysOfStep(step)[0]!)).values();
 }
 
-function violationOf({ step, state, unmet }: DeadEnd, steps: readonly Step[]): Violation {
+function violationOf({ step, state, unmet, isSuperseded }: DeadEnd, steps: readonly Step[]): Violation {
   const { key, value, version = '' } = state;
+  const isTooEarly = unmet === undefined && isSuperseded !== true;
   const isRelated = ({ start, conditions, writes }: Step): boolean =>
-    unmet === undefined
+    isTooEarly
       ? conditions.some((one) => one.key === key && one.version === version)
       : start < step.end && writes.some((one) => one.key === key);
   const related = steps
-    .filter((other) => other !== step && other.repeats !== true && (unmet !== undefined || isRequired(other)))
+    .filter((other) => other !== step && other.repeats !== true && (!isTooEarly || isRequired(other)))
     .filter(isRelated)
     .slice(-RELATED_OPERATIONS_MAX)
     .map(({ operation }) => operation);
   const held = `${describeValue(value)}${version === '' ? '' : ` (${version})`}`;
-  const cause =
-    unmet === undefined
-      ? `it overwrites ${held} before all calls that observed it, of which the last is ${describe(related.at(-1)!)}`
-      : `the key is ${held} at that point`;
+  const cause = isTooEarly
+    ? `it overwrites ${held} before all calls that observed it, of which the last is ${describe(related.at(-1)!)}`
+    : `the key is ${held} at that point${isSuperseded ? ', and a write at ONE must not undo a later write' : ''}`;
   const explanation = `no serial order includes ${describe(step.operation)}. In the longest order found, ${cause}`;
   return { key, explanation, operations: [step.operation, ...related] };
 }

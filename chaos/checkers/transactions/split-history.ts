@@ -1,5 +1,6 @@
 /** Prepares a history with transactions for the checkers, most of which look at one key at a time. */
 import type { HistoryItem, HistoryReceipt } from '../../history.js';
+import { firstIndexWhere } from '../binary-search.js';
 import {
   byKey,
   isConditional,
@@ -9,29 +10,38 @@ import {
   mayHaveApplied,
   type Operation,
 } from '../operation.js';
+import { isAsyncWrite, type AsyncWriteLimits } from '../async-writes.js';
 import { outcomesOf, type Outcomes } from './outcomes.js';
 
 export interface SplitHistory extends Outcomes {
   readonly singles: readonly Operation[];
   /** The single-key calls, and one operation for each key that a transaction wrote or a snapshot read. */
   readonly perKey: readonly Operation[];
-  /** The keys of transactions, except those with LWW writes. */
+  /** The keys of transactions and asynchronous writes, except those with LWW writes. */
   readonly isolated: ReadonlySet<string>;
   /** The isolated keys that a commit may have written. Only the serializability checker can order their calls. */
   readonly committed: ReadonlySet<string>;
+  /** Maps the index of each asynchronous write to the start of the first call that it must not undo, if any. */
+  readonly supersededFrom: ReadonlyMap<number, number | undefined>;
 }
 
-export function splitHistory(operations: readonly Operation[]): SplitHistory {
+export function splitHistory(operations: readonly Operation[], limits?: AsyncWriteLimits): SplitHistory {
   const outcomes = outcomesOf(withKeptTtls(operations));
   const singles = operations.filter((one) => !isTransactional(one));
-  const isolated = new Set(outcomes.transactions.flatMap(keysOf));
-  if (isolated.size > 0) for (const { key } of lwwWrites(operations)) isolated.delete(key);
+  const asynchronous = limits === undefined ? [] : singles.filter(isAsyncWrite);
+  const isolated = new Set([...outcomes.transactions, ...asynchronous].flatMap(keysOf));
+  if (limits === undefined && isolated.size > 0) for (const { key } of lwwWrites(operations)) isolated.delete(key);
   const parts = outcomes.transactions.flatMap((one) =>
     (one.items ?? []).flatMap((item) => toPerKeyOperation(one, item, isolated.has(item.key)) ?? []),
   );
   const committed = new Set(parts.filter((one) => mayHaveApplied(one) && isolated.has(one.key)).map(({ key }) => key));
   const perKey = [...singles, ...parts].sort((a, b) => a.start - b.start);
-  return { ...outcomes, singles, perKey, isolated, committed };
+  const firstStartAfter = (timeMs: number): number | undefined =>
+    operations[firstIndexWhere(operations.length, (at) => operations[at]!.startMs > timeMs)]?.start;
+  const supersededFrom = new Map(
+    asynchronous.map(({ index, endMs }) => [index, firstStartAfter(endMs + limits!.clockSkewMs)]),
+  );
+  return { ...outcomes, singles, perKey, isolated, committed, supersededFrom };
 }
 
 /**

@@ -37,6 +37,8 @@ export interface Step {
   /** At most one condition and one write for each key. */
   readonly conditions: readonly Condition[];
   readonly writes: KeyState[];
+  /** Set for an asynchronous write, which cannot follow a write of its key that started at this position or later. */
+  readonly supersededFrom?: number | undefined;
   /** True for expiry, which can happen to a key many times. */
   readonly repeats?: true;
 }
