@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../src/client/client.js';
 import type { Lease } from '../src/client/lock/lease.js';
+import { CLOCK_BOUND_MS } from '../src/core/defaults.js';
 import { verdictOf, type Verdict, type Violation } from './checkers/verdict.js';
 import type { Caller, Workload } from './workload.js';
 
@@ -14,6 +15,7 @@ const LOCK_TTL_MS = 5_000;
 const HOLD_MS = 30;
 const WATCH_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
+const SPARE_LOCKS_MAX = 8;
 
 /** No caller deletes a key and every put renews the TTL, so a key that has a value must keep one. */
 export class ExpiryWorkload implements Workload {
@@ -24,6 +26,10 @@ export class ExpiryWorkload implements Workload {
   readonly #findings = { expiry: newFindings(), leases: newFindings(), watch: newFindings() };
   #lease: Lease | undefined;
   #token = 0;
+  /** Further locks, each of which is released, then deleted at ONE, and then taken and kept until the run ends. */
+  readonly #released: string[] = [];
+  readonly #deleted: { readonly key: string; readonly atMs: number }[] = [];
+  readonly #kept = new Map<string, Lease>();
 
   constructor(private readonly timeoutMs: number) {}
 
@@ -32,7 +38,8 @@ export class ExpiryWorkload implements Workload {
     const options = { level: 'QUORUM', timeoutMs: this.timeoutMs } as const;
     const [draw, startedMs, wasWritten] = [random.unit(), performance.now(), this.#writtenAtMs.has(key)];
     if (draw < 0.1) return this.#holdLock(client);
-    if (draw < 0.4) {
+    if (draw < 0.2) return this.#advanceSpareLock(client, `${LOCK_KEY}-${label()}`);
+    if (draw < 0.45) {
       const { receipt } = await client.put(key, label(), { ...options, ttlMs: TTL_MS });
       return receipt.guarantee === 'eventual' || this.#writtenAtMs.set(key, startedMs);
     }
@@ -40,6 +47,14 @@ export class ExpiryWorkload implements Workload {
     if (wasWritten && receipt.guarantee !== 'eventual')
       this.#judge('expiry', key, found || this.#mayHaveExpired(key), 'a read found no value before its TTL had passed');
     return found;
+  }
+
+  async writeAtOne({ client, random, label }: Caller, key: string): Promise<unknown> {
+    const options = { level: 'ONE', timeoutMs: this.timeoutMs } as const;
+    const lock = random.unit() < 0.5 ? this.#released.shift() : undefined;
+    if (lock === undefined) return client.put(key, label(), { ...options, ttlMs: TTL_MS });
+    await client.delete(lock, options);
+    return this.#deleted.push({ key: lock, atMs: performance.now() });
   }
 
   async observe(client: Client): Promise<() => Promise<Verdict[]>> {
@@ -66,6 +81,10 @@ export class ExpiryWorkload implements Workload {
         while (watched.get(key) !== value && performance.now() < deadlineMs) await sleep(POLL_MS);
         this.#judge('watch', key, watched.get(key) === value, 'a watch did not report the final value');
       }
+      for (const [key, lease] of this.#kept) {
+        const { found } = await client.get(key, { level: 'ALL', timeoutMs: WATCH_TIMEOUT_MS });
+        this.#judge('leases', key, found || lease.signal.aborted, 'an earlier delete at ONE removed the lock');
+      }
       await watch.return();
       await following;
       return Object.entries(this.#findings).map(([name, found]) => verdictOf(name, found.checked, found.violations));
@@ -81,6 +100,18 @@ export class ExpiryWorkload implements Workload {
     await sleep(HOLD_MS);
     if (this.#lease === lease) this.#lease = undefined;
     await lease.release();
+  }
+
+  /** Takes a lock whose key was deleted more than the clock skew ago, or else prepares `newKey` for such a delete. */
+  async #advanceSpareLock(client: Client, newKey: string): Promise<void> {
+    const options = { ttlMs: TTL_MS, waitMs: 0 };
+    if (performance.now() - (this.#deleted[0]?.atMs ?? Infinity) > CLOCK_BOUND_MS) {
+      const { key } = this.#deleted.shift()!;
+      this.#kept.set(key, await client.lock(key, options));
+    } else if (this.#released.length < SPARE_LOCKS_MAX) {
+      await (await client.lock(newKey, options)).release();
+      this.#released.push(newKey);
+    }
   }
 
   #mayHaveExpired(key: string): boolean {

@@ -18,6 +18,11 @@ export interface Workload {
   readonly keys: readonly string[];
   /** Makes one call or a short sequence of calls. It may reject; failures are recorded in the history. */
   step(caller: Caller): Promise<unknown>;
+  /**
+   * Writes one of `keys` at ONE, which is safe only under PC/EC. It has callers of its own, because those of
+   * `step` wait for a majority just when a node is cut off and such a write is delayed.
+   */
+  writeAtOne?(caller: Caller, key: string): Promise<unknown>;
   /** Starts checks that the history cannot show. The returned function ends them, once the cluster has healed. */
   observe?(client: Client): Promise<() => Promise<Verdict[]>>;
 }

@@ -1,4 +1,5 @@
 /** The client workloads of chaos runs. Each chooses its calls with a seeded random number generator. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { SeededRandom } from './measure/seeded-random.js';
 import type { CallOptions } from '../src/client/calls/options.js';
 import type { Level } from '../src/core/level.js';
@@ -13,6 +14,8 @@ interface WorkloadOptions {
   readonly levels: readonly (Level | undefined)[];
   /** Total timeout of each call, in milliseconds. */
   readonly timeoutMs: number;
+  /** Whether the run also has the callers of {@link writersAtOne}. */
+  readonly mixesWrites?: boolean;
 }
 
 export function makeWorkloadKeys(prefix: string, count: number): string[] {
@@ -52,21 +55,27 @@ async function readAndSwap({ client, label }: Caller, key: string, timeoutMs: nu
 export const COUNTER_PREFIX = 'counter';
 
 /** Increments counters by read and compare-and-set. checkers/counters.ts verifies the totals. */
-function counters({ timeoutMs }: WorkloadOptions): Workload {
+function counters({ levels, timeoutMs, mixesWrites }: WorkloadOptions): Workload {
   const keys = makeWorkloadKeys(COUNTER_PREFIX, 4);
   return {
     name: 'counters',
     keys,
     step: ({ client, random }) =>
-      client.update<number>(pick(random, keys), (count = 0) => count + 1, { level: 'QUORUM', timeoutMs }),
+      client.update<number>(pick(random, keys), (count = 0) => count + 1, {
+        level: mixesWrites ? pick(random, levels) : 'QUORUM',
+        timeoutMs,
+      }),
   };
 }
 
 const STOCK_KEY = 'stock';
 const STOCK_BOUNDS = { min: 0, max: 4 };
+/** The distance between the values to which totals are reset, so that a sum shows which reset it follows. */
+const RESET_STEP = 1_000_000;
 
 /** Calls `increment`: adds without bounds to the `total` keys, and adds 1 or -1 within bounds to the `stock` key. */
 function increments({ levels, timeoutMs }: WorkloadOptions): Workload {
+  let resets = 0;
   const keys = [...makeWorkloadKeys('total', 3), STOCK_KEY];
   return {
     name: 'increments',
@@ -80,6 +89,10 @@ function increments({ levels, timeoutMs }: WorkloadOptions): Workload {
       const options = { ...bounds, timeoutMs, opId: label() };
       await client.increment(key, by, options).catch(() => undefined);
       return client.increment(key, by, options);
+    },
+    writeAtOne: ({ client, random }, key) => {
+      const value = key === STOCK_KEY ? random.below(STOCK_BOUNDS.max) : (resets += 1) * RESET_STEP;
+      return client.put(key, value, { level: 'ONE', timeoutMs });
     },
   };
 }
@@ -161,9 +174,15 @@ function sessions({ timeoutMs }: WorkloadOptions): Workload {
 }
 
 /** Transfers money between accounts in transactions, and reads the accounts in snapshots. */
-function bank({ timeoutMs }: WorkloadOptions): Workload {
-  const calls = new BankCalls(timeoutMs);
-  return { name: 'bank', keys: ACCOUNTS, step: ({ client, random, label }) => calls.next(client, random, label) };
+function bank({ timeoutMs, mixesWrites = false }: WorkloadOptions): Workload {
+  const calls = new BankCalls(timeoutMs, mixesWrites);
+  return {
+    name: 'bank',
+    keys: calls.keys,
+    step: ({ client, random, label }) => calls.next(client, random, label),
+    writeAtOne: async ({ client, label }, key) =>
+      ACCOUNTS.includes(key) || client.put(key, label(), { level: 'ONE', timeoutMs }),
+  };
 }
 
 /** All workloads, by their names in scenario files. */
@@ -180,6 +199,28 @@ export const WORKLOADS = {
 } as const satisfies {
   readonly [name: string]: (options: WorkloadOptions) => Workload;
 };
+
+/** Mean pause between a caller's writes at ONE. A node that is cut off accepts them for about a second. */
+const WRITE_AT_ONE_PAUSE_MS = 200;
+
+/**
+ * Returns the workloads that write at ONE to the keys of the given ones. Each key belongs to one of the `clientCount`
+ * callers, because the next write at ONE on the majority's side would supersede a delayed one, and so hide its effect.
+ */
+export function writersAtOne(workloads: readonly Workload[], clientCount: number): Workload[] {
+  return workloads.flatMap((workload) => {
+    const { name, keys } = workload;
+    if (workload.writeAtOne === undefined) return [];
+    const callers: Caller[] = [];
+    const step = async (caller: Caller): Promise<unknown> => {
+      if (!callers.includes(caller)) callers.push(caller);
+      const own = keys.filter((_, at) => at % clientCount === callers.indexOf(caller));
+      await sleep(2 * WRITE_AT_ONE_PAUSE_MS * caller.random.unit());
+      return own.length > 0 && workload.writeAtOne!(caller, pick(caller.random, own));
+    };
+    return { name: `${name}-at-one`, keys, step };
+  });
+}
 
 export type WorkloadName = keyof typeof WORKLOADS;
 

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../src/client/client.js';
+import { CLOCK_BOUND_MS } from '../../src/core/defaults.js';
 import { LEVELS } from '../../src/core/level.js';
 import { ChaosCluster } from '../chaos-cluster.js';
 import type { CheckResult } from '../check.js';
@@ -11,6 +12,7 @@ import type { ReplicaDump } from '../checkers/convergence.js';
 import type { HistoryEvent } from '../history.js';
 import { toHistoryValue } from '../history-writer.js';
 import { Callers } from '../run/callers.js';
+import { hasAsyncWrites } from '../run/engines.js';
 import { awaitConvergence, recordFinalReads } from '../run/replica-convergence.js';
 import { runAllCheckers } from '../run/run-scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
@@ -77,7 +79,8 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
   const converged = await awaitConvergence(reader, CONVERGENCE_TIMEOUT_MS);
   const last = [...clients.values()].at(-1)!;
   await recordFinalReads(keys, last, history);
-  const result = runAllCheckers(history, clients.size, converged);
+  const limits = hasAsyncWrites(phase.engine, phase.policy) ? { clockSkewMs: CLOCK_BOUND_MS } : undefined;
+  const result = runAllCheckers(history, clients.size, converged, limits);
   const results = [result];
   if (more !== undefined) {
     await recordFinalReads(more.keys, last, more.history);

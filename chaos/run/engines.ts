@@ -31,6 +31,11 @@ export function startSystemUnderTest(
   return engine === 'cassandra' ? startChaosCassandra(options) : startChaosCluster({ ...options, ...size });
 }
 
+/** Whether a write at ONE is finished by consensus. Otherwise it is a last-writer-wins write. */
+export function hasAsyncWrites(engine: Engine | undefined, policy: Policy): boolean {
+  return engine !== 'cassandra' && policy === 'PC/EC';
+}
+
 const CASSANDRA_NODES = 3;
 const CASSANDRA_ACTIONS: readonly Action['kind'][] = [
   ...(['partition', 'latency', 'bandwidth', 'resets'] as const),

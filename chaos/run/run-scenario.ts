@@ -1,20 +1,24 @@
 /** Runs a scenario on a new cluster: workload and faults, then healing, convergence and all checkers. */
 import { nodesMatching } from '../../cluster/node-selection.js';
 import type { Client } from '../../src/client/client.js';
+import { CLOCK_BOUND_MS } from '../../src/core/defaults.js';
 import type { Level } from '../../src/core/level.js';
 import { checkOptions, type OptionNames } from '../../src/core/options/option-names.js';
 import type { Policy } from '../../src/core/policy.js';
 import { check, undecidedIf, withVerdict, type CheckResult } from '../check.js';
 import { checkCounters } from '../checkers/counters.js';
 import { isAcknowledged, pairOperations, type Operation } from '../checkers/operation.js';
+import type { AsyncWriteLimits } from '../checkers/async-writes.js';
 import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
+import type { Action } from '../scenario/actions.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
-import { COUNTER_PREFIX, WORKLOADS } from '../workloads.js';
+import { COUNTER_PREFIX, WORKLOADS, writersAtOne } from '../workloads.js';
 import type { Workload } from '../workload.js';
 import { Callers } from './callers.js';
 import {
+  hasAsyncWrites,
   supportedPolicies,
   assertScenarioSupported,
   startSystemUnderTest,
@@ -24,7 +28,7 @@ import {
 import { measure, type RunMetrics } from './run-metrics.js';
 import { awaitConvergence, recordFinalReads, repair, type ConvergenceResult } from './replica-convergence.js';
 import { StepPlayer, type Pacer, type Span } from './step-player.js';
-import { ACCOUNTS, checkTotals } from '../bank/accounts.js';
+import { checkTotals } from '../bank/accounts.js';
 import { checkLocks } from '../bank/locks.js';
 import type { Verdict } from '../checkers/verdict.js';
 
@@ -82,6 +86,11 @@ const CALL_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 8;
 /** Half of the calls use the policy's default level, and the rest an explicit one. */
 const LEVELS: readonly (Level | undefined)[] = [undefined, undefined, undefined, 'QUORUM', 'ONE', 'ALL'];
+/** The actions that end a node's process or destroy its data. */
+const LOSSY_ACTIONS: readonly Action['kind'][] = [
+  ...(['kill', 'restart', 'power-cut', 'remove', 'replace'] as const),
+  ...(['lose-disk', 'rollback-disk', 'flip-bits'] as const),
+];
 
 /**
  * Starts a cluster, runs the scenario's workloads and faults, checks the history and stops the cluster. Violations are
@@ -133,7 +142,11 @@ async function runOnCluster(
 ): Promise<RunResult> {
   const { replicas, steps, seconds } = scenario;
   const history: HistoryEvent[] = [];
-  const workloads = scenario.workloads.map((name) => WORKLOADS[name]({ levels: LEVELS, timeoutMs: CALL_TIMEOUT_MS }));
+  const limits = asyncWriteLimitsOf(scenario, engine, policy);
+  const mixesWrites = limits !== undefined;
+  const workloads = scenario.workloads.map((name) =>
+    WORKLOADS[name]({ levels: LEVELS, timeoutMs: CALL_TIMEOUT_MS, mixesWrites }),
+  );
   const keys = workloads.flatMap((workload) => workload.keys);
   const player = new StepPlayer(cluster, (span, what) => watcher?.span(span, what), pacerOf(watcher, history), seed);
   const any = await cluster.connect({ name: 'any' });
@@ -142,12 +155,13 @@ async function runOnCluster(
   const endObserving = await observe(workloads, any);
   watcher?.phase('running', history);
   const startMs = historyTimeMs();
-  const callers = new Callers({ clients, workloads, seed, pauseMs, into: history });
-  const hasBank = scenario.workloads.includes('bank');
+  const all = mixesWrites ? [...workloads, ...writersAtOne(workloads, clients.size)] : workloads;
+  const callers = new Callers({ clients, workloads: all, seed, pauseMs, into: history });
+  const bank = workloads.find(({ name }) => name === 'bank');
   try {
     // With the bank workload, stop the callers before the final heal. Later calls would release leftover transaction
     // locks, and the run checks that the nodes do that by themselves.
-    await player.play(steps, seconds * 1_000, hasBank ? () => callers.stop() : undefined);
+    await player.play(steps, seconds * 1_000, bank && (() => callers.stop()));
   } finally {
     await callers.stop();
   }
@@ -155,7 +169,7 @@ async function runOnCluster(
   watcher?.phase('healing', history);
   await cluster.heal();
   watcher?.phase('converging', history);
-  const locks = hasBank ? await checkLocks(cluster, ACCOUNTS) : undefined;
+  const locks = bank ? await checkLocks(cluster, bank.keys) : undefined;
   const late = scenario.late?.flatMap((name) => nodesMatching(cluster.nodes, name).map(({ id }) => id));
   // Connect to each node again, because nodes may have joined or left during the run.
   const present = await connectPinnedClients(cluster);
@@ -165,7 +179,7 @@ async function runOnCluster(
   await recordFinalReads(keys, any, history);
   watcher?.phase('checking', history);
   const operations = pairOperations(history);
-  const checked = (await endObserving()).reduce(withVerdict, runAllCheckers(history, replicas, converged));
+  const checked = (await endObserving()).reduce(withVerdict, runAllCheckers(history, replicas, converged, limits));
   const judged = undecidedIf(checked, inconclusiveRunReason(player.spans, operations));
   return {
     scenario,
@@ -182,6 +196,18 @@ async function runOnCluster(
   };
 }
 
+/** Returns undefined if the run may have last-writer-wins writes. */
+function asyncWriteLimitsOf({ steps, nodes }: Scenario, engine: Engine, policy: Policy): AsyncWriteLimits | undefined {
+  const has = (kinds: readonly Action['kind'][]): boolean => steps.some(({ action }) => kinds.includes(action.kind));
+  if (!hasAsyncWrites(engine, policy) || has(['policy'])) return undefined;
+  // A step may name a zone, so one that can lose a write counts against every node that the run can have.
+  const ids = Array.from({ length: nodes + steps.length }, (_, at) => `n${at + 1}`);
+  return {
+    clockSkewMs: has(['skew', 'drift']) ? Infinity : CLOCK_BOUND_MS,
+    failedNodes: has(LOSSY_ACTIONS) ? ids : [],
+  };
+}
+
 /** Starts the workloads' own checks. Returns a function that ends them. */
 async function observe(workloads: readonly Workload[], client: Client): Promise<() => Promise<Verdict[]>> {
   const ends = await Promise.all(workloads.flatMap((workload) => workload.observe?.(client) ?? []));
@@ -193,8 +219,14 @@ export function runAllCheckers(
   history: readonly HistoryEvent[],
   replicas: number,
   converged?: ConvergenceResult,
+  asyncWrites?: AsyncWriteLimits,
 ): CheckResult {
-  const result = check(history, { replicas, dumps: converged?.dumps, replicasOf: converged?.replicasOf });
+  const result = check(history, {
+    replicas,
+    dumps: converged?.dumps,
+    replicasOf: converged?.replicasOf,
+    asyncWrites,
+  });
   return withVerdict(
     result,
     checkCounters(pairOperations(history), (key) => key.startsWith(COUNTER_PREFIX)),

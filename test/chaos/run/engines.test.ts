@@ -31,6 +31,7 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
     'come-and-go',
     'flipped-bits',
     'full-disk',
+    'mixed-levels',
     'old-disk',
     'policy-change',
     'power-cut',
