@@ -2,6 +2,7 @@ import test from 'ava';
 import { withDamage } from './plan/draw-damage-plan.js';
 import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
+import { withMixedLevels } from './plan/mixed-levels.js';
 import { runPlan } from './run-plan.js';
 import { withTransactions } from './transactions/draw-transaction-plan.js';
 
@@ -18,7 +19,7 @@ for (const [flag, draw] of Object.entries(KINDS))
     t.timeout(600_000);
     let damaged = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const result = runPlan(withDamage(draw(seed)));
+      const result = runPlan(withDamage(withMixedLevels(draw(seed))));
       t.is(result.violation, undefined, `npm run sim -- ${flag}--damage --seed ${seed} --replay`);
       damaged += result.damaged;
     }

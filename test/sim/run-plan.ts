@@ -20,6 +20,8 @@ import { checkTombstonePurge } from './checkers/tombstone-purge.js';
 import { checkRunHistory } from './checkers/history-checker.js';
 import { checkFastClockRecovery } from './fast-clock-recovery.js';
 import type { Plan } from './plan/plan.js';
+import { staysUnderPcEc } from './plan/mixed-levels.js';
+import { AsyncWriteConditions } from './checkers/async-write-conditions.js';
 import { conflictsOn } from './checkers/lineage.js';
 import type { RangeCounts } from './checkers/range-checker.js';
 import { Recorder } from './checkers/recorder.js';
@@ -85,6 +87,7 @@ class PlanRun {
   readonly #ring: Ring;
   readonly #recorder: Recorder;
   readonly #faults: Faults;
+  readonly #conditions: AsyncWriteConditions;
   readonly #transactions: TransactionWorkload | undefined;
   readonly #acknowledged: MutateRequest[] = [];
   #scanners: ReturnType<typeof beginScans> = [];
@@ -116,13 +119,16 @@ class PlanRun {
     });
     this.#recorder = new Recorder(this.#cluster.scheduler);
     this.#faults = new Faults(this.#cluster, plan.faults, this.#trace);
+    this.#conditions = new AsyncWriteConditions(plan, this.#cluster);
     this.#transactions = plan.transactions && new TransactionWorkload(this.#clientOptions);
   }
 
   get #clientOptions() {
     const onInvoke = (): void => {
       this.#checkExpiry();
+      this.#conditions.readClocks();
       this.#faults.operationBegins();
+      this.#conditions.readClocks();
     };
     return { plan: this.#plan, cluster: this.#cluster, unanswered: this.#unanswered, trace: this.#trace, onInvoke };
   }
@@ -175,11 +181,16 @@ class PlanRun {
     this.#settle();
     this.#checkExpiry();
     checkClocksBounded(cluster.nodes);
+    this.#conditions.readClocks();
     this.#alignClocks();
     this.#settleMembers();
     if (this.damaged > 0) checkDamageRepaired(cluster);
     this.#policy = settlePolicy(cluster, this.#plan.keys);
-    if (this.#transactions !== undefined) return this.#transactions.check((key) => this.#ring.replicasOf(key));
+    const asyncWrites = staysUnderPcEc(this.#plan) ? this.#conditions.limits(this.history) : undefined;
+    if (this.#transactions !== undefined) {
+      if (this.#plan.transactions!.writesAtOne !== undefined) this.#drainHints();
+      return this.#transactions.check((key) => this.#ring.replicasOf(key), asyncWrites);
+    }
     this.#checkClockRecovery();
     this.#drainHints();
     for (const key of this.#plan.keys) this.#converge(key);
@@ -201,6 +212,7 @@ class PlanRun {
       stored: this.#watch.storedValues,
       discarded,
       hasLost: this.#watch.hasLost,
+      asyncWrites,
     });
   }
 

@@ -4,6 +4,7 @@ import { drawClockPlan, drawMemberPlan, drawPlan, type SchedulerKind } from './p
 import { withDamage } from './plan/draw-damage-plan.js';
 import { withFullDisks } from './plan/draw-full-disk-plan.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
+import { withMixedLevels } from './plan/mixed-levels.js';
 import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
 import { drawZonePlan } from './plan/draw-zone-plan.js';
@@ -67,7 +68,8 @@ const drawStatic = values.clocks ? drawClockPlan : drawPlan;
 const drawUsual = values.zones ? drawZonePlan : values.members ? drawMemberPlan : drawStatic;
 const drawFaults: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
 const drawWork: typeof drawPlan = values.transactions ? (...args) => withTransactions(drawFaults(...args)) : drawFaults;
-const drawData: typeof drawPlan = values.damage ? (...args) => withDamage(drawWork(...args)) : drawWork;
+const drawLevels: typeof drawPlan = (...args) => withMixedLevels(drawWork(...args));
+const drawData: typeof drawPlan = values.damage ? (...args) => withDamage(drawLevels(...args)) : drawLevels;
 const drawDisks: typeof drawPlan = values['full-disks'] ? (...args) => withFullDisks(drawData(...args)) : drawData;
 const draw: typeof drawPlan = values.competing
   ? (...args) => ({ ...drawDisks(...args), forwardsWrites: false })

@@ -1,6 +1,7 @@
 import test from 'ava';
 import type { RangeCounts } from './checkers/range-checker.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
+import { withMixedLevels } from './plan/mixed-levels.js';
 import { runPlan } from './run-plan.js';
 
 const SEEDS = 16;
@@ -15,7 +16,7 @@ for (const { scheduler, hasMembers } of [
     const totals: Partial<Record<keyof RangeCounts | 'scan' | 'items' | 'omissions', number>> = {};
     const add = (name: keyof typeof totals, count: number): void => void (totals[name] = (totals[name] ?? 0) + count);
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const plan = drawScanPlan(seed, scheduler, hasMembers);
+      const plan = withMixedLevels(drawScanPlan(seed, scheduler, hasMembers));
       const { violation, scans, ranges, history } = runPlan(plan);
       t.is(violation, undefined, `seed ${seed}: ${violation?.message}`);
       add('scan', scans);

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { drawZonePlan } from './plan/draw-zone-plan.js';
+import { withMixedLevels } from './plan/mixed-levels.js';
 import { runPlan } from './run-plan.js';
 
 const SEEDS = 40;
@@ -8,7 +9,7 @@ test(`no invariant is broken in ${SEEDS} runs that adopt or change zones under f
   t.timeout(600_000);
   let overlapping = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const plan = drawZonePlan(seed);
+    const plan = withMixedLevels(drawZonePlan(seed));
     const { violation, memberSteps } = runPlan(plan);
     t.is(violation, undefined, `npm run sim -- --zones --seed ${seed} --replay`);
     if (memberSteps > 0 && plan.faults.every(({ kind }) => kind !== 'member')) overlapping += 1;

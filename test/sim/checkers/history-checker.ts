@@ -2,6 +2,7 @@
 import { check } from '../../../chaos/check.js';
 import type { DiscardedWrite } from '../../../chaos/checkers/lost-writes.js';
 import { isLinearizable, pairOperations, type Operation } from '../../../chaos/checkers/operation.js';
+import type { AsyncWriteLimits } from '../../../chaos/checkers/async-writes.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
 import { Violation } from './violation.js';
 
@@ -16,19 +17,22 @@ export interface FinishedRun {
   /** The acknowledged writes that nodes logged as overwritten by a concurrent write. */
   readonly discarded: readonly DiscardedWrite[];
   /**
-   * Whether a disk was lost during the run. Writes stored only there may then disappear, so the lost-writes checker is
-   * ignored. `Lineage` still checks the writes that had other copies.
+   * Whether a disk was lost during the run. LWW writes stored only there may then disappear, so the lost-writes checker
+   * is ignored. `Lineage` still checks the writes that had other copies.
    */
   readonly hasLost: boolean;
+  /** Set if the whole run was under PC/EC, and so had no LWW writes. */
+  readonly asyncWrites: AsyncWriteLimits | undefined;
 }
 
 /** Checks a run's operation history and throws the first consistency violation found. */
-export function checkRunHistory({ events, replicas, lasting, stored, discarded, hasLost }: FinishedRun): void {
+export function checkRunHistory(run: FinishedRun): void {
+  const { events, replicas, lasting, stored, discarded, hasLost, asyncWrites } = run;
   const operations = pairOperations(events);
   failuresNeverShow(operations, lasting, stored);
   oneVersionPerWrite(operations);
-  for (const { checker, violations, undecidedKeys } of check(events, { replicas, discarded }).verdicts) {
-    if (violations.length > 0 && !(hasLost && checker === 'lost-writes'))
+  for (const { checker, violations, undecidedKeys } of check(events, { replicas, discarded, asyncWrites }).verdicts) {
+    if (violations.length > 0 && !(hasLost && asyncWrites === undefined && checker === 'lost-writes'))
       throw new Violation(checker, violations.map(({ explanation }) => explanation).join('\n'));
     if (undecidedKeys.length > 0)
       throw new Violation(`${checker} reaches a verdict`, `undecided keys: ${undecidedKeys.join()}`);

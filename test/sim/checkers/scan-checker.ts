@@ -1,6 +1,5 @@
 /** Checks the keys that a scan returned. */
 import { compareInScanOrder, isInRange, type KeyRange } from '../../../src/core/scan/key-range.js';
-import type { Plan } from '../plan/plan.js';
 import { Violation } from './violation.js';
 
 /** Throws unless `shown` is in order, within the range, and has each `lasting` key of the range exactly once. */
@@ -14,13 +13,4 @@ export function checkScan(range: KeyRange, shown: readonly string[], lasting: re
   if (shown.some((key, at) => at > 0 && compareInScanOrder(range, key, shown[at - 1]!) < 0))
     throw new Violation('a scan returns keys in order', result);
   if (shown.some((key) => !isInRange(key, range))) throw new Violation('a scan stays within its range', result);
-}
-
-/**
- * Whether a get that finds no value would always be linearizable in this run. An omission has no receipt that could
- * report a weaker guarantee, such as after a write at ONE (docs/protocol.md rule 12).
- */
-export function omitsLinearizably({ policy, workload, faults }: Plan): boolean {
-  const isFixed = !faults.some(({ kind }) => kind === 'policy');
-  return isFixed && policy === 'PC/EC' && workload.levels.ONE === 0;
 }

@@ -4,6 +4,7 @@ import type { Client } from '../../../src/client/client.js';
 import type { Lease } from '../../../src/client/lock/lease.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { drawClockPlan } from '../plan/draw-plan.js';
+import { withMixedLevels } from '../plan/mixed-levels.js';
 import { runPlan } from '../run-plan.js';
 import { NODES, WatchedCluster } from '../watch/watched-cluster.js';
 
@@ -36,7 +37,11 @@ function restart(cluster: WatchedCluster, node: string, offsetMs: number): Promi
 
 test.serial('no value expires early in random runs with a minority of wrong clocks', (t) => {
   for (let seed = 11; seed <= 10 + 5 * SEEDS; seed += 1)
-    t.is(runPlan(drawClockPlan(seed)).violation?.message, undefined, `npm run sim -- --clocks --seed ${seed} --replay`);
+    t.is(
+      runPlan(withMixedLevels(drawClockPlan(seed))).violation?.message,
+      undefined,
+      `npm run sim -- --clocks --seed ${seed} --replay`,
+    );
 });
 
 for (let seed = 1; seed <= SEEDS; seed += 1)

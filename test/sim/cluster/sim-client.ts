@@ -8,6 +8,7 @@ import { replicationFormOf, type Policy } from '../../../src/core/policy.js';
 import type { MutateRequest, Request } from '../../../src/core/requests/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
 import { Attempts, type AttemptsOptions, type End } from '../plan/attempts.js';
+import { nodesFor } from '../plan/mixed-levels.js';
 import type { ClientKind, Plan } from '../plan/plan.js';
 import { Prng } from '../plan/prng.js';
 import type { Recorder } from '../checkers/recorder.js';
@@ -97,7 +98,7 @@ export class SimClient {
     this.#options.onInvoke();
     new Attempts({
       cluster,
-      nodes: this.#nodes,
+      nodes: nodesFor(request, this.#nodes, plan.workload),
       random,
       clock: this.#clock,
       workload: plan.workload,

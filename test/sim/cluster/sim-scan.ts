@@ -6,8 +6,9 @@ import type { Level } from '../../../src/core/level.js';
 import type { PageReply, Reply, ScanRequest } from '../../../src/core/requests/request.js';
 import { compareInScanOrder, isInRange, rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Moment, Recorder } from '../checkers/recorder.js';
-import { checkScan, omitsLinearizably } from '../checkers/scan-checker.js';
+import { checkScan } from '../checkers/scan-checker.js';
 import { Violation } from '../checkers/violation.js';
+import { staysUnderPcEc } from '../plan/mixed-levels.js';
 import type { Plan, ScanPlan } from '../plan/plan.js';
 import type { Prng } from '../plan/prng.js';
 import type { SimCluster } from './sim-cluster.js';
@@ -142,7 +143,7 @@ export class SimScan {
       const call = { process: `${label}/${key}`, key, kind: 'get' } as const;
       const item = page.items[at];
       if (item !== undefined) recorder.read(call, began, item);
-      else if (at < 0 && request.level !== 'ONE' && omitsLinearizably(plan)) recorder.read(call, began, 'absent');
+      else if (at < 0 && request.level !== 'ONE' && staysUnderPcEc(plan)) recorder.read(call, began, 'absent');
     }
   }
 }

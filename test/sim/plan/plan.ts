@@ -78,6 +78,8 @@ export interface Workload {
    * The probability that a client talks to only one node and takes its timestamps from that node's clock. Default: 0.
    */
   readonly pinned?: number;
+  /** A node that receives every call at ONE and no other, as a distant one does from the clients beside it. */
+  readonly remoteNode?: string | undefined;
   /** Assigns each client a private key, so that its replies depend only on its own operations. */
   readonly ownKeys?: boolean;
   /** The mean one-way delay between a client and a node. */
@@ -118,6 +120,8 @@ export interface Plan extends NodeSettings {
     readonly slots: number;
     /** If set, writes also increment and keep expiries, and these keys hold integers. */
     readonly counters?: readonly string[] | undefined;
+    /** The share of calls that are plain writes at ONE. Default: 0. */
+    readonly writesAtOne?: number;
   };
   readonly clients: readonly { readonly name: string; readonly operations: number }[];
   readonly workload: Workload;

@@ -1,5 +1,6 @@
 /** Runs a fixed range of seeds for the test suite and reports the first failure. */
 import { drawPlan, type SchedulerKind } from './draw-plan.js';
+import { withMixedLevels } from './mixed-levels.js';
 import { reportFailure } from '../checkers/report.js';
 import { runPlan } from '../run-plan.js';
 
@@ -12,7 +13,7 @@ export interface SeedsRun {
 export function runSeeds(first: number, count: number, scheduler: SchedulerKind): SeedsRun {
   let operations = 0;
   for (let seed = first; seed < first + count; seed += 1) {
-    const plan = drawPlan(seed, scheduler);
+    const plan = withMixedLevels(drawPlan(seed, scheduler));
     const result = runPlan(plan);
     operations += result.operations;
     if (result.violation === undefined) continue;

@@ -48,6 +48,12 @@ export function gatedItems(random: Prng, counter: string, gate: string): Transac
   ];
 }
 
+/** Draws a put or delete without a condition, as a write at ONE must be. */
+export function plainWrite(random: Prng, name: string, isCounter: boolean): ValueWrite {
+  const value = random.chance(0.2) ? null : Buffer.from(isCounter ? String(amount(random)) : name);
+  return { value, encoding: 'bytes', ttlMs: 0 };
+}
+
 function amount(random: Prng): number {
   return 1 + Math.floor(random.unit() * AMOUNT_MAX);
 }

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from '../plan/draw-plan.js';
+import { withMixedLevels } from '../plan/mixed-levels.js';
 import { withPinnedSettings } from '../plan/node-settings.js';
 import type { Plan } from '../plan/plan.js';
 import { runPlan } from '../run-plan.js';
@@ -16,7 +17,7 @@ for (const [faults, flag, draw] of [
     t.timeout(600_000);
     let checked = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { violation, operations } = runPlan(withTransactions(draw(seed)));
+      const { violation, operations } = runPlan(withMixedLevels(withTransactions(draw(seed))));
       t.is(violation, undefined, `npm run sim -- --transactions${flag} --seed ${seed} --replay`);
       checked += operations;
     }
@@ -69,6 +70,20 @@ test('the search rejects fractured reads, stale reads, write skew and false conf
       step(1, 3, { reads: { b: null }, writes: { a: '2' } }),
     ),
   );
+});
+
+test('the search lets a write at ONE apply late or never, but not after a later write', (t) => {
+  const early = step(0, Infinity, { outcome: 'unknown', writes: { a: '100' }, supersededFrom: 4 });
+  const holds = (...steps: Step[]) => hasSerialOrder(steps, ['a', 'b']);
+  const commit = (start: number) => step(start, 5, { writes: { a: '1', b: '1' } });
+  const read = (a: string) => step(8, 9, { reads: { a, b: '1' } });
+  const add = step(6, 7, { updates: { a: { kind: 'increment', by: 2, max: 500, hasTtl: false, result: 102 } } });
+  t.true(holds(early, commit(4), read('1')));
+  t.true(holds(early, commit(3), read('100')));
+  t.true(holds(early, commit(3), add));
+  t.false(holds(early, commit(4), read('100')));
+  t.false(holds(early, commit(4), add));
+  t.false(holds({ ...early, outcome: 'applied', end: 2 }, step(3, 4, { reads: { a: null } })));
 });
 
 test('the search rejects wrong sums, lost increments, false refusals and lost expiries', (t) => {

@@ -17,6 +17,8 @@ export interface Step {
   readonly rejects: Values;
   readonly writes: Values;
   readonly updates?: Readonly<Record<string, Update>>;
+  /** Set for a write at ONE, which cannot follow a write of its key that started at this position or later. */
+  supersededFrom?: number | undefined;
 }
 
 const STATES_MAX = 300_000;
@@ -34,7 +36,8 @@ export function hasSerialOrder(history: readonly Step[], keys: readonly string[]
     // A read that fits cannot make a later step impossible.
     const read = ready.find((step) => Object.keys(writesOf(step, state)).length === 0);
     return (read === undefined ? ready : [read]).some((step) => {
-      const rest = left.filter((other) => other !== step);
+      const rest = left.filter((other) => other !== step && !supersedes(step, state, other));
+      if (left.some((other) => other.outcome === 'applied' && supersedes(step, state, other))) return false;
       return !overwritesNeeded(step, state, rest) && search(rest, { ...state, ...writesOf(step, state) });
     });
   };
@@ -47,6 +50,10 @@ export function hasSerialOrder(history: readonly Step[], keys: readonly string[]
 function writesOf({ writes, updates = {} }: Step, state: Values): Values {
   const updated = Object.entries(updates).map(([key, update]) => [key, valueAfter(state[key]!, update)!] as const);
   return { ...writes, ...Object.fromEntries(updated.filter(([key, value]) => value !== state[key])) };
+}
+
+function supersedes(step: Step, state: Values, { supersededFrom = Infinity, writes }: Step): boolean {
+  return step.start >= supersededFrom && Object.keys(writesOf(step, state)).some((key) => key in writes);
 }
 
 function fits({ reads, rejects, updates = {} }: Step, state: Values): boolean {

@@ -1,6 +1,8 @@
 /**
  * Runs random transactions, snapshots, scans and single-key calls on shared keys, and checks strict serializability.
  */
+import { mayBeDropped, type AsyncWriteLimits } from '../../../chaos/checkers/async-writes.js';
+import type { HistoryReceipt } from '../../../chaos/history.js';
 import { IDEMPOTENCY_LIFETIME_MS } from '../../../src/core/defaults.js';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { isAddition } from '../../../src/core/register/counter.js';
@@ -20,9 +22,10 @@ import { describeReply } from '../checkers/transcript.js';
 import { Violation } from '../checkers/violation.js';
 import type { SimClientOptions } from '../cluster/sim-client.js';
 import type { SimNode } from '../cluster/sim-node.js';
+import { nodesFor, staysUnderPcEc } from '../plan/mixed-levels.js';
 import { Prng } from '../plan/prng.js';
 import { modelledValue } from './modelled-values.js';
-import { effectsOf, gatedItems, varied } from './random-writes.js';
+import { effectsOf, gatedItems, plainWrite, varied } from './random-writes.js';
 import { hasSerialOrder, type Step, type Values } from './serial-order.js';
 
 type Options = Pick<SimClientOptions, 'plan' | 'cluster' | 'unanswered' | 'trace' | 'onInvoke'>;
@@ -34,6 +37,12 @@ interface Write {
   readonly isRerun: boolean;
   /** The attempts that were sent and not definitely refused. */
   unresolved: number;
+}
+
+/** The first acknowledgement of a write at ONE, which does not say that the write has been applied. */
+interface EarlyReply {
+  readonly timeMs: number;
+  readonly receipt: HistoryReceipt;
 }
 
 const UNLOCKED_WITHIN_MS = 10_000;
@@ -64,7 +73,9 @@ export class TransactionWorkload {
   readonly #seen = new Map<string, { expect: Expectation; value: string | null }>();
   /** The values of transactions that any read has returned, at any level. */
   readonly #revealed = new Set<string>();
-  #events = 0;
+  readonly #earlyReplies = new Map<Step, EarlyReply>();
+  /** The time of each position in the order of events. */
+  readonly #eventTimesMs: number[] = [];
   #isStopped = false;
 
   constructor(private readonly options: Options) {
@@ -91,7 +102,9 @@ export class TransactionWorkload {
       onInvoke();
       const kind = this.#random.pick(KINDS);
       const name = `${client}.${operations}`;
-      if (plan.transactions!.counters !== undefined && this.#random.chance(GATED_SHARE))
+      const { counters, writesAtOne } = plan.transactions!;
+      if (writesAtOne !== undefined && this.#random.chance(writesAtOne)) this.#writeAtOne(name, timeoutMs, next);
+      else if (counters !== undefined && this.#random.chance(GATED_SHARE))
         this.#write(name, 'commit', timeoutMs, next, gatedItems(this.#random, this.#keys[0]!, this.#keys.at(-1)!));
       else if (kind === 'commit' || kind === 'write') this.#write(name, kind, timeoutMs, next);
       else if (kind === 'check') this.#readAndCheck(name, timeoutMs, next);
@@ -105,26 +118,45 @@ export class TransactionWorkload {
   }
 
   /** Call when the cluster has healed. */
-  check(replicasOf: (key: string) => readonly string[]): void {
+  check(replicasOf: (key: string) => readonly string[], limits: AsyncWriteLimits | undefined): void {
     const { cluster } = this.options;
     const isLocked = (key: string): boolean =>
       replicasOf(key).some((node) => cluster.node(node).disk.synced(key)?.state?.intent != null);
     cluster.run(cluster.scheduler.nowMs + UNLOCKED_WITHIN_MS, () => !this.#keys.some(isLocked));
     if (this.#keys.some(isLocked)) throw new Violation('no key stays locked', this.#keys.filter(isLocked).join());
     for (const write of this.#writes.values())
-      if (write.step.outcome === 'unknown' && this.#isRemembered(write))
+      if (write.step.outcome === 'unknown' && write.request.level !== 'ONE' && this.#isRemembered(write))
         this.#await((done) => this.#resolve(write, done));
+    const healedAt = this.#nextEvent();
     const snapshot = (): boolean =>
       this.#await((done) => this.#read('final', this.#readRequest('snapshot', this.#keys, FINAL_TIMEOUT_MS), done))
         ?.kind === 'snapshot';
     if (![1, 2, 3].some(snapshot)) throw new Violation('a healed cluster answers', 'the final snapshot failed');
     for (const write of this.#writes.values()) if (write.unresolved === 0) this.#decide(write, 'notApplied');
     for (const name of this.#revealed) this.#decide(this.#writes.get(name)!, 'applied');
+    for (const [step, reply] of this.#earlyReplies) this.#constrain(step, reply, limits!, healedAt);
     const records = [...this.#writes.values()].filter(({ isRerun }) => isRerun).map(({ step }) => recordOf(step));
     const verdict = hasSerialOrder(this.#steps, [...this.#keys, ...records]);
     if (verdict === true) return;
     const history = this.#steps.map((step) => JSON.stringify(step)).join('\n');
     throw new Violation(verdict === false ? 'strict serializability' : 'the search reaches a verdict', history);
+  }
+
+  /** Keeps a write at ONE from undoing later writes, and requires it by `healedAt` unless it may have been dropped. */
+  #constrain(step: Step, { timeMs, receipt }: EarlyReply, limits: AsyncWriteLimits, healedAt: number): void {
+    const times = this.#eventTimesMs;
+    const first = times.findIndex((one) => one > timeMs + limits.clockSkewMs);
+    if (first >= 0) step.supersededFrom = first;
+    const [key] = Object.keys(step.writes) as [string];
+    const startMs = times[step.start]!;
+    const endMsOf = (one: Step): number => this.#earlyReplies.get(one)?.timeMs ?? times[one.end] ?? Infinity;
+    const others = this.#steps.filter((one) => one !== step && (key in one.writes || key in (one.updates ?? {})));
+    const mayBeSuperseded = others.some(
+      (one) => one.outcome !== 'notApplied' && endMsOf(one) + limits.clockSkewMs >= startMs,
+    );
+    const endsMs = others.map((one) => Math.min(endMsOf(one), times[healedAt]!));
+    if (receipt.superseded || mayBeSuperseded || mayBeDropped({ startMs, receipt }, endsMs, limits)) return;
+    Object.assign(step, { outcome: 'applied', end: healedAt });
   }
 
   /** Aligning the clocks can advance them by days, after which an idempotency key counts as unused (rule 20). */
@@ -142,7 +174,7 @@ export class TransactionWorkload {
       const items = keys.map((key) => ({ key, expect: this.#seen.get(key)?.expect ?? 'absent', write: null }));
       if (this.#random.chance(0.7))
         return this.#write(name, 'commit', timeoutMs, done, [this.#item(name, keys[0]!, 'commit'), ...items.slice(1)]);
-      const start = this.#events++;
+      const start = this.#nextEvent();
       const reads = Object.fromEntries(keys.map((key) => [key, this.#seen.get(key)?.value ?? null]));
       this.#send(name, this.#request(this.#slot(), transactionOf('validate', items), timeoutMs), (reply) => {
         if (reply.kind === 'mutated') this.#addStep(name, start, { reads });
@@ -165,7 +197,7 @@ export class TransactionWorkload {
     const opId = random.chance(0.4) ? name : null;
     const isRerun = kind === 'commit' && action === 'try' && opId !== null && random.chance(0.5);
     const { writes, updates } = effectsOf(items);
-    const step = this.#addStep(name, this.#events++, {
+    const step = this.#addStep(name, this.#nextEvent(), {
       reads: Object.fromEntries(reads) as Values,
       writes: isRerun ? { ...writes, [recordOf({ name })]: name } : writes,
       updates,
@@ -183,7 +215,7 @@ export class TransactionWorkload {
       // Another process repeats an idempotency key under its own operation id, and in another slot.
       const isNew = isRerun || (write.request.idempotencyKey !== null && action === 'commit' && random.chance(0.5));
       const request = isNew ? create() : write.request;
-      const start = isRerun ? this.#events++ : step.start;
+      const start = isRerun ? this.#nextEvent() : step.start;
       write.unresolved += 1;
       this.#send(name, request, (reply) => {
         this.#onWriteReply(write, start, reply);
@@ -197,6 +229,35 @@ export class TransactionWorkload {
     const { scheduler } = this.options.cluster;
     if (random.chance(hedges)) scheduler.atTime(random.around(20), undefined, () => attempt(0));
     if (random.chance(lateCopies)) scheduler.atTime(random.between(20, 350), undefined, () => attempt(0));
+  }
+
+  #writeAtOne(name: string, timeoutMs: number, done: () => void): void {
+    const { plan, cluster, trace } = this.options;
+    const random = this.#random;
+    const key = random.pick(this.#keys);
+    const item = {
+      key,
+      expect: null,
+      write: plainWrite(random, name, plan.transactions!.counters?.includes(key) === true),
+    };
+    const step = this.#addStep(name, this.#nextEvent(), { ...effectsOf([item]), outcome: 'unknown', end: Infinity });
+    const operation = makeOperation(this.#newId(), 'lww', singleWrite(item));
+    const request: MutateRequest = { kind: 'mutate', key, level: 'ONE', operation, idempotencyKey: null, timeoutMs };
+    const write = { step, request, isRerun: false, unresolved: 0 };
+    this.#writes.set(name, write);
+    trace(`write at ONE ${JSON.stringify(step)}`);
+    const attempt = (): void => {
+      write.unresolved += 1;
+      this.#send(name, request, (reply) => {
+        if (reply.kind === 'error' && reply.error.definite) write.unresolved -= 1;
+        if (reply.kind === 'mutated' && !this.#earlyReplies.has(step))
+          this.#earlyReplies.set(step, { timeMs: cluster.scheduler.nowMs, receipt: reply.receipt });
+        done();
+      });
+    };
+    attempt();
+    if (random.chance(plan.workload.hedges)) cluster.scheduler.atTime(random.around(20), undefined, attempt);
+    if (random.chance(plan.workload.lateCopies)) cluster.scheduler.atTime(random.between(20, 350), undefined, attempt);
   }
 
   #item(name: string, key: string, kind: 'commit' | 'write'): TransactionItem {
@@ -248,7 +309,7 @@ export class TransactionWorkload {
     if (step.outcome !== 'unknown')
       throw new Violation('one outcome per operation', `${step.name} was ${step.outcome}, and then ${outcome}`);
     step.outcome = outcome;
-    step.end = this.#events++;
+    step.end = this.#nextEvent();
   }
 
   #readRequest(kind: 'snapshot' | 'get' | 'scan', keys: readonly string[], timeoutMs: number): Request {
@@ -261,7 +322,7 @@ export class TransactionWorkload {
   }
 
   #read(name: string, request: Request, done: (reply: Reply) => void): void {
-    const start = this.#events++;
+    const start = this.#nextEvent();
     const record = (
       keys: readonly string[],
       readOf: (key: string) => ValueReply | undefined,
@@ -270,12 +331,11 @@ export class TransactionWorkload {
       const reads = Object.fromEntries(keys.map((key) => [key, this.#observe(key, readOf(key), isLinearizable)]));
       if (isLinearizable) this.#addStep(name, start, { reads });
     };
+    const isExact = 'level' in request && request.level !== 'ONE' && staysUnderPcEc(this.options.plan);
     this.#send(name, request, (reply) => {
       if (reply.kind === 'value' && request.kind === 'get')
-        record([request.key], () => reply, reply.receipt.guarantee === 'linearizable');
+        record([request.key], () => reply, reply.receipt.guarantee === 'linearizable' || isExact);
       else if (reply.kind === 'page' && request.kind === 'scan') {
-        const { policy, faults } = this.options.plan;
-        const isExact = policy === 'PC/EC' && request.level !== 'ONE' && faults.every(({ kind }) => kind !== 'policy');
         for (const key of this.#keys.filter((one) => one <= (reply.through ?? 'u')))
           record([key], () => reply.items[reply.keys.indexOf(key)], isExact);
       } else if (
@@ -304,11 +364,15 @@ export class TransactionWorkload {
     return value;
   }
 
+  #nextEvent(): number {
+    return this.#eventTimesMs.push(this.options.cluster.scheduler.nowMs) - 1;
+  }
+
   #addStep(name: string, start: number, fields: Partial<Step>): Step {
     const step: Step = {
       name,
       start,
-      end: this.#events++,
+      end: this.#nextEvent(),
       outcome: 'applied',
       reads: {},
       rejects: {},
@@ -322,7 +386,7 @@ export class TransactionWorkload {
   #send(name: string, request: Request, onReply: (reply: Reply) => void): void {
     const { cluster, plan, unanswered, trace } = this.options;
     const { clientDelayMs, clientDrop } = plan.workload;
-    const node = this.#someNode();
+    const node = this.#random.pick(nodesFor(request, cluster.nodes, plan.workload));
     const { host } = node;
     if (!node.running) return;
     cluster.scheduler.after(this.#random.around(clientDelayMs), host, () => {
