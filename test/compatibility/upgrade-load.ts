@@ -10,6 +10,8 @@ import type { Client } from '../../src/index.js';
 const PREFIX = 'load/';
 const OVERWRITE_PERIOD = 50;
 const PAUSE_MS = 10;
+/** Longer, because each new key slows the scans. */
+const PAUSE_AT_ONE_MS = 50;
 const TIMEOUT_MS = 120_000;
 
 interface Value {
@@ -22,6 +24,8 @@ export class UpgradeLoad {
   readonly #failures: string[] = [];
   /** The last acknowledged sequence number of each key. Each key has one writer. */
   readonly #acknowledged = new Map<string, number>();
+  /** The same for the keys that are written at ONE, whose writes may become visible after they are acknowledged. */
+  readonly #acknowledgedAtOne = new Map<string, number>();
   readonly #watched = new Map<string, Map<string, number>>();
   readonly #loops: Promise<void>[] = [];
   #isStopped = false;
@@ -35,6 +39,7 @@ export class UpgradeLoad {
     for (const [sdk, client] of Object.entries(this.clients)) {
       await this.#put(sdk, client, 0);
       this.#repeat(`${sdk} puts`, (round) => this.#put(sdk, client, round));
+      this.#repeat(`${sdk} puts at ONE`, (round) => this.#put(sdk, client, round, 'ONE'), PAUSE_AT_ONE_MS);
       this.#repeat(`${sdk} gets`, (round) => this.#get(client, round));
       this.#repeat(`${sdk} scans`, () => this.#scan(client));
       this.#repeat(`${sdk} locks`, () => this.#lock(client));
@@ -50,7 +55,7 @@ export class UpgradeLoad {
     await this.#waitFor(() =>
       before.filter(([name, count]) => this.counts[name]! < count + operations).map(([name]) => name),
     );
-    const written = [...this.#acknowledged];
+    const written = [...this.#acknowledged, ...this.#acknowledgedAtOne];
     await this.#waitFor(() =>
       [...this.#watched].flatMap(([sdk, seen]) =>
         written.filter(([key, sequence]) => (seen.get(key) ?? -1) < sequence).map(([key]) => `${sdk} watch of ${key}`),
@@ -67,6 +72,7 @@ export class UpgradeLoad {
   async finish(): Promise<void> {
     await this.stop();
     await this.advance(0);
+    for (const [key, sequence] of this.#acknowledgedAtOne) this.#acknowledged.set(key, sequence);
     for (const client of Object.values(this.clients)) await this.#scan(client);
   }
 
@@ -76,23 +82,26 @@ export class UpgradeLoad {
     if (!isDone) throw new Error(`Timed out waiting for ${pending().join(', ')}.`);
   }
 
-  #repeat(name: string, operation: (round: number) => Promise<void>): void {
+  #repeat(name: string, operation: (round: number) => Promise<void>, pauseMs = PAUSE_MS): void {
     this.counts[name] = 0;
     const loop = async (): Promise<void> => {
       for (let round = 1; !this.#isStopped; round += 1) {
         await operation(round);
         this.counts[name] = round;
-        await sleep(PAUSE_MS);
+        await sleep(pauseMs);
       }
     };
     this.#loops.push(loop().catch((error: unknown) => void this.#failures.push(`${name}: ${messageOf(error)}`)));
   }
 
-  /** Every second write goes to a key that is written only once, so that no later write can hide a lost one. */
-  async #put(sdk: string, client: Client, sequence: number): Promise<void> {
-    const key = `${PREFIX}${sdk}/${sequence % 2 === 0 ? sequence % OVERWRITE_PERIOD : sequence}`;
-    await client.put(key, { sequence });
-    this.#acknowledged.set(key, sequence);
+  /**
+   * Every second write goes to a key that is written only once, so that no later write can hide a lost one. Writes at
+   * ONE have their own keys, because a node of release 0.6.0 lets them undo other writes.
+   */
+  async #put(sdk: string, client: Client, sequence: number, level?: 'ONE'): Promise<void> {
+    const key = `${PREFIX}${sdk}/${level ?? 'default'}/${sequence % 2 === 0 ? sequence % OVERWRITE_PERIOD : sequence}`;
+    await client.put(key, { sequence }, { level });
+    (level === 'ONE' ? this.#acknowledgedAtOne : this.#acknowledged).set(key, sequence);
   }
 
   async #get(client: Client, round: number): Promise<void> {
