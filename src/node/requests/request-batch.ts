@@ -259,9 +259,14 @@ function haveSameReceipt(a: BatchedRequest, b: BatchedRequest): boolean {
     a.pending.level === b.pending.level &&
     a.pending.unreachable === b.pending.unreachable &&
     a.pending.operation === b.pending.operation &&
+    formOf(a.pending.request) === formOf(b.pending.request) &&
     a.afterLww === b.afterLww &&
     a.decided === b.decided
   );
+}
+
+function formOf(request: GetRequest | MutateRequest): string | undefined {
+  return request.kind === 'mutate' ? request.operation.form : undefined;
 }
 
 /**

@@ -7,7 +7,7 @@ import { maxBallot, type Ballot } from '../../core/register/ballot.js';
 import { raiseToFloor, type ReplicaRecord } from '../../core/register/register.js';
 import { sizeOf, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { Admission } from '../admission/load-shedding.js';
-import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { WriteContext } from './context.js';
 import { reachesMajority, unreachableMaskOf } from '../requests/key-replicas.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { INTERNAL_SOURCE } from '../requests/request-check.js';
@@ -21,7 +21,7 @@ const ONE_COPY = { required: 1, degraded: false };
 type PendingWrite = PendingRequest<MutateRequest>;
 
 interface AsyncWritesDeps {
-  readonly context: CoordinatorContext;
+  readonly context: WriteContext;
   readonly admission: Admission;
   readonly backlog: WriteBacklog;
   /** Forwards or coordinates a consensus write. */
