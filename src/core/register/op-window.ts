@@ -214,17 +214,38 @@ class LookupTableCompactor {
   readonly kept = new Uint8Array(WINDOW_ENTRIES_MAX);
   count = 0;
 
+  /** For each old index, the new one plus 1, or 0 if the row is not retained. */
+  readonly #positions = new Uint8Array(256);
+
+  clear(): void {
+    while (this.count > 0) this.#positions[this.kept[--this.count]!] = 0;
+  }
+
   /** Whether all rows keep their index, so that entries need no renumbering. */
   get isInPlace(): boolean {
-    for (let index = 0; index < this.count; index += 1) if (this.kept[index] !== index) return false;
-    return true;
+    return this.#isRunFrom(0);
   }
 
   /** Retains the row at index `old` and returns its new index. */
   keep(old: number): number {
-    for (let index = 0; index < this.count; index += 1) if (this.kept[index] === old) return index;
-    this.kept[this.count] = old;
-    return this.count++;
+    if (this.#positions[old] === 0) {
+      this.kept[this.count] = old;
+      this.#positions[old] = ++this.count;
+    }
+    return this.#positions[old]! - 1;
+  }
+
+  /** Copies the retained rows. Writes at ONE add an origin each, and these usually form one run. */
+  copyRows(old: Uint8Array, from: number, bytes: Uint8Array, to: number, rowBytes: number): void {
+    const { kept, count } = this;
+    const first = from + kept[0]! * rowBytes;
+    if (count > 4 && this.#isRunFrom(kept[0]!)) bytes.set(old.subarray(first, first + count * rowBytes), to);
+    else for (let i = 0; i < count; i += 1) copy(old, from + kept[i]! * rowBytes, bytes, to + i * rowBytes, rowBytes);
+  }
+
+  #isRunFrom(first: number): boolean {
+    for (let index = 0; index < this.count; index += 1) if (this.kept[index] !== first + index) return false;
+    return true;
   }
 }
 
@@ -233,7 +254,8 @@ const origins = new LookupTableCompactor();
 
 /** Encodes a new deduplication window from the `count` retained entries of `old` plus `entry`. */
 function encodeWindow(old: Uint8Array, count: number, entry: WindowEntry): Uint8Array {
-  processes.count = origins.count = 0;
+  processes.clear();
+  origins.clear();
   for (let i = 0; i < count && (processes.count < old[0]! || origins.count < old[1]!); i += 1) {
     processes.keep(old[keptEntryOffsets[i]! + PROCESS_AT]!);
     origins.keep(old[keptEntryOffsets[i]! + ORIGIN_AT]!);
@@ -246,12 +268,8 @@ function encodeWindow(old: Uint8Array, count: number, entry: WindowEntry): Uint8
   const bytes = allocateBytes(first + (count + 1) * ENTRY_BYTES);
   bytes[0] = processCount;
   bytes[1] = originCount;
-  for (let index = 0; index < processes.count; index += 1)
-    if (index !== process)
-      copy(old, processOffset(processes.kept[index]!), bytes, processOffset(index), INCARNATION_BYTES);
-  for (let index = 0; index < origins.count; index += 1)
-    if (index !== origin)
-      copy(old, originOffset(old, origins.kept[index]!), bytes, originOffset(bytes, index), ORIGIN_BYTES);
+  processes.copyRows(old, processOffset(0), bytes, processOffset(0), INCARNATION_BYTES);
+  origins.copyRows(old, originOffset(old, 0), bytes, originOffset(bytes, 0), ORIGIN_BYTES);
   copyEntries(old, count, bytes, first);
   writeEntry(bytes, entry, process, origin);
   return bytes;
