@@ -2,6 +2,7 @@
 import test from 'ava';
 import { drawClockPlan, drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import { PRODUCTION_SETTINGS, withPinnedSettings, type NodeSettings } from './plan/node-settings.js';
+import { withMixedLevels } from './plan/mixed-levels.js';
 import type { Plan } from './plan/plan.js';
 import { runPlan, type RunResult } from './run-plan.js';
 import { withTransactions } from './transactions/draw-transaction-plan.js';
@@ -161,3 +162,11 @@ for (const [seed, draw] of [
     const plan = withPinnedSettings(draw(seed), { ...PRODUCTION_SETTINGS, firstWrites: true });
     t.is(runPlan(plan).violation, undefined);
   });
+
+test("a write at QUORUM does not get the receipt of a write at ONE in its owner's batch", (t) => {
+  t.is(runPlan(withMixedLevels(drawPlan(3_065))).violation, undefined);
+});
+
+test('a superseded write at ONE is in the conflict ledger although its node lacked the winner', (t) => {
+  t.is(runPlan(withMixedLevels(drawPlan(3_988))).violation, undefined);
+});

@@ -49,7 +49,7 @@ export class AsyncWrites {
     const { key, level, request } = pending;
     const { operation } = request;
     const prospect = prospectOf(record, operation, context.links.now());
-    const isOvertaken = (backlog.at(key)?.operation.id.time ?? 0) > operation.id.time;
+    const isOvertaken = level === 'ONE' && (backlog.at(key)?.operation.id.time ?? 0) > operation.id.time;
     if (prospect === 'superseded' || (prospect === 'new' && isOvertaken))
       return this.#answerAfterSync(pending, record.accepted, true);
     // A stored write counts its TTL from its ID (rule 30g).

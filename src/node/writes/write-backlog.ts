@@ -4,7 +4,7 @@
  */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { ErrorCode } from '../../core/errors.js';
-import { discardedWrite, writeOf } from '../../core/register/async-write.js';
+import { discardedWrite, prospectOf, writeOf } from '../../core/register/async-write.js';
 import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
 import { lwwState } from '../../core/register/mutation.js';
 import { payloadBytes, type Operation } from '../../core/register/operation.js';
@@ -89,7 +89,7 @@ export class WriteBacklog {
     const isDecided = reply.kind !== 'error' || FINAL_REFUSALS.includes(reply.error.code);
     if (!isDecided) this.keep(key, operation, false);
     else if (isAcknowledged && (reply.kind !== 'mutated' || reply.receipt.superseded))
-      this.deps.onDropped(key, operation);
+      this.#reportDropped(key, operation);
     const kept = this.at(key);
     if (kept === undefined) return isDecided;
     const { time } = operation.id;
@@ -114,6 +114,17 @@ export class WriteBacklog {
     const timer = clock.setTimer(timeoutMs, resume);
     kept.waiters.push({ time: kept.operation.id.time, resume });
     if (!kept.isRunning) this.#repeat(key, kept);
+  }
+
+  /** The report names the winner, which a read first copies to the local record if necessary. */
+  #reportDropped(key: string, operation: Operation): void {
+    const { context, execute, onDropped } = this.deps;
+    const { replica, links } = context();
+    replica.newest(key, (record) => {
+      if (prospectOf(record, operation, links.now()) !== 'new') return onDropped(key, operation);
+      const read = { kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs: TOTAL_TIMEOUT_MS } as const;
+      execute(read, () => onDropped(key, operation));
+    });
   }
 
   #add(key: string, write: KeptWrite): boolean {
