@@ -67,19 +67,22 @@ function isBehind(read: Operation, earlier: Operation, order: VersionOrder, ofKe
     return (
       known !== ABSENT_VERSION &&
       order.isOlder(shown, known) &&
-      (isLinearizable(earlier) || !hasLaterTimestamp(shown, known))
+      (isLinearizable(earlier) || !hasLaterTimestamp(read, known, ofKey))
     );
   if (earlier.value === null || earlier.kind === 'delete') return false;
   return !ofKey.some((one) => mayHaveApplied(one) && one.start < read.end && (one.kind === 'delete' || one.ttlMs > 0));
 }
 
 /**
- * Returns whether `version` has a later timestamp than `than`. Last-writer-wins writes are ordered by timestamp rather
- * than by real time (docs/protocol.md rule 12).
+ * Returns whether the read's version has a later timestamp than `than`. Last-writer-wins writes are ordered by timestamp rather
+ * than by real time (docs/protocol.md rules 12 and 33b). The version of an owner's write is older than its timestamp,
+ * which a history has if its operation IDs begin with it.
  */
-function hasLaterTimestamp(version: string, than: string): boolean {
+function hasLaterTimestamp({ version = '', writer }: Operation, than: string, ofKey: readonly Operation[]): boolean {
   const [one, other] = [parseVersion(version), parseVersion(than)];
-  return one !== undefined && other !== undefined && one.time > other.time;
+  const op = writer ?? ofKey.find((operation) => isAcknowledged(operation) && operation.version === version)?.op;
+  const opTime = Number(/^(\d+)@/.exec(op ?? '')?.[1] ?? 0);
+  return one !== undefined && other !== undefined && Math.max(one.time, opTime) > other.time;
 }
 
 /**

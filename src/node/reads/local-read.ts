@@ -1,7 +1,6 @@
 import { damagedKey } from '../../core/requests/refusals.js';
 import { isDamaged } from '../../core/register/damaged-record.js';
 import { ballotBound, prospectOf } from '../../core/register/async-write.js';
-import { maxBallot } from '../../core/register/ballot.js';
 import { lwwState } from '../../core/register/mutation.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { sameVersion } from '../../core/register/version.js';
@@ -35,7 +34,7 @@ function unfinishedWriteFor(
   const state = lwwState(kept.operation);
   if (after !== undefined && !sameVersion(after.version, state.version) && !satisfiesSession(record, after))
     return undefined;
-  return { state, accepted: ballotBound(maxBallot(record.accepted, kept.accepted), kept.operation.id) };
+  return { state, accepted: ballotBound(record.accepted, kept.operation.id) };
 }
 
 function answer(context: ReadContext, pending: PendingRequest<GetRequest>, { state, accepted }: Copy): void {

@@ -56,7 +56,7 @@ export interface CoordinatorContext {
   /** The asynchronous writes that this node has stored and not finished (writes/write-backlog.ts). */
   readonly backlog: {
     readonly size: number;
-    at(key: string): { readonly operation: Operation; readonly accepted: Ballot } | undefined;
+    at(key: string): { readonly operation: Operation } | undefined;
     afterAttempt(key: string, timeoutMs: number, done: () => void): void;
     restore(hint: StoredHint): void;
     replaced(change: RecordChange): boolean;

@@ -3,8 +3,9 @@
  * 33). `WriteBacklog` keeps and repeats those that the owner path does not finish.
  */
 import { ballotBound, prospectOf } from '../../core/register/async-write.js';
-import { maxBallot, type Ballot } from '../../core/register/ballot.js';
+import { compareBallots, NO_BALLOT } from '../../core/register/ballot.js';
 import { raiseToFloor, type ReplicaRecord } from '../../core/register/register.js';
+import * as refusals from '../../core/requests/refusals.js';
 import { sizeOf, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { Admission } from '../admission/load-shedding.js';
 import type { WriteContext } from './context.js';
@@ -47,21 +48,25 @@ export class AsyncWrites {
   #start(pending: PendingWrite, record: ReplicaRecord): void {
     const { context, backlog, run } = this.deps;
     const { key, level, request } = pending;
-    const { operation } = request;
+    const { operation, above = NO_BALLOT } = request;
     const prospect = prospectOf(record, operation, context.links.now());
-    const isOvertaken = level === 'ONE' && (backlog.at(key)?.operation.id.time ?? 0) > operation.id.time;
-    if (prospect === 'superseded' || (prospect === 'new' && isOvertaken))
-      return this.#answerAfterSync(pending, record.accepted, true);
+    if (level !== 'ONE') return prospect === 'superseded' ? this.#answerAfterSync(pending, record, true) : run(pending);
+    const keptTime = backlog.at(key)?.operation.id.time ?? 0;
+    const sessionLead = compareBallots(above, ballotBound(record.accepted, operation.id));
+    if (prospect === 'superseded' || (prospect === 'new' && keptTime > operation.id.time)) {
+      // A write that the session has seen only looks later, so the caller repeats its own with a new ID.
+      if (sessionLead >= 0) return pending.answer(refusals.tooOld(Math.max(record.maxOpTime, keptTime)));
+      return this.#answerAfterSync(pending, record, true);
+    }
     // A stored write counts its TTL from its ID (rule 30g).
     const mayBeStored = operation.ttlStart === undefined && !context.space.isFull && this.#hasRoom;
-    if (level !== 'ONE' || prospect === 'undecided' || !mayBeStored) return run(pending);
+    if (prospect === 'undecided' || sessionLead > 0 || !mayBeStored) return run(pending);
     const attempt = this.#firstAttempt(pending);
     run(attempt);
     const owned = context.uncommitted.newest(key);
-    if (owned?.pending === attempt) return this.#answerAfterSync(pending, owned.write.record.accepted, false);
-    const accepted = maxBallot(record.accepted, request.above ?? record.accepted);
-    if (!attempt.isAnswered) backlog.keep(key, operation, true, accepted);
-    this.#answerAfterSync(pending, accepted, false);
+    if (owned?.pending === attempt) return this.#answerAfterSync(pending, owned.write.record, false);
+    if (!attempt.isAnswered) backlog.keep(key, operation, true);
+    this.#answerAfterSync(pending, record, false);
   }
 
   get #hasRoom(): boolean {
@@ -75,7 +80,7 @@ export class AsyncWrites {
     const bytes = sizeOf(request);
     this.#count(1, bytes);
     admission.force(bytes, '');
-    const attempt = pending.attempt(completionOf(key, request.operation, request.above), (reply) => {
+    const attempt = pending.attempt(completionOf(key, request.operation), (reply) => {
       this.#count(-1, -bytes);
       // Consensus can be faster than the local disk.
       if (backlog.attempted(key, request.operation, reply, pending.isAnswered)) pending.answer(atOne(reply));
@@ -90,7 +95,7 @@ export class AsyncWrites {
     this.#running.bytes += bytes;
   }
 
-  #answerAfterSync(pending: PendingWrite, accepted: Ballot, superseded: boolean): void {
+  #answerAfterSync(pending: PendingWrite, { accepted }: ReplicaRecord, superseded: boolean): void {
     const { context } = this.deps;
     context.replica.whenWritten(() => {
       if (pending.isAnswered) return;

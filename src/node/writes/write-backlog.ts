@@ -5,7 +5,7 @@
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { ErrorCode } from '../../core/errors.js';
 import { discardedWrite, prospectOf, writeOf } from '../../core/register/async-write.js';
-import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
+import type { Micros } from '../../core/register/ballot.js';
 import { lwwState } from '../../core/register/mutation.js';
 import { payloadBytes, type Operation } from '../../core/register/operation.js';
 import type { StoredHint } from '../../core/repair/hints.js';
@@ -25,8 +25,6 @@ const FINAL_REFUSALS: readonly ErrorCode[] = ['TOO_OLD', 'OP_MISMATCH'];
 
 interface KeptWrite {
   readonly operation: Operation;
-  /** A lower bound of the ballot under which the write will be applied. */
-  readonly accepted: Ballot;
   isRunning: boolean;
   /** The reads that wait, each for the write that was the latest when it arrived. */
   waiters: { readonly time: Micros; readonly resume: () => void }[];
@@ -63,8 +61,8 @@ export class WriteBacklog {
   }
 
   /** Stores a write in the next commit. */
-  keep(key: string, operation: Operation, isRunning: boolean, accepted = NO_BALLOT): void {
-    if (!this.#add(key, { operation, accepted, isRunning, waiters: [] })) return;
+  keep(key: string, operation: Operation, isRunning: boolean): void {
+    if (!this.#add(key, { operation, isRunning, waiters: [] })) return;
     const { self, clock, replica } = this.deps.context();
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
     const hint = { target: self.node, key, ballot: operation.id, state: lwwState(operation), storedAtMs };
@@ -73,7 +71,7 @@ export class WriteBacklog {
 
   /** Takes a hint that an earlier process has stored. */
   restore({ key, ballot, state }: StoredHint): void {
-    this.#add(key, { operation: writeOf(state, ballot.node)!, accepted: NO_BALLOT, isRunning: false, waiters: [] });
+    this.#add(key, { operation: writeOf(state, ballot.node)!, isRunning: false, waiters: [] });
   }
 
   /** Keeps a write that only the replaced record had, as after its owner was cut off. Returns true if there is one. */
@@ -171,8 +169,8 @@ export class WriteBacklog {
 }
 
 /** Returns the request that finishes an asynchronous write. Having no level tells it from a client's. */
-export function completionOf(key: string, operation: Operation, above?: Ballot): MutateRequest {
-  return { kind: 'mutate', key, level: null, operation, idempotencyKey: null, above, timeoutMs: TOTAL_TIMEOUT_MS };
+export function completionOf(key: string, operation: Operation): MutateRequest {
+  return { kind: 'mutate', key, level: null, operation, idempotencyKey: null, timeoutMs: TOTAL_TIMEOUT_MS };
 }
 
 /** Under PC/EC, whether the request was made by {@link completionOf}. */

@@ -32,7 +32,7 @@ import {
   type Request,
 } from '../../../src/core/requests/request.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
-import type { Version } from '../../../src/core/register/version.js';
+import { versionOf, type Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
 import type { Heartbeat, ReplyFrame, RequestFrame, SingleReplyFrame } from '../../../src/ports/peers.js';
 import type { Durable } from '../cluster/durable.js';
@@ -181,7 +181,7 @@ export class InvariantChecker implements Observer {
     if (frame.kind === 'prepare')
       for (const message of frame.messages)
         this.#writeOrder.prepared(message, this.#diskOf(from), this.#placement.now?.(from) ?? Infinity);
-    if (frame.kind === 'ownerWrite') for (const message of frame.messages) this.lineage.ownerWriteSent(message);
+    if (frame.kind === 'ownerWrite') for (const message of frame.messages) this.#ownerWriteSent(message);
     if (frame.kind === 'write')
       for (const { key, operation, base } of frame.messages)
         this.#sent({ kind: 'accept', key, ballot: operation.id, state: lwwState(operation), base });
@@ -277,19 +277,23 @@ export class InvariantChecker implements Observer {
         state.version.sub === ballot.sub
       )
         this.#originBallots.set(originKey(key, state.version), ballot);
-      else this.#noteWritesAtOne(key, ballot, state);
+      else for (const version of state.window.versions()) this.#noteOrigin(key, ballot, version);
     } else if (!sameState(known, state)) {
       throw new Violation('one state per ballot', `${key} has two different states for ballot ${formatBallot(ballot)}`);
     }
   }
 
   /** An owner applies a write at ONE under a ballot that is older than its version. The lowest such ballot counts. */
-  #noteWritesAtOne(key: string, ballot: Ballot, { window }: State): void {
-    for (const version of window.versions()) {
-      const origin = this.#originBallots.get(originKey(key, version));
-      if (version.time > ballot.time && (origin === undefined || compareBallots(ballot, origin) < 0))
-        this.#originBallots.set(originKey(key, version), ballot);
-    }
+  #noteOrigin(key: string, ballot: Ballot, version: Version): void {
+    const origin = this.#originBallots.get(originKey(key, version));
+    if (version.time > ballot.time && (origin === undefined || compareBallots(ballot, origin) < 0))
+      this.#originBallots.set(originKey(key, version), ballot);
+  }
+
+  #ownerWriteSent(message: OwnerWriteMessage): void {
+    const { key, parent, operation } = message;
+    this.lineage.ownerWriteSent(message);
+    if (operation.form === 'lww') this.#noteOrigin(key, successor(parent), versionOf(operation.id, 0));
   }
 
   /** Checks that a replica acknowledges a batch only after its effects are on disk (docs/protocol.md rule 3). */

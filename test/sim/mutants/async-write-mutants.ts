@@ -122,6 +122,13 @@ export const ASYNC_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: string
     by: 'if (false)',
   },
   {
+    name: "a session's write superseded by what the session has read",
+    scenario: 'session with a slow clock',
+    file: 'node/writes/async-writes',
+    find: 'sessionLead >= 0',
+    by: 'false',
+  },
+  {
     name: 'a session that takes a later version for a later write',
     scenario: 'session after a discarded write',
     file: 'core/session/seen-state',

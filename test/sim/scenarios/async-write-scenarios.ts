@@ -144,6 +144,19 @@ export const ASYNC_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'session with a slow clock',
+    title: 'a value that a session has read does not supersede its next write at ONE',
+    text: `
+      forwarding on
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut ownerWrite:n1>n3 accept:n1>n3
+      a: put x 1 minted +200ms via n1       => ok linearizable
+      r: get x in session via n1            => 1 linearizable
+      b: put x 2 at ONE in session via n1   => TOO_OLD # the SDK repeats it with a later ID
+      c: put x 2 at ONE in session via n3   => TOO_OLD # n3 is behind the session, so it asks the owner
+    `,
+  },
+  {
     name: 'superseded in a session',
     title: 'a session accepts the write that has superseded its own',
     text: `${N3_HELD}
