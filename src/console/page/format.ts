@@ -11,7 +11,9 @@ export function milliseconds(value: number | undefined): string {
 export function percent(share: number | undefined): string {
   if (share === undefined) return '–';
   if (share === 0 || share === 1) return `${share * 100} %`;
-  return `${Math.min(99.9, Math.max(0.1, share * 100)).toFixed(1)} %`;
+  // The error of a weighted sum must not decide how a tie is rounded.
+  const exact = Number((share * 100).toPrecision(12));
+  return `${Math.min(99.9, Math.max(0.1, exact)).toFixed(1)} %`;
 }
 
 export function ago(ms: number): string {

@@ -4,6 +4,7 @@
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
 import { isEarlierBallot, type Micros } from '../register/ballot.js';
+import { sameVersion } from '../register/version.js';
 import { LEVELS, requiredReplicas, type Level } from '../level.js';
 import { newestOf, stalenessOf, type HeldVersion, type StalenessEvidence, type Staleness } from './staleness.js';
 
@@ -122,7 +123,10 @@ export class CounterfactualRead {
   }
 
   #isStale(actual: ActualAnswer): boolean {
-    return stalenessOf(actual.held, this.#stalenessEvidence(actual.begunAt)) !== undefined;
+    // A reply does not say when its value was written, but a replica with the same version does.
+    const copy = this.#arrivals.find(({ held }) => sameVersion(held.version, actual.held.version));
+    const held = { ...actual.held, writtenAt: copy === undefined ? Infinity : copy.held.writtenAt };
+    return stalenessOf(held, this.#stalenessEvidence(actual.begunAt)) !== undefined;
   }
 
   #stalenessEvidence(begunAt: Micros): StalenessEvidence {

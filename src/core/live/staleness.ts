@@ -1,6 +1,6 @@
 /**
  * Detects stale reads: reads that miss a write acknowledged before they started. Writes are ordered by the ballots that
- * created them.
+ * created them, and asynchronous writes by their operation times.
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
 import { isEarlierBallot, type BallotOrderFields, type Micros } from '../register/ballot.js';
@@ -49,9 +49,12 @@ const CONSENSUS_IN_FLIGHT_MICROS = TOTAL_TIMEOUT_MS * 1_000;
 export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Staleness | undefined {
   const { begunAt, acknowledged, held } = known;
   const newest = newestOf([answer, ...held]);
+  const missed = acknowledged.filter(({ version, at }) => at <= begunAt && lacks(answer, version));
+  const isUnfinished = ({ version, at }: AcknowledgedWrite): boolean =>
+    begunAt - at < CONSENSUS_IN_FLIGHT_MICROS && version.sub === 0 && lacks(newest, version);
   // The read is current if the newest replica has the same version, or if neither has a value.
-  if (sameVersion(newest.version, answer.version) || (newest.isAbsent && answer.isAbsent)) return undefined;
-  const missed = acknowledged.filter(({ version, at }) => at <= begunAt && isEarlierBallot(answer.accepted, version));
+  const isNewest = sameVersion(newest.version, answer.version) || (newest.isAbsent && answer.isAbsent);
+  if (isNewest && !missed.some(isUnfinished)) return undefined;
   if (missed.length > 0)
     return {
       versions: missed.length,
@@ -73,6 +76,12 @@ export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Stal
       begunAt,
     ),
   };
+}
+
+/** An owner applies an asynchronous write under a ballot that is older than its version (docs/protocol.md rule 33). */
+function lacks({ accepted, version: held, writtenAt = held.time }: HeldVersion, version: Version): boolean {
+  if (!isEarlierBallot(accepted, version) || sameVersion(held, version)) return false;
+  return version.sub > 0 || accepted.sub === 0 || writtenAt < version.time;
 }
 
 /**

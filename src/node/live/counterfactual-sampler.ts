@@ -2,7 +2,6 @@
  * Samples the requests that this node coordinates and measures the latency and staleness that each other consistency
  * level would have produced. Sampling never changes a reply, and no reply waits for it.
  */
-import { versionOf } from '../../core/register/version.js';
 import { AcknowledgedWrites, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import { splitIntoOneWayDelays } from '../../core/live/bounded-staleness.js';
 import { CounterfactualLog } from '../../core/live/counterfactual-log.js';
@@ -72,11 +71,8 @@ export class CounterfactualSampler {
     if (pending.request.kind === 'get') {
       if (this.#readsInFlight.size > 0)
         this.#awaitingReply.get(pending)?.onClientReply(this.#toActualAnswer(pending, reply));
-    } else if (reply.kind === 'mutated') {
-      // Reads are compared with the ballots of writes, and the version of a write at ONE can be later than its ballot.
-      const version = reply.version.time > reply.accepted.time ? versionOf(reply.accepted, 0) : reply.version;
-      this.#acknowledged?.add(pending.key, version, this.#deps.context.clock.physicalMicros());
-    }
+    } else if (reply.kind === 'mutated')
+      this.#acknowledged?.add(pending.key, reply.version, this.#deps.context.clock.physicalMicros());
   }
 
   readLocally(key: string, replicas: readonly string[], reply: ValueReply): void {

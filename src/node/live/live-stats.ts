@@ -23,6 +23,7 @@ import { operationKind, type PendingRequest } from '../requests/pending-request.
 import type { Origin } from '../requests/request-check.js';
 import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
 import { serverMicros } from '../requests/server-time.js';
+import { isCompletion } from '../writes/write-backlog.js';
 import type { LiveStatsContext } from './context.js';
 import { isLockOrRelease } from '../../core/register/operation.js';
 import { slotNumber } from '../../core/transaction/slot.js';
@@ -102,7 +103,7 @@ export class LiveStatsCollector implements LiveSource {
     const { operation, level, startedMs, replicas } = pending;
     const { origin } = pending.source;
     if (isInternalRequest(pending.request, origin)) return;
-    const { clock, self } = this.#deps.context;
+    const { clock, self, shapes } = this.#deps.context;
     // A forwarded request is counted by the node that received it first.
     if (origin !== 'peer') {
       const seconds = serverMicros(clock, startedMs) / 1_000_000;
@@ -111,7 +112,10 @@ export class LiveStatsCollector implements LiveSource {
     // A forwarded request is sampled by the node that coordinated it.
     const isCoordinator =
       reply.kind === 'mutated' ? reply.receipt.coordinator === self.node : replicas.includes(self.node);
-    if (origin !== 'self' && isCoordinator) this.#counterfactuals.answered(pending, reply);
+    // An asynchronous write was acknowledged by the node that forwarded it.
+    const isLate =
+      pending.request.kind === 'mutate' && isCompletion(pending.request, pending.source) && !shapes.hasLwwWrites;
+    if (origin !== 'self' && isCoordinator && !isLate) this.#counterfactuals.answered(pending, reply);
   }
 
   /** Counts a read at consistency level ONE that was served synchronously from this node's cache. */

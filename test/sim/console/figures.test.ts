@@ -158,10 +158,12 @@ scenario('commits and snapshots have their own rows, and are never sampled', THR
 
 for (const level of ['ONE', 'QUORUM'] as const)
   scenario(`an application at ${level} gets exact estimates for the other levels`, THREE, 'PC/EC', async (run) => {
+    // The model covers writes that take one round, so the key needs an owner.
+    await run.play(1, () => [[10, 'n1', 'increment', KEY_OF_N1, 'QUORUM']]);
     await run.play(33, (second) => [
-      [10, 'n1', 'put', 'key', level],
+      [10, 'n1', 'put', KEY_OF_N1, level],
       ...THREE.flatMap((node) =>
-        times(1 + (second % 4), (i) => [[11.3, 28.9, 31.1, 300][i]!, node, 'get', 'key', level]),
+        times(1 + (second % 4), (i) => [[11.3, 28.9, 31.1, 300][i]!, node, 'get', KEY_OF_N1, level]),
       ),
     ]);
     run.t.like(run.row('ALL'), { readLatency: { isEstimate: true }, writeLatency: { isEstimate: true } });

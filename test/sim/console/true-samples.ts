@@ -79,16 +79,19 @@ export function trueWrites(ledger: Ledger, ring: Ring, attempts: readonly Attemp
   return attempts
     .filter(({ isPlainWrite, receipt }) => isPlainWrite && receipt !== undefined)
     .map((attempt) => {
-      const { key, network, version } = attempt;
+      const { key, network, version, receipt } = attempt;
+      // The node that answers an asynchronous write forwards it to the key's first reachable replica.
+      const replicas = receipt!.policy === 'PC/EC' && receipt!.level === 'ONE' ? ring.replicasOf(key) : [];
+      const coordinator =
+        replicas.find((node) => network.delayMs(attempt.node, node) < Infinity) ?? coordinatorOf(attempt);
+      const reachedMs = attempt.startMs + network.delayMs(attempt.node, coordinator);
       const latencies = ring
         .replicasOf(key)
         .map((node) => {
           const copy = ledger
             .copiesOf(node, key)
             .find(({ record }) => record?.state && versionName(record.state.version) === version);
-          return (
-            (copy?.atMs ?? Infinity) + network.delayMs(node, coordinatorOf(attempt)) - reachedCoordinatorMs(attempt)
-          );
+          return (copy?.atMs ?? Infinity) + network.delayMs(node, coordinator) - reachedMs;
         })
         .filter((latencyMs) => latencyMs < Infinity)
         .sort((a, b) => a - b);
