@@ -6,7 +6,7 @@ import { WatchedCluster } from '../watch/watched-cluster.js';
 const CALL = 'level timeoutMs signal';
 const GET = `${CALL} allowStale knownVersion`;
 const PUT = `${CALL} opId ttlMs`;
-const SCAN = `${CALL} prefix from to reverse limit cursor`;
+const SCAN = `${CALL} allowStale prefix from to reverse limit cursor`;
 
 interface Row {
   readonly uses: string;

@@ -45,21 +45,25 @@ simulate('a load that restarted nodes can serve once they are warm is not shed',
   t.deepEqual(codesOf(await calls), ['ok']);
 });
 
-simulate('a client keeps its lock behind its own compare-and-sets, and resolves writes', async (t, simulation) => {
-  const [client] = (await connectAll(simulation, 1)) as [Client];
-  const rows = Array.from({ length: 1_500 }, (_, index) => ({ key: `row/${index}`, value: 0 }));
-  const stored = await client.putMany(rows);
-  await client.put('earlier', 1, { opId: 'earlier' });
-  const lock = await client.lock('lock', { ttlMs: 1_500 });
-  simulation.slowdown = 4;
-  const calls = new Load(simulation, [client], (_, index) =>
-    client.compareAndSet(`row/${index}`, 1, { expect: stored[index]!.result!.version, timeoutMs: 10_000 }),
-  ).openLoop([1_500_000, 1]);
-  t.like(await client.resolve('earlier', 'earlier'), { outcome: 'applied' });
-  t.deepEqual(codesOf(await calls), ['ok']);
-  t.false(lock.signal.aborted);
-  await lock.release();
-});
+simulate(
+  'a client keeps its lock behind its own compare-and-sets, and resolves writes',
+  async (t, simulation) => {
+    const [client] = (await connectAll(simulation, 1)) as [Client];
+    const rows = Array.from({ length: 1_500 }, (_, index) => ({ key: `row/${index}`, value: 0 }));
+    const stored = await client.putMany(rows);
+    await client.put('earlier', 1, { opId: 'earlier' });
+    const lock = await client.lock('lock', { ttlMs: 1_500 });
+    simulation.slowdown = 4;
+    const calls = new Load(simulation, [client], (_, index) =>
+      client.compareAndSet(`row/${index}`, 1, { expect: stored[index]!.result!.version, timeoutMs: 10_000 }),
+    ).openLoop([1_500_000, 1]);
+    t.like(await client.resolve('earlier', 'earlier'), { outcome: 'applied' });
+    t.deepEqual(codesOf(await calls), ['ok']);
+    t.false(lock.signal.aborted);
+    await lock.release();
+  },
+  2,
+);
 
 simulate(
   'a node protects a light client from callers that never slow down',

@@ -1,5 +1,6 @@
 /** Directed checks of retained outcomes (docs/protocol.md rule 20). Each throws if it fails. */
 import assert from 'node:assert/strict';
+import { withBlindWrites } from '../cluster/blind-writes.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { fingerprintOf, makeOperation, OUTCOME_LOOKUP, type Mutation } from '../../../src/core/register/operation.js';
 import type { Version } from '../../../src/core/register/version.js';
@@ -171,7 +172,7 @@ export const RETAINED_CHECKS: { readonly [title: string]: () => void } = {
   'an outcome that an LWW write erased stays unknown'() {
     const run = new InterruptedWrites(addTwo);
     run.interrupt();
-    run.flood('n1', 'lww');
+    withBlindWrites(() => run.flood('n1', 'lww'));
     run.flood('n1');
     assertUnknownOrReplayed(run);
   },
