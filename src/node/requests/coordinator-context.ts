@@ -57,6 +57,7 @@ export interface CoordinatorContext {
   readonly backlog: {
     readonly size: number;
     at(key: string): { readonly operation: Operation } | undefined;
+    keys(): readonly string[];
     afterAttempt(key: string, timeoutMs: number, done: () => void): void;
     restore(hint: StoredHint): void;
     replaced(change: RecordChange): boolean;

@@ -2,9 +2,10 @@
  * Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a).
  */
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
-import { publicRange } from '../../core/scan/key-range.js';
+import { isInRange, publicRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
 import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
+import { forEachLimited } from '../../core/util/for-each-limited.js';
 import { NO_ROWS, type RowPage, type ValueKeyFilter } from '../replica/range-loader.js';
 import type { ScanContext } from './context.js';
 
@@ -15,11 +16,21 @@ export interface LocalRangeDeps {
 const everyKey = (): boolean => true;
 const noKey = (): boolean => false;
 
-export function readLocalRange(
-  { context }: LocalRangeDeps,
-  message: RangeMessage,
-  done: (reply: RangeReply | Error) => void,
-): void {
+/** Bounds the delay that an asynchronous write which cannot finish adds to a page. */
+const WRITE_WAIT_MS = 250;
+
+type Done = (reply: RangeReply | Error) => void;
+
+/** First waits for the range's asynchronous writes, which no record has yet (rule 33d). */
+export function readLocalRange({ context }: LocalRangeDeps, message: RangeMessage, done: Done): void {
+  const { backlog } = context;
+  if (backlog.size === 0) return readRecords(context, message, done);
+  const keys = backlog.keys().filter((key) => isInRange(key, message.range));
+  const wait = (key: string, next: () => void): void => backlog.afterAttempt(key, WRITE_WAIT_MS, next);
+  forEachLimited(keys, Infinity, wait, () => readRecords(context, message, done));
+}
+
+function readRecords(context: ScanContext, message: RangeMessage, done: Done): void {
   const mark = { incarnation: context.self.incarnation, position: context.replica.created.durable };
   const { isChecked, created } = checkCreations(context, message.check);
   const sends = valueChoiceOf(context, message);

@@ -55,6 +55,10 @@ export class WriteBacklog {
     return this.#writes.size === 0 ? undefined : this.#writes.get(key);
   }
 
+  keys(): string[] {
+    return [...this.#writes.keys()];
+  }
+
   /** The hints stay on disk for the next start. */
   stop(): void {
     this.#isStopped = true;
@@ -102,7 +106,8 @@ export class WriteBacklog {
   /** Calls `done` once an attempt of the key's write has ended, or after `timeoutMs`. */
   afterAttempt(key: string, timeoutMs: number, done: () => void): void {
     const { clock } = this.deps.context();
-    const kept = this.#writes.get(key)!;
+    const kept = this.#writes.get(key);
+    if (kept === undefined) return done();
     let isWaiting = true;
     const resume = (): void => {
       timer.cancel();
@@ -111,7 +116,7 @@ export class WriteBacklog {
     };
     const timer = clock.setTimer(timeoutMs, resume);
     kept.waiters.push({ time: kept.operation.id.time, resume });
-    if (!kept.isRunning) this.#repeat(key, kept);
+    if (!kept.isRunning && this.#repeats < REPEATS_IN_FLIGHT_MAX) this.#repeat(key, kept);
   }
 
   /** The report names the winner, which a read first copies to the local record if necessary. */

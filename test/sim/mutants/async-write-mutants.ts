@@ -115,6 +115,13 @@ export const ASYNC_WRITE_MUTANTS: readonly (Mutant & { readonly scenario: string
     by: 'true',
   },
   {
+    name: "a scan that misses a node's write",
+    scenario: 'scan after a write at ONE',
+    file: 'node/scan/local-range',
+    find: 'backlog.size === 0',
+    by: 'true',
+  },
+  {
     name: 'a session that orders its write at ONE by ballot',
     scenario: 'write at ONE in a session',
     file: 'core/session/seen-state',

@@ -51,6 +51,19 @@ export const ASYNC_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'scan after a write at ONE',
+    title: 'a scan that asks the node of an unfinished write at ONE waits for it',
+    text: `
+      forwarding on
+      hold forward:n3>n1
+      a: put x 1 at ONE via n3              => ok eventual
+      s: scan at ALL via n2                 => waiting
+      heal
+      run 50ms
+      s                                     => 1 linearizable
+    `,
+  },
+  {
     name: 'stuck write',
     title: 'a write at ONE that cannot finish does not fail a stronger read',
     text: `
