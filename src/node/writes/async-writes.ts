@@ -4,6 +4,7 @@
  */
 import { ballotBound, prospectOf } from '../../core/register/async-write.js';
 import { compareBallots, NO_BALLOT } from '../../core/register/ballot.js';
+import type { Operation } from '../../core/register/operation.js';
 import { raiseToFloor, type ReplicaRecord } from '../../core/register/register.js';
 import * as refusals from '../../core/requests/refusals.js';
 import { sizeOf, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
@@ -58,19 +59,25 @@ export class AsyncWrites {
       if (sessionLead >= 0) return pending.answer(refusals.tooOld(Math.max(record.maxOpTime, keptTime)));
       return this.#answerAfterSync(pending, record, true);
     }
-    // A stored write counts its TTL from its ID (rule 30g).
-    const mayBeStored = operation.ttlStart === undefined && !context.space.isFull && this.#hasRoom;
-    if (prospect === 'undecided' || sessionLead > 0 || !mayBeStored) return run(pending);
+    if (prospect === 'undecided' || sessionLead > 0 || !this.#mayStore(operation)) run(pending);
+    else this.#runAndAnswer(pending, record);
+  }
+
+  #runAndAnswer(pending: PendingWrite, record: ReplicaRecord): void {
+    const { context, backlog, run } = this.deps;
+    const { key, request } = pending;
     const attempt = this.#firstAttempt(pending);
     run(attempt);
     const owned = context.uncommitted.newest(key);
     if (owned?.pending === attempt) return this.#answerAfterSync(pending, owned.write.record, false);
-    if (!attempt.isAnswered) backlog.keep(key, operation, true);
+    if (!attempt.isAnswered) backlog.keep(key, request.operation, true);
     this.#answerAfterSync(pending, record, false);
   }
 
-  get #hasRoom(): boolean {
-    return isBelowLimit(this.#running) && isBelowLimit(this.deps.backlog);
+  /** A stored write counts its TTL from its ID (rule 30g). */
+  #mayStore({ ttlStart }: Operation): boolean {
+    const { context, backlog } = this.deps;
+    return ttlStart === undefined && !context.space.isFull && isBelowLimit(this.#running) && isBelowLimit(backlog);
   }
 
   /** The attempt counts as a request in flight, so that a stopping node waits for it. */
