@@ -1,5 +1,6 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
 import { isList, type Entry } from '../calls/batch.js';
 import { CallGate } from '../calls/call-gate.js';
 import { captureOptions, deepCopy } from '../calls/copy-arguments.js';
@@ -31,7 +32,9 @@ import {
   type ScanOptions,
 } from '../scan/scan-options.js';
 import { tagWithStoredKey } from './prefixed-key-lookup.js';
-import { SchemaCheck, type CheckedValue } from './schema-check.js';
+import { SchemaCheck } from './schema-check.js';
+import type { CheckedValue } from './schema-writer.js';
+import { isObject } from './value-diff.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
 import { PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
@@ -99,13 +102,14 @@ export class Collection<Input = unknown, Output = Input> {
     store: CollectionStore,
     prefix: string,
     schema: StandardSchema<Input, Output> | undefined,
+    codec: ValueCodec,
     gate = new CallGate(),
   ) {
     const problem = boundProblem('the prefix of a collection', prefix);
     if (problem !== undefined) refuse(problem);
     this.prefix = prefix;
     this.#store = store;
-    this.#validator = new SchemaCheck(schema);
+    this.#validator = new SchemaCheck(schema, codec);
     this.#gate = gate;
     this.#hasSchema = schema !== undefined;
   }
@@ -151,7 +155,7 @@ export class Collection<Input = unknown, Output = Input> {
     return { ...(await this.#store.delete(this.#prefixedKey(key), options)), key };
   }
 
-  /** Like `client.update`, and validates both the stored value and the function's result. */
+  /** Like `client.update`, and validates both values. The stored parts that the function does not change are kept. */
   async update(
     key: string,
     change: CollectionChange<Input, Output>,
@@ -172,7 +176,7 @@ export class Collection<Input = unknown, Output = Input> {
       const read = await this.#validateReadResult(key, found);
       const next = await change(read.value, read);
       if (next === undefined) return undefined;
-      written = await this.#validator.written(stored, next);
+      written = await this.#validator.written(stored, next, found.value);
       return written.stored;
     };
     const result = await this.#store.update(stored, changeStored, options);
@@ -372,13 +376,7 @@ async function toBatchEntry<R>(key: string, read: () => Promise<R>): Promise<Ent
 
 /** Copies an options object, because the caller may modify it while asynchronous validation delays the write. */
 function copyOptions<Options>(options: Options): Options {
-  return isObject(options) && !Array.isArray(options)
-    ? captureOptions(options as Options & object, COPIED_OPTION_NAMES)
-    : options;
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === 'object' && value !== null;
+  return isObject(options) && !Array.isArray(options) ? captureOptions(options, COPIED_OPTION_NAMES) : options;
 }
 
 function rethrowUnlessFulcrumError(error: unknown): FulcrumError {

@@ -1,72 +1,86 @@
 /** Validates a collection's values against its schema on reads and writes. */
-import { FulcrumError, messageOf, type ValueIssue } from '../../core/errors.js';
+import { messageOf } from '../../core/errors.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
 import { deepCopy } from '../calls/copy-arguments.js';
 import { refuse } from '../calls/settings.js';
-import { isSameValue } from './same-value.js';
 import { andThen, type MaybePromise } from './maybe-promise.js';
-import { isStandardSchema, type SchemaIssue, type SchemaResult, type StandardSchema } from './standard-schema.js';
-
-export interface CheckedValue<Output> {
-  /** The value to store. */
-  readonly stored: unknown;
-  /** The schema's output, which is the value that readers will receive. */
-  readonly value: Output;
-}
-
-/** The maximum number of issues quoted in an error message. `error.issues` has all of them. */
-const ISSUES_IN_MESSAGE = 3;
+import { throwInvalidStoredValue } from './schema-errors.js';
+import { SchemaWriter, type CheckedValue, type EarlierRead } from './schema-writer.js';
+import { isStandardSchema, type SchemaResult, type StandardSchema } from './standard-schema.js';
+import type { SchemaRuns } from './stored-form.js';
+import { isObject, ValueDiff } from './value-diff.js';
 
 export class SchemaCheck<Output> {
   readonly #schema: StandardSchema<unknown, Output> | undefined;
+  readonly #writer: SchemaWriter;
+  /** The stored form of each object that a read returned, because the caller may write that object back. */
+  readonly #storedForms = new WeakMap<object, unknown>();
   /** Whether the schema has returned a promise. Standard Schema has no way to ask in advance. */
   #isAsync = false;
 
   /** Without a schema, every value is valid. Throws INVALID_ARGUMENT if `schema` is not a Standard Schema. */
-  constructor(schema: StandardSchema<unknown, Output> | undefined) {
+  constructor(schema: StandardSchema<unknown, Output> | undefined, codec: ValueCodec) {
     if (schema !== undefined && !isStandardSchema(schema)) {
       refuse('the schema of a collection must be a Standard Schema, such as one from zod 3.24, valibot 1 or arktype 2');
     }
     this.#schema = schema;
+    this.#writer = new SchemaWriter(new ValueDiff(codec));
   }
 
   /** Validates a stored value. `key` includes the prefix. Fails with INVALID_ARGUMENT, which includes the version. */
   read(key: string, stored: unknown, version: string | undefined): MaybePromise<Output> {
     if (this.#schema === undefined) return stored as Output;
-    return andThen(validateWithSchema(this.#schema, stored), (result) =>
-      result.issues === undefined ? result.value : throwInvalidStoredValue(key, result.issues, version),
-    );
+    return andThen(validateWithSchema(this.#schema, stored), (result) => {
+      if (result.issues !== undefined) return throwInvalidStoredValue(key, result.issues, version);
+      if (isObject(result.value)) this.#storedForms.set(result.value, stored);
+      return result.value;
+    });
+  }
+
+  /** Returns the stored form of an object that `read` returned, and otherwise undefined. */
+  storedFormOf(value: unknown): unknown {
+    return isObject(value) ? this.#storedForms.get(value) : undefined;
   }
 
   /**
-   * Validates a value before a write. The schema's output (defaults added, unknown fields removed) is stored if
-   * validating it again leaves it unchanged. Otherwise, for example if the schema turns a string into a Date, the input
-   * is stored and every read transforms it. Readers receive the schema's output in both cases.
+   * Validates a value before a write, and returns the form to store. `previous` is the stored value that the caller read
+   * and now changes. Without it, the write replaces the whole value.
    */
-  written(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
-    if (!this.#isAsync) {
-      const result = this.#validateForWrite(key, given);
-      if (!(result instanceof Promise)) return result;
-      // The schema turned out to be asynchronous. Discard this result and validate a copy, which the caller cannot
-      // modify.
-      result.catch(() => undefined);
-      this.#isAsync = true;
-    }
-    return this.#validateForWrite(key, deepCopy(given));
-  }
-
-  #validateForWrite(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
+  written(key: string, given: unknown, previous?: unknown): MaybePromise<CheckedValue<Output>> {
     const schema = this.#schema;
     if (schema === undefined) return { stored: given, value: given as Output };
-    return andThen(validateWithSchema(schema, given), (result) => {
-      if (result.issues !== undefined) return throwInvalidNewValue(key, result.issues);
-      const { value } = result;
-      if (isSameValue(value, given)) return { stored: value, value };
-      return andThen(validateWithSchema(schema, value), (again) => {
-        const isSettled = again.issues === undefined && isSameValue(again.value, value);
-        return { stored: isSettled ? value : given, value };
-      });
-    });
+    const isUpdate = previous !== undefined;
+    const stored = isUpdate ? previous : this.storedFormOf(given);
+    const read: EarlierRead | undefined = stored === undefined ? undefined : { stored, isUpdate };
+    if (!this.#isAsync) {
+      const runs = this.#writer.prepare<Output>(key, given, read);
+      const result = runToEnd(schema, runs, runs.next(), true);
+      if (result !== undefined) return result;
+      this.#isAsync = true;
+    }
+    // Validate copies, which the caller cannot modify during the wait.
+    const runs = this.#writer.prepare<Output>(key, deepCopy(given), deepCopy(read));
+    return runToEnd(schema, runs, runs.next(), false) as MaybePromise<CheckedValue<Output>>;
   }
+}
+
+/** Answers each value that `runs` yields with its validation. With `isSyncOnly`, gives up at the first promise. */
+function runToEnd<T>(
+  schema: StandardSchema,
+  runs: SchemaRuns<T>,
+  first: IteratorResult<unknown, T>,
+  isSyncOnly: boolean,
+): MaybePromise<T> | undefined {
+  let step = first;
+  while (step.done !== true) {
+    const result = validateWithSchema(schema, step.value);
+    if (result instanceof Promise) {
+      if (isSyncOnly) return void result.catch(() => undefined);
+      return result.then((settled) => runToEnd(schema, runs, runs.next(settled), false) as MaybePromise<T>);
+    }
+    step = runs.next(result);
+  }
+  return step.value;
 }
 
 function validateWithSchema<Output>(
@@ -82,32 +96,4 @@ function validateWithSchema<Output>(
   } catch (cause) {
     return failed(cause);
   }
-}
-
-function throwInvalidNewValue(key: string, found: readonly SchemaIssue[]): never {
-  const issues = found.map(issueOf);
-  const message = `the value for ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. Nothing was sent`;
-  throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, issues });
-}
-
-function throwInvalidStoredValue(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
-  const issues = found.map(issueOf);
-  const message =
-    `the value stored under ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. It is unchanged; to fix it, ` +
-    `compareAndSet a valid value with expect: ${JSON.stringify(version)} (currentVersion of this error)`;
-  const details = { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } as const;
-  throw new FulcrumError({ ...details, issues, currentVersion: version });
-}
-
-function issueOf({ message, path = [] }: SchemaIssue): ValueIssue {
-  return { message, path: path.map((part) => (typeof part === 'object' ? part.key : part)) };
-}
-
-function formatIssues(issues: readonly ValueIssue[]): string {
-  const descriptions = issues.slice(0, ISSUES_IN_MESSAGE).map(({ message, path }) => {
-    const place = path.map(String).join('.');
-    return place === '' ? message : `${place}: ${message}`;
-  });
-  const others = issues.length - descriptions.length;
-  return descriptions.join('; ') + (others > 0 ? `; and ${others} more` : '');
 }

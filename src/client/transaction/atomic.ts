@@ -3,22 +3,22 @@ import { checkKey, refuse } from '../calls/settings.js';
 import { parseExpectOption } from '../calls/writes.js';
 import { Collection } from '../collections/collection.js';
 import { storedKeyOf } from '../collections/prefixed-key-lookup.js';
-import { SchemaCheck } from '../collections/schema-check.js';
+import type { SchemaCheck } from '../collections/schema-check.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from '../scan/scan-options.js';
 import type { CommitBuilder } from './commit-builder.js';
 import { DELETION } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, CommitOptions, CommitResult } from './types.js';
-import { buildIncrement, buildPut } from './write-arguments.js';
+import { buildIncrement, buildPut, type Validate } from './write-arguments.js';
 
 type ExpectedVersion = string | Pick<GetResult, 'found' | 'version'> | Pick<ScanItem, 'value' | 'version'>;
 
 interface KeyScope {
   readonly storedKey: (key: string) => string;
-  readonly check: SchemaCheck<unknown>;
+  readonly check?: SchemaCheck<unknown>;
 }
 
-const UNPREFIXED_SCOPE: KeyScope = { storedKey: (key) => key, check: new SchemaCheck(undefined) };
+const UNPREFIXED_SCOPE: KeyScope = { storedKey: (key) => key };
 
 /**
  * Collects the checks and writes of one transaction; created by `client.atomic()`. All checks see the state before the
@@ -27,9 +27,12 @@ const UNPREFIXED_SCOPE: KeyScope = { storedKey: (key) => key, check: new SchemaC
 export class AtomicOperation<Input = unknown> {
   readonly #builder: CommitBuilder;
   readonly #scope: KeyScope;
+  /** The stored value of each key whose read was checked. A put of that key changes it instead of replacing it. */
+  readonly #previousValues: Map<string, unknown>;
 
   /** Internal: use `client.atomic()`. */
-  constructor(builder: CommitBuilder, scope: KeyScope = UNPREFIXED_SCOPE) {
+  constructor(builder: CommitBuilder, scope: KeyScope = UNPREFIXED_SCOPE, previousValues = new Map<string, unknown>()) {
+    this.#previousValues = previousValues;
     this.#builder = builder;
     this.#scope = scope;
   }
@@ -42,6 +45,8 @@ export class AtomicOperation<Input = unknown> {
     const stored = this.#scope.storedKey(key);
     checkKey(stored);
     this.#builder.check(stored, parseCheckArgument(stored, expect));
+    const isRead = typeof expect === 'object' && 'value' in expect;
+    if (isRead) this.#previousValues.set(stored, this.#scope.check?.storedFormOf(expect.value));
     const origin =
       typeof expect === 'object' && 'key' in expect && expect.key === key ? storedKeyOf(expect) : undefined;
     if (origin !== undefined && origin !== stored) {
@@ -56,12 +61,15 @@ export class AtomicOperation<Input = unknown> {
   /** Stores a copy of the value. */
   put(key: string, value: Input, options: AtomicPutOptions = {}): this {
     const stored = this.#scope.storedKey(key);
-    this.#builder.write(stored, (deps) => buildPut(deps, () => this.#scope.check.written(stored, value), options));
+    const validate: Validate = () =>
+      this.#scope.check?.written(stored, value, this.#previousValues.get(stored)) ?? { stored: value };
+    this.#builder.write(stored, (deps) => buildPut(deps, validate, options));
     return this;
   }
 
   delete(key: string): this {
     this.#builder.write(this.#scope.storedKey(key), () => DELETION);
+    this.#previousValues.delete(this.#scope.storedKey(key));
     return this;
   }
 
@@ -82,7 +90,7 @@ export class AtomicOperation<Input = unknown> {
   collection<In, Out>(collection: Collection<In, Out>): AtomicOperation<In> {
     if (!(collection instanceof Collection))
       refuse('atomic().collection takes the result of client.collection(prefix)');
-    return new AtomicOperation(this.#builder, Collection.internalsOf(collection));
+    return new AtomicOperation(this.#builder, Collection.internalsOf(collection), this.#previousValues);
   }
 
   /**

@@ -17,6 +17,8 @@ export interface TransactionView<Input = unknown, Output = Input> {
 /** One attempt of `client.transaction`. Use it only until the function returns. */
 export class Transaction {
   readonly #buffer: ReadWriteSet;
+  /** The stored value of each key that a collection has read. Its put of that key changes it instead of replacing it. */
+  readonly #previousValues = new Map<string, unknown>();
 
   /** Internal: use `client.transaction()`. */
   constructor(buffer: ReadWriteSet) {
@@ -31,11 +33,13 @@ export class Transaction {
   /** Buffers a copy of the value until the commit. It does not expire unless `ttlMs` or `keepExpiry` is set. */
   put(key: string, value: unknown, options: AtomicPutOptions = {}): void {
     this.#buffer.put(key, () => ({ stored: value }), options);
+    this.#previousValues.delete(key);
   }
 
   /** Buffers a deletion until the commit. */
   delete(key: string): void {
     this.#buffer.delete(key);
+    this.#previousValues.delete(key);
   }
 
   /**
@@ -63,6 +67,7 @@ export class Transaction {
     return {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
+          this.#previousValues.set(read.key, read.value);
           if (!read.found) return tagWithStoredKey(read.key, { ...read, key });
           return tagWithStoredKey(read.key, {
             ...read,
@@ -71,9 +76,13 @@ export class Transaction {
           });
         }),
       put: (key, value, options = {}) =>
-        buffer.put(storedKey(key), () => check.written(storedKey(key), value), options),
+        buffer.put(
+          storedKey(key),
+          () => check.written(storedKey(key), value, this.#previousValues.get(storedKey(key))),
+          options,
+        ),
       increment: (key, by, options) => this.increment(storedKey(key), by, options),
-      delete: (key) => buffer.delete(storedKey(key)),
+      delete: (key) => this.delete(storedKey(key)),
     };
   }
 }

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { type } from 'arktype';
+import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { Collection, type CollectionStore } from '../../../src/client/collections/collection.js';
 
 /** A fake store that captures each value synchronously, like the real client. */
@@ -17,7 +18,7 @@ function recorded(): { readonly store: CollectionStore; readonly sent: unknown[]
 test('a value is sent as it was when the call was made', async (t) => {
   for (const schema of [undefined, type({ name: 'string' })]) {
     const { store, sent } = recorded();
-    const users = new Collection<{ name: string }>(store, 'user/', schema);
+    const users = new Collection<{ name: string }>(store, 'user/', schema, new MsgpackValueCodec());
     const user = { name: 'Ada' };
     const calls = [users.put('1', user), users.putMany([{ key: '2', value: user }])];
     user.name = 'Eve';
@@ -32,6 +33,8 @@ test('a value is sent as it was when the call was made', async (t) => {
 test('an invalid collection prefix is refused synchronously', (t) => {
   const { store } = recorded();
   for (const prefix of [undefined, 7, 'x'.repeat(2_000)]) {
-    t.throws(() => new Collection(store, prefix as string, undefined), { message: /^the prefix of a collection / });
+    t.throws(() => new Collection(store, prefix as string, undefined, new MsgpackValueCodec()), {
+      message: /^the prefix of a collection /,
+    });
   }
 });

@@ -2,9 +2,12 @@ import test from 'ava';
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { z } from 'zod';
+import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { SchemaCheck } from '../../../src/client/collections/schema-check.js';
 import type { StandardSchema } from '../../../src/client/collections/standard-schema.js';
 import { FulcrumError } from '../../../src/core/errors.js';
+
+const codec = new MsgpackValueCodec();
 
 interface User {
   readonly name: string;
@@ -20,7 +23,7 @@ const libraries: Readonly<Record<string, StandardSchema<User, User>>> = {
 
 for (const [library, schema] of Object.entries(libraries)) {
   test(`a schema of ${library} accepts valid values and reports the path and reason for invalid ones`, async (t) => {
-    const check = new SchemaCheck(schema);
+    const check = new SchemaCheck(schema, codec);
     const ada = { name: 'Ada', age: 36 };
     t.deepEqual(await check.written('user/1', ada), { stored: ada, value: ada });
     t.deepEqual(await check.read('user/1', ada, 'v1'), ada);
@@ -42,7 +45,7 @@ for (const [library, schema] of Object.entries(libraries)) {
 test('schema defaults and stripped fields are applied at write time', async (t) => {
   let ids = 0;
   const schema = z.object({ id: z.number().default(() => (ids += 1)), mail: z.string().toLowerCase() });
-  const check = new SchemaCheck(schema);
+  const check = new SchemaCheck(schema, codec);
   const { stored, value } = await check.written('k', { mail: 'Ada@Example.org', unknown: true });
   t.deepEqual(stored, { id: 1, mail: 'ada@example.org' });
   t.deepEqual(value, stored);
@@ -55,7 +58,7 @@ test('a value that the schema transforms is stored in its input form', async (t)
     { schema: z.number().transform((cents) => cents / 100), given: 500, value: 5 },
   ];
   for (const { schema, given, value } of schemas) {
-    const check = new SchemaCheck<unknown>(schema);
+    const check = new SchemaCheck<unknown>(schema, codec);
     t.deepEqual(await check.written('k', given), { stored: given, value });
     t.deepEqual(await check.read('k', given, 'v1'), value);
   }
@@ -63,14 +66,14 @@ test('a value that the schema transforms is stored in its input form', async (t)
 
 test('a schema may be async, and one that throws causes INVALID_ARGUMENT with its reason', async (t) => {
   const known = z.string().refine(async (name) => Promise.resolve(name === 'ada'), 'nobody of that name');
-  const check = new SchemaCheck(known);
+  const check = new SchemaCheck(known, codec);
   t.like(await check.written('k', 'ada'), { stored: 'ada' });
   const unknown = await t.throwsAsync(async () => check.written('k', 'eve'), { instanceOf: FulcrumError });
   t.deepEqual(unknown.issues, [{ message: 'nobody of that name', path: [] }]);
 
   const cause = new Error('the list of names is away');
   for (const validate of [() => Promise.reject(cause), () => fail(cause)]) {
-    const failing = new SchemaCheck({ '~standard': { version: 1, vendor: 'test', validate } });
+    const failing = new SchemaCheck({ '~standard': { version: 1, vendor: 'test', validate } }, codec);
     const failed = await t.throwsAsync(async () => failing.written('k', 'ada'), { instanceOf: FulcrumError });
     t.regex(failed.message, /the schema itself failed.*the list of names is away/);
     t.is(failed.cause, cause);
@@ -79,7 +82,7 @@ test('a schema may be async, and one that throws causes INVALID_ARGUMENT with it
 
 test('a schema that is not a Standard Schema is refused synchronously', (t) => {
   for (const wrong of [null, {}, 'string', () => true]) {
-    t.throws(() => new SchemaCheck(wrong as never), { message: /must be a Standard Schema/ });
+    t.throws(() => new SchemaCheck(wrong as never, codec), { message: /must be a Standard Schema/ });
   }
 });
 
