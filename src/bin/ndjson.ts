@@ -1,6 +1,6 @@
 /** Reads and writes newline-delimited JSON (NDJSON) for import, export and history files. */
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
-import { toJson } from '../core/values/json-value.js';
+import { toExactJson } from '../core/values/json-value.js';
 
 export interface Line {
   /** Line number, starting at 1. */
@@ -62,7 +62,7 @@ export interface KeyValuePair {
 /** Formats a pair as an NDJSON line. Throws INVALID_ARGUMENT, naming the key, if the value is too large. */
 export function formatLine({ key, value, expiresAtMs, ttlMs }: KeyValuePair): string {
   try {
-    return `${JSON.stringify({ key, value: toJson(value), expiresAtMs, ttlMs })}\n`;
+    return `${JSON.stringify({ key, value: toExactJson(value), expiresAtMs, ttlMs })}\n`;
   } catch (cause) {
     throw invalidArgument(`${JSON.stringify(key)} cannot be written as a line. ${(cause as Error).message}`, cause);
   }

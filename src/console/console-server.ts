@@ -8,7 +8,7 @@ import { RequestBody } from '../edge/request-body.js';
 import { VALUE_BYTES_MAX } from '../core/defaults.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { UploadBudget } from '../core/limits/upload-budget.js';
-import { parseJson } from '../core/values/json-value.js';
+import { parseJson } from '../core/values/json-text.js';
 import { isLoopback } from '../core/access/insecure-bind.js';
 import {
   checkControlAccess,

@@ -4,8 +4,6 @@ export interface EncodedValue {
   /** A snapshot of the value, unaffected by the caller's later changes to it. */
   readonly bytes: Uint8Array;
   readonly encoding: ValueEncoding;
-  /** Describes the first part of the value that `bytes` omits, if any. */
-  readonly dropped?: string;
 }
 
 /** Converts between application values and stored bytes. */

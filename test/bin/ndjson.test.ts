@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
-import { fromJson, toJson, type Json } from '../../src/core/values/json-value.js';
+import type { Json } from '../../src/core/values/json-text.js';
+import { fromJson, toExactJson } from '../../src/core/values/json-value.js';
 import { parseRecord } from '../../src/bin/importing/json-record-parser.js';
 import { pairOf } from '../../src/bin/importing/key-value-pairs.js';
 import { Warnings } from '../../src/bin/importing/records.js';
@@ -18,7 +19,7 @@ function parseLine(line: string): KeyValuePair {
 }
 
 function throughJson(value: unknown): unknown {
-  return fromJson(JSON.parse(JSON.stringify(toJson(value))) as Json);
+  return fromJson(JSON.parse(JSON.stringify(toExactJson(value))) as Json);
 }
 
 test('any JSON value round-trips, including one that looks like a tagged value', async (t) => {
@@ -69,7 +70,10 @@ test('a malformed tagged value is rejected', (t) => {
 });
 
 test('a key and value survive formatting as an NDJSON line and parsing', (t) => {
-  const pair = { key: 'naïve\u2028key', value: { text: 'line\nbreak', bytes: new Uint8Array([1, 2]) } };
+  const pair = {
+    key: 'naïve\u2028key',
+    value: { text: 'line\nbreak', bytes: new Uint8Array([1, 2]), salt: Buffer.of(3) },
+  };
   const line = formatLine(pair);
   t.true(line.endsWith('\n'));
   t.is(line.indexOf('\n'), line.length - 1);
@@ -82,10 +86,10 @@ test('long integers become bigints, overflows are rejected, and every exported n
     12345678901234567890n,
     { a: -9007199254740993n },
   ]);
-  for (const text of ['1e400', '-1E+999']) {
+  for (const text of ['1e400', '-1E+999', '0.12345678901234567890', '1e-999']) {
     t.throws(() => imported(text), { message: /would come back as/ }, text);
   }
-  for (const text of ['"12345678901234567890"', '["\\"12345678901234567890"]', '0.12345678901234567890', '"1e400"']) {
+  for (const text of ['"12345678901234567890"', '["\\"12345678901234567890"]', '0.10000000000000001', '"1e400"']) {
     t.deepEqual(imported(text), JSON.parse(text));
   }
   const number = fc.oneof(fc.double(), fc.bigInt({ min: -(2n ** 80n), max: 2n ** 80n }).map(Number));

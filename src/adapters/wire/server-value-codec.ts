@@ -4,17 +4,17 @@ import type { ValueEncoding } from '../../core/register/state.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { BoundedValueReader } from './bounded-value-reader.js';
 import { CodecError } from './codec-error.js';
-import { hasErrorTrailer, unpackWithErrorTrailer } from './error-trailer.js';
 import { MsgpackValueCodec } from './value-codec.js';
+import { hasTrailer, unpackWithTrailer } from './value-trailer.js';
 
 /** The codec of a process that serves several users, where one user's value must not stall the others. */
 export class ServerValueCodec extends MsgpackValueCodec {
   /** Throws a CodecError for a malformed or too costly value. */
-  override decode(bytes: Uint8Array, encoding: ValueEncoding, budget?: DecodeBudget): unknown {
+  override decode(bytes: Uint8Array, encoding: ValueEncoding, budget = new DecodeBudget(process)): unknown {
     if (encoding === 'bytes') return super.decode(bytes, encoding);
     try {
-      if (!hasErrorTrailer(bytes)) return new BoundedValueReader(bytes, budget).readAll(1)[0];
-      return unpackWithErrorTrailer(bytes, (body) => new BoundedValueReader(body, budget).readAll(2));
+      if (!hasTrailer(bytes)) return new BoundedValueReader(bytes, budget).readAll(1)[0];
+      return unpackWithTrailer(bytes, (body) => new BoundedValueReader(body, budget).readAll(2), budget);
     } catch (cause) {
       throw cause instanceof CodecError ? cause : new CodecError(messageOf(cause), { cause });
     }

@@ -1,11 +1,10 @@
 import { types } from 'node:util';
 import { Packr } from 'msgpackr';
-import { valueProblem } from '../../core/limits/key-value-limits.js';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { keepingByteOrderMarks, mayLoseByteOrderMark } from './byte-order-mark.js';
-import { hasErrorTrailer, packWithErrorTrailer, unpackWithErrorTrailer } from './error-trailer.js';
 import { ValueNormalizer } from './value-normalizer.js';
+import { hasTrailer, packWithTrailer, unpackWithTrailer } from './value-trailer.js';
 
 const SMALL_VALUE_BYTES = 1_024;
 
@@ -30,21 +29,14 @@ export class MsgpackValueCodec implements ValueCodec {
   });
 
   encode(value: unknown): EncodedValue {
-    // Copy the bytes so that a retry sends the same value even if the caller modifies its buffer.
-    if (types.isUint8Array(value)) return { bytes: copyOf(value), encoding: 'bytes' };
     const normalizer = new ValueNormalizer();
     const normal = normalizer.normalize(value);
+    // Copy the bytes so that a retry sends the same value even if the caller modifies its buffer.
+    if (types.isUint8Array(value)) return { bytes: copyOf(value), encoding: 'bytes' };
     if (normal === undefined) throw new TypeError('undefined is not a value: store null, or delete the key');
-    const { errors, dropped } = normalizer;
-    const bytes = errors === undefined ? this.#packr.pack(normal) : packWithErrorTrailer(this.#packr, normal, errors);
-    if (errors !== undefined && valueProblem(bytes, 'msgpack') !== undefined) {
-      return {
-        bytes: this.#packr.pack(normal),
-        encoding: 'msgpack',
-        dropped: 'the fields of its errors, which exceed the size limit',
-      };
-    }
-    return dropped === undefined ? { bytes, encoding: 'msgpack' } : { bytes, encoding: 'msgpack', dropped };
+    const { trailer } = normalizer;
+    const bytes = trailer === undefined ? this.#packr.pack(normal) : packWithTrailer(this.#packr, normal, trailer);
+    return { bytes, encoding: 'msgpack' };
   }
 
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
@@ -55,7 +47,7 @@ export class MsgpackValueCodec implements ValueCodec {
   }
 
   #unpack(bytes: Buffer): unknown {
-    if (hasErrorTrailer(bytes)) return unpackWithErrorTrailer(bytes, (body) => this.#packr.unpackMultiple(body));
+    if (hasTrailer(bytes)) return unpackWithTrailer(bytes, (body) => this.#packr.unpackMultiple(body));
     if (bytes.length <= SMALL_VALUE_BYTES) return this.#packr.unpack(bytes);
     // If bytes are left over, `unpack` converts the whole value to JSON for its error message, which can take gigabytes.
     let value: unknown;

@@ -4,29 +4,45 @@
  */
 import { types } from 'node:util';
 import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from '../../core/defaults.js';
-import { errorFieldNames, type Fields } from '../../core/values/error-fields.js';
+import { messageOf } from '../../core/errors.js';
+import { compactObject } from '../../core/values/decode-budget.js';
+import { errorFieldNames, isStandardErrorField, type Fields } from '../../core/values/error-fields.js';
+import { temporalClasses, temporalParts } from '../../core/values/temporal.js';
+import { formatPath, stepTo } from '../../core/values/value-path.js';
+import {
+  checkInherited,
+  checkOnlyItems,
+  checkOwnFields,
+  checkPublicFields,
+  checkSymbolFields,
+  checkView,
+  isEnumerable,
+  tagOf,
+} from './hidden-content.js';
+import { TemporalText } from './value-trailer.js';
 
 const TYPED_ARRAY = /^(?:(?:Int|Uint)(?:8|16|32)|Uint8Clamped|Float(?:32|64)|Big(?:Int|Uint)64)Array$/;
-/** Bounds the work spent on parts that are then dropped, such as errors that all refer to one large cyclic object. */
-const DROPPED_ITEMS_MAX = 2 * VALUE_BYTES_MAX;
-const DROPPED = Symbol('dropped');
+/** `lastIndex` is the position of a search. The RegExp that a server decodes has the other two as its own fields. */
+const REGEXP_FIELDS = new Set(['lastIndex', 'source', 'flags']);
 
-class LimitError extends TypeError {}
-
-/**
- * Converts one value to types that msgpackr can encode. Leaves out attachments that have no encoding, such as an extra
- * field of an array, and throws a TypeError for other content that encoding would lose or change.
- */
+/** Converts one value to types that msgpackr can encode. */
 export class ValueNormalizer {
-  /** The custom properties of each Error in the normalized value, or undefined if no Error has any. */
-  errors: Map<Error, Fields> | undefined;
-  /** Describes the first part that was left out, if any. */
-  dropped: string | undefined;
+  /** The custom properties of each Error in the normalized value, or undefined if the value needs no trailer. */
+  trailer: Map<Error, Fields> | undefined;
   #itemCount = 0;
-  #droppedItems = 0;
-  #optionalDepth = 0;
+  /** The path of the part that failed. It is collected while the error propagates, so that success costs nothing. */
+  #failedPath: string[] | undefined;
 
-  normalize(value: unknown, depth = 1): unknown {
+  /** Throws a TypeError that names the part that encoding would lose or change. */
+  normalize(value: unknown): unknown {
+    try {
+      return this.#normalize(value, 1);
+    } catch (cause) {
+      throw new TypeError(`${formatPath(this.#failedPath ?? [])}: ${messageOf(cause)}`, { cause });
+    }
+  }
+
+  #normalize(value: unknown, depth: number): unknown {
     switch (typeof value) {
       case 'string':
         return checkText(value);
@@ -35,7 +51,7 @@ export class ValueNormalizer {
         throw new TypeError(`a bigint has at most ${BIGINT_BITS_MAX} bits. Store this one as bytes`);
       case 'function':
       case 'symbol':
-        throw new TypeError(`a ${typeof value} cannot be stored`);
+        throw new TypeError(`a ${typeof value} cannot be stored. Store a copy without it`);
       case 'object':
         return value === null ? null : this.#normalizeObject(value, depth);
       default:
@@ -43,74 +59,47 @@ export class ValueNormalizer {
     }
   }
 
-  #normalizeObject(value: object, depth: number): unknown {
-    if (Array.isArray(value)) return this.#normalizeArray(value, depth);
-    if (Object.getPrototypeOf(value) === Object.prototype) {
-      this.dropped ??= describeSymbolField(value);
-      return this.#normalizeFields(value as Fields, depth);
+  /** Normalizes a part of a value that is at `depth`. */
+  #normalizePart(step: string, part: unknown, depth: number): unknown {
+    try {
+      return this.#normalize(part, depth + 1);
+    } catch (error) {
+      return this.#failAt(step, error);
     }
-    if (!hasCustomToJson(value)) return this.#normalizeInstance(value, depth);
-    if (!isBuiltIn(value)) return this.#normalizeViaToJson(value, depth);
-    // The toJSON result of an HTTP client's error can hold functions. The error itself can still be stored.
-    const json = this.#convertOrDrop(`the toJSON result of its ${classOf(value)}`, () =>
-      this.#normalizeViaToJson(value, depth),
-    );
-    return json === DROPPED ? this.#normalizeInstance(value, depth) : json;
   }
 
-  #normalizeViaToJson(value: { toJSON(): unknown }, depth: number): unknown {
-    const json = value.toJSON();
+  #failAt(step: string, error: unknown): never {
+    (this.#failedPath ??= []).unshift(step);
+    throw error;
+  }
+
+  #normalizeObject(value: object, depth: number): unknown {
+    if (Array.isArray(value)) return this.#normalizeArray(value, depth);
+    if (Object.getPrototypeOf(value) === Object.prototype) return this.#normalizeFields(value as Fields, depth);
+    // As the whole value, bytes are stored unchanged even if their class has a toJSON method.
+    if (Buffer.isBuffer(value) || (depth === 1 && types.isUint8Array(value))) return viewInThisRealm(value);
+    const parts = temporalParts(value);
+    if (parts !== undefined) {
+      // Fails in a runtime that could not read the value back.
+      temporalClasses();
+      checkOwnFields(value, (name) => !isEnumerable(value, name));
+      this.trailer ??= new Map();
+      return new TemporalText(parts);
+    }
+    const json = hasCustomToJson(value) ? value.toJSON() : value;
     if (json === value) return this.#normalizeInstance(value, depth);
     this.#enforceLimits(0, depth);
-    return this.normalize(json, depth + 1);
+    return this.#normalizePart('.toJSON()', json, depth);
   }
 
   #normalizeInstance(value: object, depth: number): object {
-    if (ArrayBuffer.isView(value)) return viewInThisRealm(value);
     if (isError(value)) return this.#normalizeError(value, depth);
+    if (ArrayBuffer.isView(value)) return viewInThisRealm(value);
     const builtIn = copyLeafToThisRealm(value) ?? this.#normalizeCollection(value, depth);
-    if (builtIn === undefined) return this.#normalizeFields(this.#publicFields(value), depth);
-    const [extra] = Object.keys(value);
-    if (extra !== undefined) this.dropped ??= describeField(value, extra);
-    return builtIn;
-  }
-
-  /** Returns the public fields of a class instance, or of a plain object that has no prototype or a foreign one. */
-  #publicFields(value: object): Fields {
-    const prototype = Object.getPrototypeOf(value) as object | null;
-    if (prototype === null || Object.getPrototypeOf(prototype) === null) {
-      this.dropped ??= describeSymbolField(value);
-      return { ...value };
-    }
-    const isPromise = typeof (value as Fields)['then'] === 'function';
-    if (Object.keys(value).length === 0) {
-      const advice = isPromise ? 'await it' : 'convert it to plain data';
-      throw new TypeError(`a ${classOf(value)} has no fields that could be stored: ${advice}`);
-    }
-    if (isPromise || types.isBoxedPrimitive(value) || types.isWeakMap(value) || types.isWeakSet(value)) {
-      this.dropped ??= `the ${isPromise ? 'awaited result' : 'internal content'} of its ${classOf(value)}`;
-    }
-    return { ...value };
-  }
-
-  /**
-   * Converts a part that the value can be stored without, or returns DROPPED. A cycle or an exceeded limit drops the
-   * outermost such part, because dropping the innermost one would store the cycle unrolled up to the nesting limit.
-   */
-  #convertOrDrop<T>(part: string, convert: () => T): T | typeof DROPPED {
-    const [items, dropped] = [this.#itemCount, this.dropped];
-    this.#optionalDepth += 1;
-    try {
-      if (this.#droppedItems <= DROPPED_ITEMS_MAX) return convert();
-    } catch (error) {
-      if (error instanceof LimitError && this.#optionalDepth > 1) throw error;
-      this.#droppedItems += Math.min(this.#itemCount - items, VALUE_BYTES_MAX);
-      this.#itemCount = items;
-    } finally {
-      this.#optionalDepth -= 1;
-    }
-    this.dropped = dropped ?? part;
-    return DROPPED;
+    if (builtIn === undefined) checkPublicFields(value);
+    checkInherited(value);
+    if (builtIn !== undefined) checkOwnFields(value, (name) => builtIn instanceof RegExp && REGEXP_FIELDS.has(name));
+    return builtIn ?? this.#normalizeFields(value as Fields, depth, { ...value });
   }
 
   /**
@@ -118,12 +107,12 @@ export class ValueNormalizer {
    * oversized values, such as huge sparse arrays, before encoding.
    */
   #enforceLimits(items: number, depth: number): void {
-    if (depth > NESTING_MAX) throw new LimitError(`it contains itself, or is nested more than ${NESTING_MAX} deep`);
+    if (depth > NESTING_MAX)
+      throw new TypeError(`it contains itself, or is nested more than ${NESTING_MAX} deep. Refer to objects by ID`);
     this.#itemCount += items;
     if (this.#itemCount <= VALUE_BYTES_MAX) return;
-    throw new LimitError(
-      `a value is at most ${VALUE_BYTES_MAX} bytes; this one has more items than that, or contains itself`,
-    );
+    const problem = `a value is at most ${VALUE_BYTES_MAX} bytes; this one has more items than that, or contains itself`;
+    throw new TypeError(`${problem}. Split it over several keys`);
   }
 
   #normalizeArray(array: readonly unknown[], depth: number): readonly unknown[] {
@@ -132,30 +121,45 @@ export class ValueNormalizer {
     let holes = 0;
     for (let index = 0; index < array.length; index += 1) {
       const item = array[index];
+      if (typeof item === 'number') continue;
       if (item === undefined && !(index in array)) holes += 1;
-      const normal = this.normalize(item, depth + 1);
-      if (!Object.is(normal, item)) (copy ??= Array.from(array))[index] = normal;
+      try {
+        const normal = this.#normalize(item, depth + 1);
+        if (normal !== item) (copy ??= Array.from(array))[index] = normal;
+      } catch (error) {
+        this.#failAt(stepTo(index), error);
+      }
     }
+    if (Object.getPrototypeOf(array) !== Array.prototype) checkInherited(array);
     // Object.values is much cheaper than Object.keys, which creates a string for each index.
-    if (Object.values(array).length + holes <= array.length) return copy ?? array;
-    this.dropped ??= describeField(array, Object.keys(array)[array.length - holes]!);
-    return copy ?? Array.from(array);
+    if (Object.values(array).length + holes > array.length) checkOnlyItems(array);
+    else checkSymbolFields(array);
+    return copy ?? array;
   }
 
-  #normalizeFields(fields: Fields, depth: number): Fields {
-    const names = Object.keys(fields);
-    this.#enforceLimits(names.length, depth);
-    let copy: Record<string, unknown> | undefined;
-    for (const name of names) {
-      // Reject two field names: msgpackr renames __proto__, and uses __keys__ internally, so such a field would corrupt
-      // later values.
-      if (checkText(name) === '__proto__' || name === '__keys__') {
-        throw new TypeError(`a field cannot be called "${name}". Use a Map, which takes any key`);
+  /** Returns `fields` itself if nothing changes, unless the caller provides a `plainCopy` to fill. */
+  #normalizeFields(fields: Fields, depth: number, plainCopy?: Record<string, unknown>): Fields {
+    const { length } = Object.getOwnPropertyNames(fields);
+    this.#enforceLimits(length, depth);
+    const source = plainCopy ?? fields;
+    let copy = plainCopy;
+    let enumerable = 0;
+    // V8 reads the fields of a for-in loop by their position, which is faster than a lookup by name.
+    for (const name in source) {
+      if (!Object.prototype.hasOwnProperty.call(source, name)) continue;
+      enumerable += 1;
+      try {
+        checkFieldName(name);
+        const item = source[name];
+        if (typeof item === 'number') continue;
+        const normal = this.#normalize(item, depth + 1);
+        if (normal !== item) (copy ??= { ...fields })[name] = normal;
+      } catch (error) {
+        this.#failAt(stepTo(name), error);
       }
-      const item = fields[name];
-      const normal = this.normalize(item, depth + 1);
-      if (!Object.is(normal, item)) (copy ??= { ...fields })[name] = normal;
     }
+    if (enumerable < length) checkOwnFields(fields, (name) => isEnumerable(fields, name));
+    else checkSymbolFields(fields);
     return copy ?? fields;
   }
 
@@ -165,35 +169,48 @@ export class ValueNormalizer {
     if (!isMap && !(value instanceof Set) && !types.isSet(value)) return undefined;
     const items = Array.from(value as Iterable<unknown>);
     this.#enforceLimits(items.length, depth);
-    const convert = (item: unknown): unknown => this.normalize(item, depth + 1);
+    const convert = (list: string, item: unknown, index: number): unknown => {
+      try {
+        return this.#normalize(item, depth + 1);
+      } catch (error) {
+        return this.#failAt(`.${list}()[${index}]`, error);
+      }
+    };
+    const entries = items as [unknown, unknown][];
     const copy = isMap
-      ? new Map((items as [unknown, unknown][]).map(([key, item]) => [convert(key), convert(item)]))
-      : new Set(items.map(convert));
-    if (copy.size < items.length) this.dropped ??= `the keys of its ${classOf(value)} that repeat a toJSON result`;
-    return copy;
+      ? new Map(entries.map(([key, item], at) => [convert('keys', key, at), convert('values', item, at)]))
+      : new Set(items.map((item, at) => convert('values', item, at)));
+    const keys = this.trailer === undefined ? copy : new Set(Array.from(copy.keys(), storedKey));
+    if (keys.size === items.length) return copy;
+    throw new TypeError('two keys would be stored in the same form, so one would be lost. Store an array');
   }
 
   #normalizeError(error: Error, depth: number): Error {
     this.#enforceLimits(1, depth);
     const { name, message, cause } = error as unknown as Fields;
     const extra = errorFieldNames(error);
-    const copy = new Error('', { cause: this.normalize(cause, depth + 1) });
+    checkInherited(error, (field) => isStandardErrorField(field) || extra.includes(field));
+    checkSymbolFields(error);
+    const copy = new Error('', { cause: this.#normalizePart('.cause', cause, depth) });
     // Store unusual error names as an extra field. msgpackr picks a constructor by name when decoding, which fails for
-    // AggregateError and for names such as "toString".
-    if (typeof name === 'string' && name !== 'AggregateError' && !(name in Object.prototype))
+    // AggregateError, SuppressedError and names such as "toString".
+    if (typeof name === 'string' && !/^(?:Aggregate|Suppressed)Error$/.test(name) && !(name in Object.prototype))
       copy.name = checkText(name);
     else extra.push('name');
     if (typeof message === 'string') copy.message = checkText(message);
     else extra.push('message');
-    const fields = {};
-    for (const field of extra) {
-      const convert = (): Fields => this.#normalizeFields({ [field]: Reflect.get(error, field) as unknown }, depth);
-      const converted = this.#convertOrDrop(describeField(error, field), convert);
-      if (converted !== DROPPED) Object.assign(fields, converted);
-    }
-    if (Object.keys(fields).length > 0) (this.errors ??= new Map()).set(copy, fields);
+    if (extra.length === 0) return copy;
+    const fields = this.#normalizeFields(
+      compactObject(extra, (field): unknown => Reflect.get(error, field)),
+      depth,
+    );
+    (this.trailer ??= new Map()).set(copy, fields);
     return copy;
   }
+}
+
+function storedKey(key: unknown): unknown {
+  return key instanceof TemporalText ? key.parts[1] : key;
 }
 
 function copyLeafToThisRealm(value: object): object | undefined {
@@ -211,6 +228,7 @@ function copyLeafToThisRealm(value: object): object | undefined {
  * labelled Uint8Array.
  */
 function viewInThisRealm(view: ArrayBufferView): ArrayBufferView {
+  checkView(view);
   if (view instanceof Uint8Array && (view.constructor === Buffer || view.constructor === Uint8Array)) return view;
   const { buffer, byteOffset, byteLength } = view;
   if (types.isDataView(view)) return new DataView(buffer, byteOffset, byteLength);
@@ -224,13 +242,9 @@ function isError(value: object): value is Error {
   return value instanceof Error || Error.isError(value) || tagOf(value) === 'DOMException';
 }
 
-function isBuiltIn(value: object): boolean {
-  return isError(value) || types.isSet(value) || types.isMap(value) || types.isDate(value) || types.isRegExp(value);
-}
-
-/** Returns whether an object has a toJSON method other than the built-in ones of Date and Buffer. */
+/** Returns whether an object has a toJSON method other than the built-in one of Date. */
 function hasCustomToJson(value: object): value is { toJSON(): unknown } {
-  if (typeof (value as Fields)['toJSON'] !== 'function' || Buffer.isBuffer(value)) return false;
+  if (typeof (value as Fields)['toJSON'] !== 'function') return false;
   if (!types.isDate(value)) return true;
   let owner: object = value;
   while (!Object.hasOwn(owner, 'toJSON')) owner = Object.getPrototypeOf(owner) as object;
@@ -242,22 +256,8 @@ function checkText(text: string): string {
   throw new TypeError('a text must be valid Unicode: this one holds half of a surrogate pair. Store it as bytes');
 }
 
-/** Describes the first enumerable field whose name is a symbol, if any. */
-function describeSymbolField(value: object): string | undefined {
-  for (const symbol of Object.getOwnPropertySymbols(value)) {
-    if (Object.prototype.propertyIsEnumerable.call(value, symbol)) return `the field ${symbol.toString()}`;
-  }
-  return undefined;
-}
-
-function describeField(value: object, name: string): string {
-  return `the field ${JSON.stringify(name)} of its ${classOf(value)}`;
-}
-
-function classOf(value: object): string {
-  return (value.constructor as { readonly name?: string } | undefined)?.name || tagOf(value);
-}
-
-function tagOf(value: object): string {
-  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+/** msgpackr renames __proto__, and uses __keys__ internally, so such a field would corrupt later values. */
+function checkFieldName(name: string): void {
+  if (checkText(name) === '__proto__' || name === '__keys__')
+    throw new TypeError(`a field cannot be called "${name}". Use a Map, which takes any key`);
 }

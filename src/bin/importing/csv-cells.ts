@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { parseDate } from '../../core/values/date-parser.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import type { Json } from '../../core/values/json-value.js';
+import type { Json } from '../../core/values/json-text.js';
 import { parseRecord } from './json-record-parser.js';
 import { quoted, type CellType, type Quoting, type RecordContext } from './records.js';
 

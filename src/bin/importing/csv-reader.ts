@@ -1,6 +1,6 @@
 /** Streams the rows of a CSV or TSV file as records. Cells are text unless their column has a type. */
 import { invalidArgument } from '../../core/errors.js';
-import type { Json } from '../../core/values/json-value.js';
+import type { Json } from '../../core/values/json-text.js';
 import type { Input } from '../peek.js';
 import { decodeCell, convertCell } from './csv-cells.js';
 import { columnOf, findHeader, withDefaultNames } from './csv-header.js';

@@ -5,7 +5,7 @@
  */
 import { Tokenizer, TokenParser, TokenType, type ParsedTokenInfo } from '@streamparser/json';
 import { FulcrumError, invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/values/json-value.js';
+import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/values/json-text.js';
 import { LINE_BYTES_MAX } from '../ndjson.js';
 import type { Chunks } from '../peek.js';
 import { parseRecord } from './json-record-parser.js';

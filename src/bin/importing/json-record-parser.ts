@@ -1,16 +1,18 @@
-/**
- * Parses one JSON record. Unlike `JSON.parse`, it preserves large integers, accepts NaN and Infinity, and warns about
- * duplicate fields and lost digits.
- */
-import { checkStructure, endOfString, parseJson, type Json } from '../../core/values/json-value.js';
+/** Parses one JSON record. Unlike `parseJson`, it preserves large integers, and accepts NaN and Infinity. */
+import {
+  checkStructure,
+  endOfString,
+  EXACT_DIGITS,
+  parseJson,
+  stringAt,
+  type Json,
+} from '../../core/values/json-text.js';
 import { quoted, type RecordContext } from './records.js';
 
 /** Python's json module writes NaN and the infinities as bare words. */
 const NUMBER = /-?\d[\d.eE+-]*|NaN|-?Infinity/y;
 /** Longer integers are left for `parseJson` to refuse. */
 const INTEGER = /^-?[1-9]\d{0,999}$/;
-/** A 64-bit float holds every number with this many digits. */
-const EXACT_DIGITS = 15;
 
 /**
  * Parses a record, wrapping special numbers in type tags such as `$bigint`. Throws INVALID_ARGUMENT with a partial
@@ -26,26 +28,24 @@ export function parseRecord(text: string, context: RecordContext): Json {
 }
 
 function withTaggedNumbers(text: string, isForeign: boolean, warnings: Map<string, string>): string {
-  const objects: Set<string>[] = [];
-  let [tagged, copied, name, stringStart, stringEnd] = ['', 0, '', 0, 0];
+  let [tagged, copied, name, stringStart, stringEnd, depth] = ['', 0, '', -1, 0, 0];
   for (let at = 0; at < text.length; at += 1) {
     const character = text[at]!;
     if (character === '"') {
-      stringStart = at + 1;
+      stringStart = at;
       stringEnd = at = endOfString(text, at);
-    } else if (character === '{') objects.push(new Set());
-    else if (character === '}') objects.pop();
+    } else if (character === '{') depth += 1;
+    else if (character === '}') depth -= 1;
     else if (character === ':') {
       // A colon without a name of its own is a syntax error, which parseJson reports.
-      if (stringStart === 0) return text;
-      name = unescaped(text.slice(stringStart, stringEnd));
-      stringStart = 0;
-      addField(objects.at(-1), name, warnings);
+      if (stringStart < 0) return text;
+      name = stringAt(text, stringStart, stringEnd);
+      stringStart = -1;
     } else if ('0123456789-NI'.includes(character)) {
       NUMBER.lastIndex = at;
       const token = NUMBER.exec(text)?.[0];
       if (token === undefined) return text;
-      const isIdentifier = !isForeign && objects.length === 1 && (name === 'key' || name === 'lease');
+      const isIdentifier = !isForeign && depth === 1 && (name === 'key' || name === 'lease');
       const tag = isIdentifier ? tagOf(token, true) : tagOf(token, isForeign, warnings);
       if (tag !== undefined) {
         tagged += `${text.slice(copied, at)}{"${tag}":"${token}"}`;
@@ -57,42 +57,13 @@ function withTaggedNumbers(text: string, isForeign: boolean, warnings: Map<strin
   return tagged + text.slice(copied);
 }
 
-function addField(names: Set<string> | undefined, name: string, warnings: Map<string, string>): void {
-  if (names?.has(name) === true)
-    warnings.set('repeated field', `repeats the field ${quoted(name)}. Only its last value is imported.`);
-  names?.add(name);
-}
-
-function unescaped(name: string): string {
-  return name.includes('\\') ? (parseJson(`"${name}"`) as string) : name;
-}
-
 /** Returns the tag that a number needs to keep its value, if there is one. */
 function tagOf(token: string, isForeign: boolean, warnings?: Map<string, string>): string | undefined {
-  if (token.length <= EXACT_DIGITS && !/[eENI]/.test(token)) return undefined;
   if (/[NI]/.test(token)) return '$number';
+  if (token.length <= EXACT_DIGITS || !INTEGER.test(token)) return undefined;
   const number = Number(token);
-  if (INTEGER.test(token)) {
-    // `export` writes floats below 1e21 as integers, and they must stay floats.
-    if (Number.isSafeInteger(number) || (!isForeign && String(number) === token)) return undefined;
-    warnings?.set('bigint', `has the integer ${quoted(token)}. Integers beyond 53 bits are stored as bigints.`);
-    return '$bigint';
-  }
-  if (losesDigits(token, number))
-    warnings?.set('digits', `loses digits: ${quoted(token)} is stored as ${number}. Import it as text to keep them.`);
-  return undefined;
-}
-
-/**
- * Whether parsing `token` as a float lost precision. A float that was only printed with extra digits, such as
- * 0.10000000000000001, does not count.
- */
-function losesDigits(token: string, number: number): boolean {
-  const digits = significantDigits(token);
-  if (digits === '' || digits === significantDigits(String(number))) return false;
-  return digits.length > 100 || digits !== significantDigits(number.toPrecision(digits.length));
-}
-
-function significantDigits(number: string): string {
-  return /[1-9](\d*[1-9])?/.exec(number.replace(/e.*|\./gi, ''))?.[0] ?? '';
+  // `export` writes floats below 1e21 as integers, and they must stay floats.
+  if (Number.isSafeInteger(number) || (!isForeign && String(number) === token)) return undefined;
+  warnings?.set('bigint', `has the integer ${quoted(token)}. Integers beyond 53 bits are stored as bigints.`);
+  return '$bigint';
 }

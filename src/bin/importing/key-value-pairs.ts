@@ -1,6 +1,7 @@
 /** Turns the records of an import file into keys, values and expiry times. */
 import { invalidArgument } from '../../core/errors.js';
-import { fromJson, type Json } from '../../core/values/json-value.js';
+import type { Json } from '../../core/values/json-text.js';
+import { fromJson } from '../../core/values/json-value.js';
 import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
 import type { KeyValuePair } from '../ndjson.js';
 import { etcdPair, isEtcdRecord } from './etcd.js';

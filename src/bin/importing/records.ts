@@ -1,6 +1,6 @@
 /** The contract between the readers of `fulcrum import` and the code that stores their records. */
 import { invalidArgument } from '../../core/errors.js';
-import type { Json } from '../../core/values/json-value.js';
+import type { Json } from '../../core/values/json-text.js';
 
 export const FORMATS = ['ndjson', 'json', 'map', 'csv', 'tsv', 'etcd'] as const;
 export type Format = (typeof FORMATS)[number];

@@ -1,7 +1,8 @@
 /** Converts JSON from other programs, in which a field such as "$set" need not be one of Fulcrum's tags. */
 import { NESTING_MAX } from '../../core/defaults.js';
 import { messageOf } from '../../core/errors.js';
-import { fromJson, typeTagOf, type Json } from '../../core/values/json-value.js';
+import type { Json } from '../../core/values/json-text.js';
+import { fromJson, typeTagOf } from '../../core/values/json-value.js';
 import type { Fields, RecordContext } from './records.js';
 
 /** The readers produce these tags themselves, so converting them needs no warning. */

@@ -31,7 +31,12 @@ function copyOf(value: unknown, copies: Map<object, object>, depth: number): unk
   if (copy instanceof Map) for (const [key, item] of value as typeof copy) copy.set(inner(key), inner(item));
   if (copy instanceof Set) for (const item of value as typeof copy) copy.add(inner(item));
   for (const name of Reflect.ownKeys(value)) {
-    if (!Object.prototype.propertyIsEnumerable.call(value, name)) continue;
+    const property = Object.getOwnPropertyDescriptor(value, name)!;
+    if (property.enumerable !== true) {
+      // The value encoder must still see a hidden field, in order to refuse it.
+      if (!Object.hasOwn(copy, name)) Object.defineProperty(copy, name, property);
+      continue;
+    }
     // An assignment would treat a field named __proto__ as the prototype.
     const field = inner(Reflect.get(value, name));
     Object.defineProperty(copy, name, { value: field, enumerable: true, writable: true, configurable: true });
@@ -44,8 +49,8 @@ function copyOf(value: unknown, copies: Map<object, object>, depth: number): unk
  * classes.
  */
 function emptyCopyOf(value: object): object | undefined {
-  if (Array.isArray(value)) return new Array<unknown>(value.length);
   const prototype = Object.getPrototypeOf(value) as object | null;
+  if (Array.isArray(value)) return Object.setPrototypeOf(new Array<unknown>(value.length), prototype) as object;
   if (prototype === null || Object.getPrototypeOf(prototype) === null) return Object.create(prototype) as object;
   const { name } = prototype.constructor;
   if (Object.prototype.toString.call(value) !== `[object ${name}]`) return undefined;

@@ -236,10 +236,6 @@ export class Dispatch {
     }
     const problem = valueProblem(encoded.bytes, encoded.encoding);
     if (problem !== undefined) refuse(problem);
-    if (encoded.dropped !== undefined) {
-      const remedy = 'Convert the value to plain data that holds the parts you need';
-      this.warn('FULCRUM_VALUE_PART_DROPPED', `A value is stored without ${encoded.dropped}. ${remedy}.`);
-    }
     return encoded;
   }
 }

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { DecodeBudget } from '../../core/values/decode-budget.js';
 import { invalidArgument, messageOf, withoutFinalPeriod } from '../../core/errors.js';
-import { JsonSizeBudget, toJson, valueFromJsonText } from '../../core/values/json-value.js';
+import { JsonSizeBudget, toExactJson, valueFromJsonText } from '../../core/values/json-value.js';
 import type { ValueText } from './key-api.js';
 
 const PREVIEW_LENGTH = 200;
@@ -19,7 +19,7 @@ const UNEDITABLE = /[^\P{Cc}\t\n]/u;
 export function toValueText(value: unknown): ValueText {
   const { format, text } = compactText(value);
   const isIndented = format === 'json' && text.length <= INDENTED_LENGTH_MAX;
-  return { format, text: isIndented ? JSON.stringify(toJson(value), null, 2) : text };
+  return { format, text: isIndented ? JSON.stringify(toExactJson(value), null, 2) : text };
 }
 
 /** Throws INVALID_ARGUMENT for malformed JSON. */
@@ -48,6 +48,6 @@ export function previewOf(value: unknown): string {
 function compactText(value: unknown, budget?: JsonSizeBudget): ValueText {
   const text = value instanceof Uint8Array && isUtf8(value) ? Buffer.from(value).toString() : value;
   if (typeof text !== 'string' || UNEDITABLE.test(text))
-    return { format: 'json', text: JSON.stringify(toJson(value, budget)) };
+    return { format: 'json', text: JSON.stringify(toExactJson(value, budget)) };
   return { format: typeof value === 'string' ? 'text' : 'bytes', text };
 }

@@ -4,12 +4,20 @@ import { avoidSparseArray, compactObject } from './decode-budget.js';
 export type Fields = Readonly<Record<string, unknown>>;
 
 const STANDARD_FIELD_NAMES = new Set(['name', 'message', 'cause', 'stack']);
-/** Error properties that are stored even if they are not enumerable, as in DOMException and AggregateError. */
-const ALWAYS_STORED_FIELDS = ['code', 'errors'];
 
+export function isStandardErrorField(name: string): boolean {
+  return STANDARD_FIELD_NAMES.has(name);
+}
+
+/** Includes non-enumerable fields, as in AggregateError, and an inherited `code` or `errors`, as in DOMException. */
 export function errorFieldNames(error: Error): string[] {
-  const names = new Set([...Object.keys(error), ...ALWAYS_STORED_FIELDS.filter((name) => name in error)]);
-  return [...names].filter((name) => !STANDARD_FIELD_NAMES.has(name));
+  const inherited = ['code', 'errors'].filter((name) => name in error);
+  const hidden = Object.getOwnPropertyNames(error).filter(
+    (name) => !STANDARD_FIELD_NAMES.has(name) && typeof Reflect.get(error, name) !== 'function',
+  );
+  return [...new Set([...Object.keys(error), ...inherited, ...hidden])].filter(
+    (name) => !STANDARD_FIELD_NAMES.has(name),
+  );
 }
 
 export function errorFields(error: Error): Fields {

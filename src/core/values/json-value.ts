@@ -4,17 +4,19 @@
  *     {"$bytes": base64}   {"$date": ISO, or null}   {"$bigint": digits}   {"$number": "NaN"}   {"$undefined": true}
  *     {"$map": [[key, value], …]}   {"$set": [value, …]}   {"$buffer": ["Float64Array", base64]}
  *     {"$regexp": [source, flags]}   {"$error": [name, message, cause, fields (optional)]}
+ *     {"$date": [Temporal type, text, units (optional)]}
  *
  * A plain object that looks like one of these is wrapped as {"$object": …}.
  */
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
 import { parseDate } from './date-parser.js';
-import { type FulcrumError, invalidArgument } from '../errors.js';
+import { type FulcrumError, invalidArgument, messageOf } from '../errors.js';
 import { compactObject, type DecodeBudget } from './decode-budget.js';
 import { errorFields, withErrorFields } from './error-fields.js';
-import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from '../defaults.js';
-
-export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+import { chargeParsing, parseJson, type Json } from './json-text.js';
+import { temporalFrom, temporalParts } from './temporal.js';
+import { formatPath, stepTo } from './value-path.js';
+import { BIGINT_BITS_MAX, NESTING_MAX } from '../defaults.js';
 
 const TYPE_TAGS = [
   '$bytes',
@@ -57,8 +59,22 @@ export class JsonSizeBudget {
 }
 
 /** Converts a value to tagged JSON. Throws INVALID_ARGUMENT if it is too large or too deeply nested. */
-export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): Json {
-  room.take(typeof value === 'string' ? escapedLength(value) + 3 : 3);
+export function toJson(value: unknown, room = new JsonSizeBudget()): Json {
+  return valueToJson(value, { room, isExact: false }, 1);
+}
+
+/** Like `toJson`, for JSON that will be stored again. It tells a nested Uint8Array from a Buffer, which is "$bytes". */
+export function toExactJson(value: unknown, room = new JsonSizeBudget()): Json {
+  return valueToJson(value, { room, isExact: !(value instanceof Uint8Array) }, 1);
+}
+
+interface JsonOutput {
+  readonly room: JsonSizeBudget;
+  readonly isExact: boolean;
+}
+
+function valueToJson(value: unknown, output: JsonOutput, depth: number): Json {
+  output.room.take(typeof value === 'string' ? escapedLength(value) + 3 : 3);
   switch (typeof value) {
     case 'undefined':
       return { $undefined: true };
@@ -76,7 +92,7 @@ export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): 
     case 'object':
       if (value === null) return null;
       if (depth > NESTING_MAX) throw unconvertibleValueError(`is nested more than ${NESTING_MAX} deep`);
-      return objectToJson(value, room, depth + 1);
+      return objectToJson(value, output, depth + 1);
     default:
       throw unconvertibleValueError(`is a ${typeof value}`);
   }
@@ -90,27 +106,29 @@ function escapedLength(text: string): number {
   return NEEDS_JSON_ESCAPE.test(text) ? JSON.stringify(text).length - 2 : text.length;
 }
 
-function objectToJson(value: object, room: JsonSizeBudget, depth: number): Json {
-  const convert = (item: unknown): Json => toJson(item, room, depth);
+function objectToJson(value: object, output: JsonOutput, depth: number): Json {
+  const convert = (item: unknown): Json => valueToJson(item, output, depth);
   if (Array.isArray(value)) return value.map(convert);
   if (value instanceof Map) return { $map: [...value].map(([key, item]) => [convert(key), convert(item)]) };
   if (value instanceof Set) return { $set: [...value].map(convert) };
-  const marked = builtInToJson(value, convert);
+  const marked = builtInToJson(value, convert, output);
   if (marked !== undefined) return marked;
   const plain = compactObject(Object.keys(value), (name) => {
-    room.take(escapedLength(name) + 4);
+    output.room.take(escapedLength(name) + 4);
     return convert(Reflect.get(value, name));
   });
   return typeTagOf(plain) === undefined ? plain : { $object: plain };
 }
 
 /** Converts a built-in type such as Date or RegExp. Returns undefined for a plain object. */
-function builtInToJson(value: object, convert: (item: unknown) => Json): Json | undefined {
-  if (value instanceof Uint8Array) return { $bytes: base64(value) };
+function builtInToJson(value: object, convert: (item: unknown) => Json, { isExact }: JsonOutput): Json | undefined {
+  if (value instanceof Uint8Array && (!isExact || Buffer.isBuffer(value))) return { $bytes: base64(value) };
   if (value instanceof Date) return { $date: Number.isNaN(value.getTime()) ? null : value.toISOString() };
   if (ArrayBuffer.isView(value)) return { $buffer: [value.constructor.name, base64(value)] };
   if (value instanceof ArrayBuffer) return { $buffer: ['ArrayBuffer', base64(new Uint8Array(value))] };
   if (value instanceof RegExp) return { $regexp: [value.source, value.flags] };
+  const temporal = temporalParts(value);
+  if (temporal !== undefined) return { $date: temporal.map(convert) };
   if (!(value instanceof Error)) return undefined;
   const fields = errorFields(value);
   const parts = [value.name, value.message, value.cause, ...(Object.keys(fields).length > 0 ? [fields] : [])];
@@ -129,9 +147,24 @@ export function valueFromJsonText(text: string, budget: DecodeBudget): unknown {
 
 /** Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. */
 export function fromJson(json: Json, depth = 1, budget?: DecodeBudget): unknown {
-  if (json === null || typeof json !== 'object') return json;
+  const path: (string | number)[] = [];
+  const convert: JsonItemDecoder = (item, key) => {
+    if (item === null || typeof item !== 'object') return item;
+    path.push(key);
+    const value = containerFromJson(item, depth + path.length - 1, convert, budget);
+    path.pop();
+    return value;
+  };
+  try {
+    return convert(json, '');
+  } catch (cause) {
+    if (path.length === 1) throw cause;
+    throw invalidArgument(`${formatPath(path.slice(1).map(stepTo))}: ${messageOf(cause)}`, cause);
+  }
+}
+
+function containerFromJson(json: Json, depth: number, convert: JsonItemDecoder, budget?: DecodeBudget): unknown {
   if (depth > NESTING_MAX) throw invalidArgument(`a value may be nested at most ${NESTING_MAX} deep`);
-  const convert = (item: Json): unknown => fromJson(item, depth + 1, budget);
   if (Array.isArray(json)) {
     budget?.allocate('container');
     return (json as readonly Json[]).map(convert);
@@ -145,11 +178,11 @@ export function fromJson(json: Json, depth = 1, budget?: DecodeBudget): unknown 
 }
 
 type Fields = { readonly [key: string]: Json };
-type JsonItemDecoder = (item: Json) => unknown;
+type JsonItemDecoder = (item: Json, key: string | number) => unknown;
 
 function fieldsOf(fields: Fields, convert: JsonItemDecoder, budget: DecodeBudget | undefined): Record<string, unknown> {
   const names = Object.keys(fields);
-  const valueOf = (name: string): unknown => convert(fields[name]!);
+  const valueOf = (name: string): unknown => convert(fields[name]!, name);
   budget?.chargeShape(names);
   return budget?.object(names, valueOf) ?? compactObject(names, valueOf);
 }
@@ -173,22 +206,23 @@ function decodeTaggedValue(
     case '$bytes':
       return bytesOf(mark, content);
     case '$date':
-      return content === null ? new Date(NaN) : dateOf(textOf(mark, content));
+      return dateOf(content);
     case '$bigint':
       return bigintOf(textOf(mark, content));
     case '$number':
       return numberOf(textOf(mark, content));
     case '$undefined':
+      if (content !== true) throw malformedTagError(mark, 'true');
       return undefined;
     case '$map':
     case '$set':
       return collectionOf(mark, listOf(mark, content), convert, budget);
     case '$buffer':
-      return bufferOf(listOf(mark, content));
+      return bufferOf(listOf(mark, content, 2));
     case '$regexp':
-      return regexpOf(listOf(mark, content), budget);
+      return regexpOf(listOf(mark, content, 2), budget);
     case '$error':
-      return errorOf(listOf(mark, content), convert);
+      return errorOf(listOf(mark, content, 4), convert);
     case '$object':
       if (content === null || typeof content !== 'object' || Array.isArray(content))
         throw malformedTagError(mark, 'an object');
@@ -196,18 +230,31 @@ function decodeTaggedValue(
   }
 }
 
-function bytesOf(mark: TypeTag, content: Json | undefined): Uint8Array<ArrayBuffer> {
+function bytesOf(mark: TypeTag, content: Json | undefined): Buffer {
   const bytes = typeof content === 'string' ? Buffer.from(content, 'base64') : undefined;
   if (bytes?.toString('base64') !== content) throw malformedTagError(mark, 'base64');
-  return new Uint8Array(bytes!);
+  return bytes!;
 }
 
-function dateOf(text: string): Date {
+function dateOf(content: Json): object {
+  if (Array.isArray(content)) return temporalOf(listOf('$date', content, 3));
+  if (content === null) return new Date(NaN);
+  const text = textOf('$date', content);
   const parsed = parseDate(text);
   if (parsed === undefined)
     throw malformedTagError('$date', 'an ISO 8601 date such as 2024-03-04 or 2024-03-04T15:30:00Z');
   if (parsed.lacksZone) throw malformedTagError('$date', 'a time zone after the time, such as Z or +01:00');
+  if (/[.,]\d{3}0*[1-9]/.test(text))
+    throw malformedTagError('$date', 'whole milliseconds, or ["Instant", text] to keep further digits');
   return parsed.date;
+}
+
+function temporalOf(parts: readonly Json[]): object {
+  try {
+    return temporalFrom(parts);
+  } catch (cause) {
+    throw malformedTagError('$date', `a Temporal type and its text, as toJSON writes it (${messageOf(cause)})`, cause);
+  }
 }
 
 /** Digits of the largest storable bigint. Checked before parsing, which is slow for very long numbers. */
@@ -232,12 +279,14 @@ function collectionOf(
   budget: DecodeBudget | undefined,
 ): object {
   if (mark === '$set') return budget?.set(list.map(convert)) ?? new Set(list.map(convert));
-  const entries = list.map((pair) => pairOf(mark, pair, convert));
-  return budget?.map(entries) ?? new Map(entries);
+  const entries = list.map((pair, index) => pairOf(pair, (item) => convert(item, index)));
+  const map = budget?.map(entries) ?? new Map(entries);
+  if (map.size < entries.length) throw malformedTagError(mark, 'distinct keys');
+  return map;
 }
 
-function pairOf(mark: TypeTag, pair: Json, convert: JsonItemDecoder): [unknown, unknown] {
-  if (!Array.isArray(pair) || pair.length !== 2) throw malformedTagError(mark, 'a list of [key, value]');
+function pairOf(pair: Json, convert: (item: Json) => unknown): [unknown, unknown] {
+  if (!Array.isArray(pair) || pair.length !== 2) throw malformedTagError('$map', 'a list of [key, value]');
   return [convert(pair[0] as Json), convert(pair[1] as Json)];
 }
 
@@ -246,6 +295,7 @@ const BUFFER_VIEW_CLASSES = new Map<string, BufferKind>(
   Object.entries({
     DataView,
     Int8Array,
+    Uint8Array,
     Uint8ClampedArray,
     Int16Array,
     Uint16Array,
@@ -259,7 +309,7 @@ const BUFFER_VIEW_CLASSES = new Map<string, BufferKind>(
 );
 
 function bufferOf([name, content]: readonly Json[]): ArrayBuffer | ArrayBufferView {
-  const { buffer } = bytesOf('$buffer', content);
+  const { buffer } = new Uint8Array(bytesOf('$buffer', content));
   if (name === 'ArrayBuffer') return buffer;
   const Kind = BUFFER_VIEW_CLASSES.get(textOf('$buffer', name));
   if (Kind === undefined)
@@ -277,9 +327,9 @@ function regexpOf([source, flags]: readonly Json[], budget: DecodeBudget | undef
 }
 
 function errorOf([name, message, cause = null, fields = {}]: readonly Json[], convert: JsonItemDecoder): Error {
-  const error = new Error(textOf('$error', message), { cause: convert(cause) });
+  const error = new Error(textOf('$error', message), { cause: convert(cause, 'cause') });
   error.name = textOf('$error', name);
-  const extra = convert(fields);
+  const extra = convert(fields, 'fields');
   if (Object.prototype.toString.call(extra) !== '[object Object]')
     throw malformedTagError('$error', 'the error fields as an object');
   return withErrorFields(error, extra as Fields);
@@ -298,8 +348,9 @@ function textOf(mark: TypeTag, content: Json | undefined): string {
   return content;
 }
 
-function listOf(mark: TypeTag, content: Json): readonly Json[] {
+function listOf(mark: TypeTag, content: Json, lengthMax = Infinity): readonly Json[] {
   if (!Array.isArray(content)) throw malformedTagError(mark, 'a list');
+  if (content.length > lengthMax) throw malformedTagError(mark, `a list of at most ${lengthMax} items`);
   return content as readonly Json[];
 }
 
@@ -310,95 +361,4 @@ function malformedTagError(mark: TypeTag, what: string, cause?: unknown): Fulcru
 function unconvertibleValueError(problem: string): FulcrumError {
   const message = `This value ${problem}, and is not shown as JSON. It is unchanged: read it with the SDK.`;
   return invalidArgument(message);
-}
-
-/**
- * Like JSON.parse, but rejects numbers that parsing would corrupt: integers above 53 bits (such as many ids) and
- * overflows like 1e999. The INVALID_ARGUMENT message is a fragment for the caller to embed.
- */
-export function parseJson(text: string): Json {
-  checkStructure(text);
-  let json: Json;
-  try {
-    json = JSON.parse(text) as Json;
-  } catch (cause) {
-    throw invalidArgument(`it is not JSON (${(cause as Error).message})`, cause);
-  }
-  const changed = findLossyNumber(text);
-  if (changed === undefined) return json;
-  const advice = /^-?\d+$/.test(changed) ? `{"$bigint": "${shorten(changed)}"}, or as text` : 'as text';
-  const problem = `the number ${shorten(changed)} would come back as ${Number(changed)}: send it as ${advice}`;
-  throw invalidArgument(problem);
-}
-
-/** Maximum depth of JSON text. A tag such as "$map" takes up to three levels for one level of the value. */
-export const JSON_NESTING_MAX = 4 * NESTING_MAX;
-/** Maximum number of arrays, objects and commas. A stored byte takes at most three of them. */
-export const JSON_PARTS_MAX = 4 * VALUE_BYTES_MAX;
-
-/** Refuses text that no storable value has, before JSON.parse spends seconds and gigabytes on it. */
-export function checkStructure(text: string): void {
-  if (text.length <= JSON_NESTING_MAX) return;
-  let [depth, parts] = [0, 0];
-  for (let at = 0; at < text.length; at += 1) {
-    const character = text[at];
-    if (character === '"') at = endOfString(text, at);
-    else if (character === ']' || character === '}') depth -= 1;
-    else if (character === '[' || character === '{' || character === ',') {
-      if (character !== ',') depth += 1;
-      parts += 1;
-      if (depth > JSON_NESTING_MAX) throw invalidArgument(`a value may be nested at most ${NESTING_MAX} deep`);
-      if (parts > JSON_PARTS_MAX)
-        throw invalidArgument(`it has too many elements for a value of ${VALUE_BYTES_MAX} bytes`);
-    }
-  }
-}
-
-/** A field name of digits, any of which may be escaped. */
-const INDEX_NAME = /"[\d\\u]{1,60}"\s*:/y;
-
-/** Charges the objects that JSON.parse would create, because it cannot be interrupted. */
-function chargeParsing(text: string, budget: DecodeBudget): void {
-  let hasIndex = false;
-  for (let at = 0; at < text.length; at += 1) {
-    const character = text[at];
-    if (character === '[' || character === '{') budget.allocate('parsed');
-    if (character === '{' || character === '}') hasIndex = false;
-    if (character !== '"') continue;
-    INDEX_NAME.lastIndex = at;
-    if (!hasIndex && INDEX_NAME.test(text)) {
-      hasIndex = true;
-      budget.allocate('indexed');
-    }
-    at = endOfString(text, at);
-  }
-}
-
-/** Returns the index of the quote that closes the string at `start`, or the length of the text. */
-export function endOfString(text: string, start: number): number {
-  for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
-    let backslashes = 0;
-    while (text[at - 1 - backslashes] === '\\') backslashes += 1;
-    if (backslashes % 2 === 0) return at;
-  }
-  return text.length;
-}
-
-/** A quick test for numbers that might lose precision. Most documents have none. */
-const MAY_LOSE_PRECISION = /\d{16}|[eE]\+?\d{3}/;
-const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-
-/** Returns the first number in valid JSON text that parsing would change. Rounding a fraction is allowed. */
-function findLossyNumber(json: string): string | undefined {
-  if (!MAY_LOSE_PRECISION.test(json)) return undefined;
-  for (const [token] of json.matchAll(TEXT_OR_NUMBER)) {
-    if (token.startsWith('"') || !MAY_LOSE_PRECISION.test(token)) continue;
-    const number = Number(token);
-    if (!Number.isFinite(number) || (/^-?\d+$/.test(token) && String(number) !== token)) return token;
-  }
-  return undefined;
-}
-
-function shorten(digits: string): string {
-  return digits.length <= 40 ? digits : `${digits.slice(0, 40)}…`;
 }

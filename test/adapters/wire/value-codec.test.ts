@@ -4,7 +4,8 @@ import test from 'ava';
 import { Packr } from 'msgpackr';
 import { ServerValueCodec } from '../../../src/adapters/wire/server-value-codec.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { fromJson, parseJson, toJson } from '../../../src/core/values/json-value.js';
+import { parseJson } from '../../../src/core/values/json-text.js';
+import { fromJson, toExactJson, toJson } from '../../../src/core/values/json-value.js';
 import { fc } from '../../property-testing.js';
 
 const codec = new MsgpackValueCodec();
@@ -105,7 +106,7 @@ for (const [title, make] of Object.entries(MAKERS)) {
       const served = new ServerValueCodec().decode(bytes, encoding);
       deepStrictEqual(served, read);
       deepStrictEqual(roundTrip(served), read);
-      deepStrictEqual(roundTrip(fromJson(parseJson(JSON.stringify(toJson(read))))), read);
+      deepStrictEqual(roundTrip(fromJson(parseJson(JSON.stringify(toExactJson(read))))), read);
       deepStrictEqual(released.unpack(bytes), [recipe(local, false)]);
     });
     await t.notThrowsAsync(fc.assert(property, RUNS));
@@ -174,40 +175,4 @@ test('a value that encoding would alter is rejected, and later values still enco
     t.throws(() => codec.encode(value), { message });
     t.deepEqual(roundTrip({ a: 1 }), { a: 1 });
   }
-});
-
-const errorWith = (fields: object): Error => Object.assign(new Error('x'), fields);
-const cyclic = <T extends object>(value: T): T => Object.assign(value, { self: value, again: value });
-
-test('a value with an attachment that has no encoding is stored as in 0.1.0, and the dropped part is named', (t) => {
-  const unreadable = { enumerable: true, get: (): unknown => JSON.parse('{') };
-  for (const [value, part] of [
-    [/(\d+)-(\d+)/.exec('2024-03'), /"index" of its Array/],
-    [Object.assign(new Array<number>(1), { total: 9 }), /"total" of its Array/],
-    [cyclic([1]), /"self" of its Array/],
-    [Object.assign(new Map([[1, 2]]), { limit: 3 }), /"limit" of its Map/],
-    [Object.assign(new Date(5), { zone: 'UTC' }), /"zone" of its Date/],
-    [{ a: 1, [Symbol('id')]: 1 }, /Symbol\(id\)/],
-    [Object('text'), /content of its String/],
-    [Object.assign(Promise.resolve(), { id: 1 }), /awaited result/],
-    [new Set([new Wrapper(1), new Wrapper(1)]), /repeat a toJSON result/],
-    [errorWith({ retry: () => 1 }), /"retry" of its Error/],
-    [errorWith({ request: cyclic({}) }), /"request"/],
-    [cyclic(new Error('x')), /"self"/],
-    [errorWith({ toJSON: () => ({ transform: () => 1 }) }), /toJSON result of its Error/],
-    [errorWith({ body: 'x'.repeat(2 ** 21) }), /size limit/],
-    [Object.defineProperty(new Error('x'), 'body', unreadable), /"body"/],
-  ] as [unknown, RegExp][]) {
-    t.regex(codec.encode({ value }).dropped ?? '', part);
-    deepStrictEqual(roundTrip({ value }), released.unpack(released.pack({ value })));
-  }
-});
-
-test('dropping one field of an error keeps its other fields and those of other errors', (t) => {
-  const inner = errorWith({ retry: () => 1, code: 'INNER' });
-  const rows = Object.assign([1], { failure: errorWith({ code: 'EXTRA' }) });
-  const stored = roundTrip([rows, errorWith({ request: cyclic({}), inner, code: 'OUTER' })]);
-  const lossless = [[1], errorWith({ inner: errorWith({ code: 'INNER' }), code: 'OUTER' })];
-  deepStrictEqual(stored, roundTrip(lossless));
-  t.is(codec.encode(lossless).dropped, undefined);
 });

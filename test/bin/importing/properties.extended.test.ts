@@ -1,7 +1,8 @@
 import test from 'ava';
 import { formatLine } from '../../../src/bin/ndjson.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { fromJson, parseJson } from '../../../src/core/values/json-value.js';
+import { parseJson } from '../../../src/core/values/json-text.js';
+import { fromJson } from '../../../src/core/values/json-value.js';
 import { fc } from '../../property-testing.js';
 import { read } from './read.js';
 
@@ -9,7 +10,10 @@ const RUNS = { numRuns: 200 };
 
 const AWKWARD = ['"', '\\', ',', ';', '\t', '\n', '\r', ' ', '[', '}', 'a', 'é', '😀', '\ufeff', '\u2028'];
 const text = fc.string({ unit: fc.constantFrom(...AWKWARD) });
-const value = fc.oneof(text, fc.jsonValue(), fc.uint8Array(), fc.date(), fc.bigInt(), fc.constant('\ud800'));
+const binary = fc
+  .uint8Array()
+  .chain((array) => fc.constantFrom<unknown>(Buffer.from(array), [array, Buffer.from(array)]));
+const value = fc.oneof(text, fc.jsonValue(), binary, fc.date(), fc.bigInt(), fc.constant('\ud800'));
 const key = text.map((rest) => `k${rest}`);
 const size = fc.integer({ min: 1, max: 40 });
 
@@ -93,7 +97,7 @@ test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', as
     '2024-03-04t10:00:00z',
     '2024-03-04 10:00:00+00',
     '2024-03-04 10:53:28+00:53:28',
-    '2024-03-04 10:00:00.000123 UTC',
+    '2024-03-04 10:00:00.000000 UTC',
     '2024-03-04 11:00:00 +0100 CET',
     '2024/03/04 06:30 -03:30',
     'Mon, 4 Mar 2024 05:00:00 EST',
@@ -104,6 +108,7 @@ test('$date accepts the dates of SQL, HTTP, mail, JavaScript and Unix tools', as
   ])
     t.deepEqual(fromJson({ $date }), new Date('2024-03-04T10:00:00Z'), $date);
   for (const $date of [
+    '2024-03-04 10:00:00.000123 UTC',
     '30 Feb 2024 10:00 GMT',
     '4 Mat 2024 10:00 GMT',
     '04 Mar 24 10:00 GMT',
