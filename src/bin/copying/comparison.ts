@@ -1,6 +1,7 @@
 /** Compares the keys, values and expiry times of two stores for `fulcrum copy --verify`. */
 import { isDeepStrictEqual } from 'node:util';
 import { compareKeys } from '../../core/scan/key-range.js';
+import { JsonSizeBudget, toExactJson } from '../../core/values/json-value.js';
 import type { Client, Entry, GetResult } from '../../index.js';
 
 const BATCH_KEYS = 256;
@@ -53,7 +54,9 @@ function compareReads(here: GetResult, there: GetResult): KeyComparison {
   if (!here.found) return 'absent';
   const [expiry, copied] = [here.expiresAtMs ?? Infinity, there.expiresAtMs ?? Infinity];
   const isAsLong = expiry === copied || Math.abs(expiry - copied) <= EXPIRY_TOLERANCE_MS;
-  return isAsLong && isDeepStrictEqual(here.value, there.value) ? 'same' : 'different';
+  // isDeepStrictEqual takes any two Temporal objects of one type for equal.
+  const [one, other] = [here, there].map(({ value }) => toExactJson(value, new JsonSizeBudget(Infinity)));
+  return isAsLong && isDeepStrictEqual(one, other) ? 'same' : 'different';
 }
 
 function resultOf(entry: Entry<GetResult>): GetResult {
