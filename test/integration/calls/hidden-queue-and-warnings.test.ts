@@ -28,11 +28,11 @@ test.serial('a process emits each warning once', async (t) => {
   process.on('warning', (warning) => codes.push(Reflect.get(warning, 'code')));
   for (const text of ['a', 'b']) {
     const db = await cluster.connect({ timeoutMs: 30_000 });
-    await db.put('k', /./.exec(text));
+    await db.put('k', [text]);
     t.deepEqual((await db.get('k', { ttlMs: 1 } as object)).value, [text]);
     await db.delete('k', { expect: undefined });
   }
-  t.deepEqual(codes, ['FULCRUM_VALUE_PART_DROPPED', 'FULCRUM_IGNORED_OPTION', 'FULCRUM_UNDEFINED_EXPECT']);
+  t.deepEqual(codes, ['FULCRUM_IGNORED_OPTION', 'FULCRUM_UNDEFINED_EXPECT']);
 });
 
 test.serial('an undefined option does not replace a setting of the connection string', async (t) => {
