@@ -93,7 +93,7 @@ export class BenchCluster implements AsyncDisposable {
     for (let missing = names; missing.length > 0;) {
       const entries = await this.client.putMany(
         missing.map((key) => ({ key, value: values.next() })),
-        { level: 'QUORUM' },
+        { level: 'QUORUM', allSettled: true },
       );
       const failed = entries.filter((entry) => !entry.ok);
       if (failed.length > 0 && performance.now() >= giveUpMs) throw failed[0]!.error;

@@ -115,6 +115,7 @@ export type { Collection, CollectionChange } from './client/collections/collecti
 export type { CollectionWatcher } from './client/collections/collection-watcher.js';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './client/collections/standard-schema.js';
 export type {
+  BatchOptions,
   CallOptions,
   ClientOptions,
   CompareAndSetOptions,

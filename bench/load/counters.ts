@@ -85,12 +85,7 @@ export class Counters implements Operations {
 
   async #sum(): Promise<number> {
     const entries = await this.#clients[0]!.getMany<string>(this.#keys, { level: 'QUORUM', timeoutMs: 30_000 });
-    let sum = 0;
-    for (const entry of entries) {
-      if (!entry.ok) throw entry.error;
-      sum += countOf(entry.result.value);
-    }
-    return sum;
+    return entries.reduce((sum, { result }) => sum + countOf(result.value), 0);
   }
 }
 

@@ -1,6 +1,7 @@
 /** Records single-key calls and batches: one operation for each key. */
 import { isList, type Entry } from '../../src/client/calls/batch.js';
-import type { GetOptions, IncrementOptions, PutManyOptions } from '../../src/client/calls/options.js';
+import { FulcrumError } from '../../src/core/errors.js';
+import type { BatchOptions, GetOptions, IncrementOptions, PutManyOptions } from '../../src/client/calls/options.js';
 import type { Client } from '../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
@@ -77,7 +78,7 @@ export function recordedBatches(
   writer: HistoryWriter,
 ): Pick<Client, 'getMany' | 'putMany' | 'deleteMany'> {
   return {
-    getMany<T>(keys: readonly string[], options?: GetOptions) {
+    getMany<T>(keys: readonly string[], options?: GetOptions & BatchOptions) {
       const begun = isList(keys) ? keys.map((key) => writer.begin(key, 'get')) : [];
       return recordEntries(begun, client.getMany<T>(keys, options));
     },
@@ -103,15 +104,18 @@ async function recordEntries<R extends GetResult | MutateResult>(
   begun: readonly PendingOperation[],
   call: Promise<Entry<R>[]>,
 ): Promise<Entry<R>[]> {
-  try {
-    const entries = await call;
+  const record = (entries: readonly Entry<R>[]): void =>
     entries.forEach((entry, index) => {
       if (entry.ok) begun[index]!.succeeded(entry.result);
       else begun[index]!.failed(entry.error);
     });
+  try {
+    const entries = await call;
+    record(entries);
     return entries;
   } catch (error) {
-    for (const one of begun) one.failed(error);
+    if (error instanceof FulcrumError && error.entries !== undefined) record(error.entries as Entry<R>[]);
+    else for (const one of begun) one.failed(error);
     throw error;
   }
 }

@@ -61,7 +61,7 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
  */
 async function dumpReplica(node: string, client: Client, keys: readonly string[]): Promise<ReplicaDump> {
   const options = { level: 'ONE', allowStale: true, timeoutMs: READ_TIMEOUT_MS } as const;
-  const entries = await client.getMany(keys, options);
+  const entries = await client.getMany(keys, { ...options, allSettled: true });
   const records = new Map<string, ReplicaRecord>();
   for (const { key, ok, result } of entries) {
     if (!ok || !['', node].includes(result.receipt.replicas.join())) continue;
@@ -79,7 +79,7 @@ async function dumpReplica(node: string, client: Client, keys: readonly string[]
  * cover.
  */
 export async function repair(keys: readonly string[], client: Client): Promise<void> {
-  await client.getMany(keys, { level: 'ALL', timeoutMs: READ_TIMEOUT_MS });
+  await client.getMany(keys, { level: 'ALL', timeoutMs: READ_TIMEOUT_MS, allSettled: true });
 }
 
 /** Records a `final` read of every key. Call this after healing. */

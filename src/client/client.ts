@@ -20,6 +20,7 @@ import {
   GET_OPTION_NAMES,
   PUT_OPTION_NAMES,
   RESOLVE_OPTION_NAMES,
+  type BatchOptions,
   type CallOptions,
   type CompareAndSetOptions,
   type CreateOptions,
@@ -325,50 +326,63 @@ export class Client {
   }
 
   /**
-   * Reads several keys and returns one entry per key, in order. A failed read has `ok: false` and an `error`, and does
-   * not affect the others. A `timeoutMs` of the call or the client covers the whole batch. Without one, the batch
-   * runs until it is done or has made no progress for 5 seconds.
+   * Reads several keys independently, and returns one entry per key, in order. A `timeoutMs` of the call or the client
+   * covers the whole batch. Without one, the batch runs until it is done or has made no progress for 5 seconds.
    *
+   * @throws a FulcrumError with all entries in `error.entries` if any read failed, unless `allSettled` is true.
    * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
    * @example
-   * const entries = await client.getMany(['user/1', 'user/2']);
-   * for (const entry of entries) console.log(entry.key, entry.ok ? entry.result.value : entry.error.code);
+   * for (const { key, result } of await client.getMany(['user/1', 'user/2'])) console.log(key, result.value);
    */
-  getMany<T = unknown, Known extends string = ''>(
+  getMany<T = unknown, Known extends string = '', AllSettled extends boolean = false>(
     keys: readonly string[],
-    options?: ReadOptions<never>,
+    options?: ReadOptions<never> & BatchOptions<AllSettled>,
+  ): Promise<Entry<ReadResult<T> | OrPlain<GetResult<T>, Known>, AllSettled>[]>;
+  // TypeScript does not infer AllSettled once the caller has given T.
+  /** With `allSettled`, a failed read has `ok: false` and an `error`. */
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  getMany<T = unknown, Known extends string = '', _AllSettled extends boolean = false>(
+    keys: readonly string[],
+    options?: ReadOptions<never> & BatchOptions,
   ): Promise<Entry<ReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
   /** With `knownVersion`, a result has a value only if `found` is true and `unchanged` is false. */
-  getMany<T = unknown, Known extends string = ''>(
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
+  getMany<T = unknown, Known extends string = '', _AllSettled extends boolean = false>(
     keys: readonly string[],
-    options?: GetOptions,
+    options?: GetOptions & BatchOptions,
   ): Promise<Entry<ConditionalReadResult<T> | OrPlain<GetResult<T>, Known>>[]>;
-  async getMany<T>(keys: readonly string[], options: GetOptions = NO_OPTIONS): Promise<Entry<GetResult<T>>[]> {
-    return (await getMany(this.dispatch, keys, options)) as Entry<GetResult<T>>[];
+  getMany(keys: readonly string[], options: GetOptions & BatchOptions = NO_OPTIONS): Promise<Entry<GetResult>[]> {
+    return getMany(this.dispatch, keys, options);
   }
 
   /**
    * Writes several keys independently and in no particular order; this is not a transaction. Returns one entry per key,
    * and times out, like {@link getMany}. An entry may have its own `ttlMs`, `opId`, `expect` and `keepExpiry`.
    *
+   * @throws a FulcrumError with all entries in `error.entries` if any write failed, unless `allSettled` is true. The
+   * other entries are still written: `error.definite` is true only if none was.
    * @throws INVALID_ARGUMENT if `entries` is not an array or the options are invalid.
    * @example
-   * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
-   * const failed = entries.filter(({ ok }) => !ok);
+   * await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
    */
-  async putMany(entries: readonly PutRow[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+  async putMany<AllSettled extends boolean = false>(
+    entries: readonly PutRow[],
+    options: PutManyOptions<AllSettled> = NO_OPTIONS,
+  ): Promise<Entry<MutateResult, AllSettled>[]> {
     return putMany(this.dispatch, entries, options, this.#deps.seal);
   }
 
   /**
    * Deletes several keys independently and in no particular order; this is not a transaction. Returns one entry per
-   * key, and times out, like {@link getMany}. Deleting a key that has no value succeeds.
+   * key, times out and fails like {@link putMany}. Deleting a key that has no value succeeds.
    *
-   * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
    * @example
-   * const failed = (await client.deleteMany(['a', 'b'])).filter(({ ok }) => !ok);
+   * await client.deleteMany(['a', 'b']);
    */
-  async deleteMany(keys: readonly string[], options: CallOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
+  deleteMany<AllSettled extends boolean = false>(
+    keys: readonly string[],
+    options: BatchOptions<AllSettled> = NO_OPTIONS,
+  ): Promise<Entry<MutateResult, AllSettled>[]> {
     return deleteMany(this.dispatch, keys, options);
   }
 

@@ -58,6 +58,23 @@ export interface ValueIssue {
 }
 
 /**
+ * The result or error for one key of a `getMany`, `putMany` or `deleteMany` call. `AllSettled` is false if the call
+ * rejects after a failure, so that `result` is always defined.
+ */
+export type Entry<R, AllSettled extends boolean = boolean> =
+  | { readonly key: string; readonly ok: true; readonly result: R; readonly error: undefined }
+  | FailedEntry<AllSettled>;
+
+// Without `allSettled` this variant never occurs. It stays in the union so that code that tests `ok` compiles.
+interface FailedEntry<AllSettled extends boolean> {
+  readonly key: string;
+  readonly ok: false;
+  // Unlike a conditional type, an indexed type lets a mock of a batch call return a failed entry.
+  readonly result: { readonly '': never; readonly [other: string]: undefined }[AllSettled extends true ? string : ''];
+  readonly error: FulcrumError;
+}
+
+/**
  * The refusals that have no error code of their own. The order is part of the wire format, so the two `unsupported`
  * reasons keep their places although no node of this release sends them.
  */
@@ -175,8 +192,13 @@ export class FulcrumError extends Error implements ErrorDetails {
   readonly key?: string | undefined;
   readonly incrementFailure?: CounterFailure | undefined;
   readonly issues: readonly ValueIssue[] | undefined;
+  /**
+   * For a batch in which some entry failed: all entries, in the order given. Not enumerable, so that a logged error does
+   * not list their values.
+   */
+  declare readonly entries?: readonly Entry<unknown>[] | undefined;
 
-  constructor(details: ErrorDetails, options?: { cause?: unknown }) {
+  constructor(details: ErrorDetails & Pick<FulcrumError, 'entries'>, options?: { cause?: unknown }) {
     super(details.message, options);
     this.code = details.code;
     this.definite = details.definite;
@@ -192,7 +214,8 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.key = details.key;
     this.incrementFailure = details.incrementFailure;
     this.issues = details.issues;
-    const { reason } = details;
+    const { reason, entries } = details;
+    if (entries !== undefined) Object.defineProperty(this, 'entries', { value: entries });
     const causeText = causeTextOf(details);
     if (reason !== undefined || causeText !== undefined)
       Object.defineProperty(this, INTERNAL_FIELDS, { value: { reason, causeText } });

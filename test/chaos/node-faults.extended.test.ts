@@ -82,7 +82,7 @@ test.serial('a power cut loses unsynced writes but no acknowledged write', async
   t.is((await client.get('before', { level: 'ALL' })).value, 1);
   const read = await client.getMany(
     writes.map((_, index) => `during-${index}`),
-    { level: 'QUORUM' },
+    { level: 'QUORUM', allSettled: true },
   );
   const acknowledged = settled.flatMap((result, index) => (result === undefined ? [] : [index]));
   t.true(acknowledged.length > 0);

@@ -20,7 +20,7 @@ const TITLES = {
   'mocked-reads.txt': 'a program can extend, implement, mock or reassign a GetResult',
   'narrowed-reads.txt': 'found narrows the value and version of every read, unless the value may be unchanged',
   'narrowed-transactions.txt': 'deleted narrows a change, a snapshot has a result per key, and check takes scan items',
-  'rows.txt': 'putMany takes database rows with null columns',
+  'rows.txt': 'putMany takes database rows with null columns, and the type of an entry follows allSettled',
   'internal-members.txt': 'the declarations omit the internal members of a client',
 };
 const PROGRAMS = Object.keys(TITLES);

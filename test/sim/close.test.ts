@@ -123,9 +123,7 @@ test('every call that starts after close() is refused, even while an earlier one
   const outcomes = CALLS.map(([, call]) => call(db, 'late/').catch((error: unknown) => error));
   for (const [index, outcome] of (await cluster.settle(Promise.all(outcomes))).entries()) {
     const [name] = CALLS[index]!;
-    t.is(Array.isArray(outcome), name.endsWith('Many'), name);
-    for (const error of Array.isArray(outcome) ? outcome.map((entry: { error: unknown }) => entry.error) : [outcome])
-      t.true(error instanceof FulcrumError && error.definite && CLOSED.message.test(error.message), name);
+    t.true(outcome instanceof FulcrumError && outcome.definite && CLOSED.message.test(outcome.message), name);
   }
   t.is((await cluster.settle(Promise.all([running, closed])))[0], STORED.length);
 });

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compareKeys } from '../../core/scan/key-range.js';
 import { JsonSizeBudget, toExactJson } from '../../core/values/json-value.js';
-import type { Client, Entry, GetResult } from '../../index.js';
+import type { Client, GetResult } from '../../index.js';
 
 const BATCH_KEYS = 256;
 /** Tolerance when comparing expiry times, to allow for clock skew and copy latency. */
@@ -46,7 +46,7 @@ export async function compareStores(
 
 async function compareBatch(from: Client, to: Client, keys: readonly string[]): Promise<KeyComparison[]> {
   const [here, there] = await Promise.all([from, to].map((store) => store.getMany(keys, { level: 'QUORUM' })));
-  return keys.map((_, index) => compareReads(resultOf(here![index]!), resultOf(there![index]!)));
+  return keys.map((_, index) => compareReads(here![index]!.result, there![index]!.result));
 }
 
 function compareReads(here: GetResult, there: GetResult): KeyComparison {
@@ -57,11 +57,6 @@ function compareReads(here: GetResult, there: GetResult): KeyComparison {
   // isDeepStrictEqual takes any two Temporal objects of one type for equal.
   const [one, other] = [here, there].map(({ value }) => toExactJson(value, new JsonSizeBudget(Infinity)));
   return isAsLong && isDeepStrictEqual(one, other) ? 'same' : 'different';
-}
-
-function resultOf(entry: Entry<GetResult>): GetResult {
-  if (entry.ok) return entry.result;
-  throw entry.error;
 }
 
 /** Yields the sorted union of both stores' keys. */

@@ -1,13 +1,14 @@
 /** Implements `getMany`, `putMany` and `deleteMany`. Each entry succeeds or fails independently. */
 import { BacklogEstimator } from './backlog-estimator.js';
 import { BatchDeadline, type EntryWaiter } from './batch-deadline.js';
+import { batchResult } from './batch-result.js';
 import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import {
-  CALL_OPTION_NAMES,
-  GET_OPTION_NAMES,
+  BATCH_OPTION_NAMES,
+  GET_MANY_OPTION_NAMES,
   PUT_MANY_OPTION_NAMES,
-  type CallOptions,
+  type BatchOptions,
   type GetOptions,
   type PutManyOptions,
 } from './options.js';
@@ -15,16 +16,13 @@ import { refuse } from './settings.js';
 import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkTtl } from './writes.js';
-import { FulcrumError } from '../../core/errors.js';
+import { FulcrumError, type Entry } from '../../core/errors.js';
 import { isFinalErrorCode } from '../failures.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { IdempotentEntries } from './idempotent-entries.js';
-import { PutEntries, type EntryWrite, type PutRow } from './put-entry.js';
+import { allHaveOpIds, PutEntries, type EntryWrite, type PutRow } from './put-entry.js';
 
-/** The result or error for one key of a `getMany`, `putMany` or `deleteMany` call. */
-export type Entry<R> =
-  | { readonly key: string; readonly ok: true; readonly result: R; readonly error: undefined }
-  | { readonly key: string; readonly ok: false; readonly result: undefined; readonly error: FulcrumError };
+export type { Entry };
 
 /** The concurrency limit of one batch: enough to keep a connection busy without starving other calls. */
 const ENTRIES_IN_FLIGHT_MAX = 256;
@@ -154,19 +152,19 @@ class BatchRun<R> {
   }
 }
 
-export function getMany(dispatch: Dispatch, keys: readonly string[], options: GetOptions): Promise<Entry<GetResult>[]> {
+export async function getMany(
+  dispatch: Dispatch,
+  keys: readonly string[],
+  options: GetOptions & BatchOptions,
+): Promise<Entry<GetResult>[]> {
   if (!isList(keys)) refuse('getMany takes an array of keys');
-  checkOptions('getMany', options, GET_OPTION_NAMES, dispatch.warn);
-  const captured = captureOptions(options, GET_OPTION_NAMES);
+  checkOptions('getMany', options, GET_MANY_OPTION_NAMES, dispatch.warn);
+  const captured = captureOptions(options, GET_MANY_OPTION_NAMES);
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
-  return runPublicBatch(
-    dispatch,
-    'getMany',
-    ownKeys,
-    (index) => (waiter) => dispatch.get(ownKeys[index]!, captured, deadline.atMs, waiter),
-    deadline,
-  );
+  const senderOf: SenderOf<GetResult> = (index) => (waiter) =>
+    dispatch.get(ownKeys[index]!, captured, deadline.atMs, waiter);
+  return batchResult('getMany', await runPublicBatch(dispatch, 'getMany', ownKeys, senderOf, deadline), captured);
 }
 
 export function putMany(
@@ -199,25 +197,28 @@ export function putMany(
         dispatch.mutate(key, mutation, { ...captured, opId: idempotencyKey }, deadline.atMs, own),
       );
   };
-  return runPublicBatch(dispatch, 'putMany', keys, senderOf, deadline);
+  const isIdempotent = allHaveOpIds(entries);
+  return runPublicBatch(dispatch, 'putMany', keys, senderOf, deadline).then((ended) =>
+    batchResult('putMany', ended, captured, isIdempotent),
+  );
 }
 
-export function deleteMany(
+export async function deleteMany(
   dispatch: Dispatch,
   keys: readonly string[],
-  options: CallOptions,
+  options: BatchOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(keys)) refuse('deleteMany takes an array of keys');
-  checkOptions('deleteMany', options, CALL_OPTION_NAMES, dispatch.warn);
-  const captured = captureOptions(options, CALL_OPTION_NAMES);
+  checkOptions('deleteMany', options, BATCH_OPTION_NAMES, dispatch.warn);
+  const captured = captureOptions(options, BATCH_OPTION_NAMES);
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
   const senderOf: SenderOf<MutateResult> = (index) => (waiter) =>
     dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.atMs, waiter);
-  return runPublicBatch(dispatch, 'deleteMany', ownKeys, senderOf, deadline);
+  return batchResult('deleteMany', await runPublicBatch(dispatch, 'deleteMany', ownKeys, senderOf, deadline), captured);
 }
 
-/** A closed client fails each entry, not the batch. */
+/** A closed client fails each entry, so that `allSettled` covers it too. */
 function runPublicBatch<R>(
   { gate }: Dispatch,
   title: string,
@@ -247,7 +248,9 @@ export function isList(value: unknown): boolean {
 }
 
 /** Validates the shared options and returns the deadline. Invalid options fail the whole batch. */
-function validatedBatchDeadline(dispatch: Dispatch, options: CallOptions): BatchDeadline {
+function validatedBatchDeadline(dispatch: Dispatch, options: BatchOptions): BatchDeadline {
+  const { allSettled = false } = options;
+  if (typeof allSettled !== 'boolean') refuse('allSettled must be true or false');
   dispatch.level(options);
   return new BatchDeadline(dispatch, options);
 }

@@ -182,8 +182,14 @@ export interface PutOptions extends MutateOptions {
   readonly ttlMs?: number | undefined;
 }
 
+export interface BatchOptions<AllSettled extends boolean = boolean> extends CallOptions {
+  /** Resolves with all entries even if some have failed, like `Promise.allSettled`. Default: false. */
+  readonly allSettled?: AllSettled | undefined;
+}
+
 /** An `opId` identifies a single write, so `putMany` takes it on each entry instead. */
-export type PutManyOptions = Omit<PutOptions, 'opId'>;
+export interface PutManyOptions<AllSettled extends boolean = boolean>
+  extends Omit<PutOptions, 'opId'>, BatchOptions<AllSettled> {}
 export type CreateOptions = PutOptions;
 
 export interface CompareAndSetOptions extends PutOptions {
@@ -232,7 +238,9 @@ export const GET_OPTION_NAMES: OptionNames<GetOptions> = { ...STALE_READ_OPTION_
 export const RESOLVE_OPTION_NAMES: OptionNames<Omit<CallOptions, 'level'>> = { timeoutMs: true, signal: true };
 const MUTATE_OPTION_NAMES: OptionNames<MutateOptions> = { ...CALL_OPTION_NAMES, opId: true };
 export const PUT_OPTION_NAMES: OptionNames<PutOptions> = { ...MUTATE_OPTION_NAMES, ttlMs: true };
-export const PUT_MANY_OPTION_NAMES: OptionNames<PutManyOptions> = { ...CALL_OPTION_NAMES, ttlMs: true };
+export const BATCH_OPTION_NAMES: OptionNames<BatchOptions> = { ...CALL_OPTION_NAMES, allSettled: true };
+export const GET_MANY_OPTION_NAMES: OptionNames<GetOptions & BatchOptions> = { ...GET_OPTION_NAMES, allSettled: true };
+export const PUT_MANY_OPTION_NAMES: OptionNames<PutManyOptions> = { ...BATCH_OPTION_NAMES, ttlMs: true };
 export const COMPARE_AND_SET_OPTION_NAMES: OptionNames<CompareAndSetOptions> = {
   ...PUT_OPTION_NAMES,
   expect: true,

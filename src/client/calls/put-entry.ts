@@ -34,6 +34,11 @@ export const PUT_ENTRY_FIELD_NAMES: OptionNames<PutRow> = {
   keepExpiry: true,
 };
 
+/** Whether a batch of these entries can be repeated without applying a write twice. */
+export function allHaveOpIds(entries: readonly (Pick<PutRow, 'opId'> | null | undefined)[]): boolean {
+  return entries.every((entry) => typeof entry?.opId === 'string');
+}
+
 /** The value and options that apply to an entry. An entry that has already expired is a delete. */
 type EntryPlan = { readonly expect: string | undefined; readonly opId: string | undefined } & (
   | { readonly kind: 'put'; readonly value: unknown; readonly ttlMs: number | undefined; readonly keepExpiry: boolean }

@@ -4,7 +4,7 @@ import { checkOptions, type OptionNames } from '../../core/options/option-names.
 import { boundProblem } from '../../core/scan/key-range.js';
 import type { Entry } from '../calls/batch.js';
 import { CallGate } from '../calls/call-gate.js';
-import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
+import { CALL_OPTION_NAMES, type BatchOptions, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import type { MutateResult } from '../results.js';
 import { checkOnProgress, type KeysPage, type PageOptions } from './scan-options.js';
@@ -25,7 +25,7 @@ export interface DeletePrefixResult {
 /** The methods of a client or collection that a deletion by prefix uses. */
 export interface PrefixStore {
   pageKeys(options?: PageOptions): Promise<KeysPage>;
-  deleteMany(keys: readonly string[], options?: CallOptions): Promise<Entry<MutateResult>[]>;
+  deleteMany(keys: readonly string[], options?: BatchOptions): Promise<Entry<MutateResult>[]>;
 }
 
 /**
@@ -90,7 +90,9 @@ class PrefixDeletion {
    * temporary failure ends the call only if the batch deleted nothing.
    */
   async #delete(keys: readonly string[]): Promise<string[]> {
-    const failed = (await this.store.deleteMany(keys, this.options)).filter((entry) => !entry.ok);
+    const failed = (await this.store.deleteMany(keys, { ...this.options, allSettled: true })).filter(
+      (entry) => !entry.ok,
+    );
     this.#hasUnknownOutcomes ||= failed.some(({ error }) => !error.definite);
     if (failed.length === keys.length) throw failed[0]!.error;
     this.#deleted += keys.length - failed.length;

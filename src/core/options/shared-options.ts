@@ -37,7 +37,7 @@ const TRANSACTION_RISKS: Readonly<Record<string, string>> = {
 };
 
 const DATA_CALL_OPTIONS = new Set([
-  ...['level', 'timeoutMs', 'signal', 'allowStale', 'knownVersion', 'maxAgeMs'],
+  ...['level', 'timeoutMs', 'signal', 'allowStale', 'knownVersion', 'maxAgeMs', 'allSettled'],
   ...['opId', 'ttlMs', 'expect', 'keepExpiry', 'attempts', 'waitMs'],
   ...['prefix', 'from', 'to', 'reverse', 'limit', 'cursor', 'offset', 'snapshot'],
 ]);

@@ -50,7 +50,7 @@ test.serial('faults can still be injected after nodes are removed, added and rep
   await cluster.partition('isolate n5');
   await t.throwsAsync(pinned.put('cut', 1, { timeoutMs: 1_000 }));
   const keys = Array.from({ length: 30 }, (_, index) => ({ key: `all/${index}`, value: index }));
-  const written = await client.putMany(keys, { level: 'ALL', timeoutMs: 1_000 });
+  const written = await client.putMany(keys, { level: 'ALL', timeoutMs: 1_000, allSettled: true });
   t.false(
     written.some(({ result }) => result?.receipt.replicas.includes('n5')),
     'no node bypasses the new proxies',

@@ -101,8 +101,8 @@ test('an abort ends the entries of a batch that are not settled, each with its o
   const giveUp = new AbortController();
   const other = keyOf(['n2', 'n1', 'n3']);
   cluster.script = (node, request) => (request.kind === 'get' && node === 'n2' ? goodReply(node, request) : undefined);
-  const got = client.getMany([KEY, other, KEY], { signal: giveUp.signal });
-  const put = client.putMany([{ key: KEY, value: 1 }], { signal: giveUp.signal });
+  const got = client.getMany([KEY, other, KEY], { signal: giveUp.signal, allSettled: true });
+  const put = client.putMany([{ key: KEY, value: 1 }], { signal: giveUp.signal, allSettled: true });
   await clock.turn();
   giveUp.abort();
   t.deepEqual(

@@ -34,7 +34,7 @@ function tally(errors: readonly (FulcrumError | undefined)[]): { ok: number; unk
 test('putMany writes as many entries as its timeout allows and fails the rest without sending them', async (t) => {
   const here = await connected();
   serveAtRate(here, 50);
-  const entries = await settled(here, here.client.putMany(rows(10_000), { timeoutMs: 505 }));
+  const entries = await settled(here, here.client.putMany(rows(10_000), { timeoutMs: 505, allSettled: true }));
   const { ok, unknown } = tally(entries.map(({ error }) => error));
   t.true(ok > 2_300 && unknown <= 1, `${ok} ok, ${unknown} unknown`);
   t.is(here.cluster.received.length, ok + unknown);
@@ -47,7 +47,7 @@ test('getMany sends nothing after its deadline', async (t) => {
     here,
     here.client.getMany(
       rows(2_000).map(({ key }) => key),
-      { timeoutMs: 100 },
+      { timeoutMs: 100, allSettled: true },
     ),
   );
   t.true(entries.every(({ error }) => error?.code === 'TIMEOUT'));
@@ -115,7 +115,11 @@ test('close lets a running batch finish and refuses a new one', async (t) => {
   const { client } = here;
   const [running, , late] = await settled(
     here,
-    Promise.all([client.putMany(rows(1_000)), client.close(), client.putMany(rows(300))]),
+    Promise.all([
+      client.putMany(rows(1_000), { allSettled: true }),
+      client.close(),
+      client.putMany(rows(300), { allSettled: true }),
+    ]),
   );
   t.true(running.every(({ ok }) => ok));
   t.true(late.every(({ error }) => error?.code === 'UNAVAILABLE' && error.definite));

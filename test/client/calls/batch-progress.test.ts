@@ -13,18 +13,18 @@ import { errorReply, type FakePipe, type Received } from '../fake-cluster.js';
 type Batch = (client: Client, keys: string[], options?: CallOptions) => Promise<Entry<unknown>[]>;
 
 const BATCHES: Record<'getMany' | 'putMany' | 'putMany with one opId' | 'deleteMany', Batch> = {
-  getMany: (client, keys, options) => client.getMany(keys, options),
+  getMany: (client, keys, options) => client.getMany(keys, { ...options, allSettled: true }),
   putMany: (client, keys, options) =>
     client.putMany(
       keys.map((key) => ({ key, value: 1 })),
-      options,
+      { ...options, allSettled: true },
     ),
   'putMany with one opId': (client, keys, options) =>
     client.putMany(
       keys.map((key) => ({ key, value: 1, opId: 'load' })),
-      options,
+      { ...options, allSettled: true },
     ),
-  deleteMany: (client, keys, options) => client.deleteMany(keys, options),
+  deleteMany: (client, keys, options) => client.deleteMany(keys, { ...options, allSettled: true }),
 };
 const TICK_MS = 20;
 /** How much later than its deadline a batch may end. */
@@ -254,7 +254,7 @@ test('slow replies do not make a batch send one entry at a time', async (t) => {
 test('a failed condition is progress', async (t) => {
   const here = await serving({ perSecond: 100, replyFor: () => errorReply('CONDITION_FAILED', { retryable: false }) });
   const rows = keysUpTo(800).map((key) => ({ key, value: 1, expect: 'absent' }));
-  t.deepEqual((await outcomeOf(here, here.client.putMany(rows))).errors, ['CONDITION_FAILED']);
+  t.deepEqual((await outcomeOf(here, here.client.putMany(rows, { allSettled: true }))).errors, ['CONDITION_FAILED']);
 });
 
 test('a refused entry is sent again, but only if the batch has made progress', async (t) => {
@@ -300,7 +300,10 @@ test('encoding the values counts only against an explicit timeout', async (t) =>
         return (here.clock.nowMs += TOTAL_TIMEOUT_MS);
       },
     };
-    t.deepEqual((await outcomeOf(here, here.client.putMany([slowRow], options))).errors, errors);
+    t.deepEqual(
+      (await outcomeOf(here, here.client.putMany([slowRow], { ...options, allSettled: true }))).errors,
+      errors,
+    );
   }
 });
 

@@ -8,7 +8,7 @@ test('getMany returns entries in key argument order, and one failure does not af
     if (request.kind === 'get' && request.key === 'b') return errorReply('UNAVAILABLE', { retryable: false });
     return valueReply(Buffer.from(request.kind === 'get' ? request.key : ''));
   };
-  const many = client.getMany<Buffer>(['a', 'b', '', 'c']);
+  const many = client.getMany<Buffer>(['a', 'b', '', 'c'], { allSettled: true });
   await clock.turn();
   const entries = await many;
   t.deepEqual(
@@ -33,11 +33,14 @@ test('getMany of no keys returns an empty array', async (t) => {
 test('putMany stores the valid entries even if one value is invalid', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
-  const many = client.putMany([
-    { key: 'a', value: 1 },
-    { key: 'b', value: () => 1 },
-    { key: 'c', value: 'x' },
-  ]);
+  const many = client.putMany(
+    [
+      { key: 'a', value: 1 },
+      { key: 'b', value: () => 1 },
+      { key: 'c', value: 'x' },
+    ],
+    { allSettled: true },
+  );
   await clock.turn();
   t.deepEqual(
     (await many).map(({ key, ok, error }) => [key, ok, error?.code]),
@@ -52,7 +55,7 @@ test('putMany stores the valid entries even if one value is invalid', async (t) 
 test('a malformed putMany entry fails alone', async (t) => {
   const { client } = await connected();
   const wrong = [null, 'text', {}] as unknown as { key: string; value: unknown }[];
-  const entries = await client.putMany(wrong);
+  const entries = await client.putMany(wrong, { allSettled: true });
   t.deepEqual(
     entries.map(({ error }) => error?.code),
     ['INVALID_ARGUMENT', 'INVALID_ARGUMENT', 'INVALID_ARGUMENT'],
@@ -76,7 +79,7 @@ test('a batch larger than the in-flight limit completes', async (t) => {
 
 test('timeoutMs covers the whole batch', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1 });
-  const many = client.getMany(['a', 'b', 'c'], { timeoutMs: 300 });
+  const many = client.getMany(['a', 'b', 'c'], { timeoutMs: 300, allSettled: true });
   await clock.pass(340);
   t.deepEqual(
     (await many).map(({ error }) => error?.code),

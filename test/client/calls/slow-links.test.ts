@@ -111,12 +111,12 @@ test('a timeout set on the call or on the client is not extended', async (t) => 
     [{}, { timeoutMs: 5_000 }],
   ]) {
     const { client, done } = await slowLink({}, onClient);
-    t.true(failures(await done(client.getMany(KEYS, onCall), 5_200)) > 0);
+    t.true(failures(await done(client.getMany(KEYS, { ...onCall, allSettled: true }), 5_200)) > 0);
   }
 });
 
 test('a batch ends one default timeout after bytes stop moving', async (t) => {
   const { client, clock, link, done } = await slowLink();
   clock.setTimer(8_000, () => (link.isUp = false));
-  t.is(failures(await done(client.putMany(ENTRIES), 13_300)), KEYS.length);
+  t.is(failures(await done(client.putMany(ENTRIES, { allSettled: true }), 13_300)), KEYS.length);
 });

@@ -167,7 +167,7 @@ for (const [title, bytes] of [
       request.kind === 'get' && request.key === 'bad'
         ? valueReply(Uint8Array.from(bytes), { encoding: 'msgpack' })
         : valueReply(Uint8Array.of(0xc3), { encoding: 'msgpack' });
-    const many = client.getMany(['bad', 'good']);
+    const many = client.getMany(['bad', 'good'], { allSettled: true });
     await clock.turn();
     const [bad, good] = await many;
     t.is(bad!.error?.code, 'INVALID_ARGUMENT');

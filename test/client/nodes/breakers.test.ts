@@ -143,9 +143,9 @@ const BATCHES = {
   putMany: ({ client }: Connected) =>
     client.putMany(
       MANY_KEYS.map((key) => ({ key, value: 1 })),
-      { timeoutMs: 20_000 },
+      { timeoutMs: 20_000, allSettled: true },
     ),
-  getMany: ({ client }: Connected) => client.getMany(MANY_KEYS, { timeoutMs: 20_000 }),
+  getMany: ({ client }: Connected) => client.getMany(MANY_KEYS, { timeoutMs: 20_000, allSettled: true }),
 };
 
 for (const [name, batch] of Object.entries(BATCHES)) {

@@ -59,7 +59,7 @@ export async function putAll(
 ): Promise<void> {
   let left = entries;
   await until(async () => {
-    const stored = await client.putMany(left, { level, timeoutMs: 30_000 });
+    const stored = await client.putMany(left, { level, timeoutMs: 30_000, allSettled: true });
     const failed = new Set(stored.filter(({ ok }) => !ok).map(({ key }) => key));
     left = left.filter(({ key }) => failed.has(key));
     return left.length === 0;

@@ -52,7 +52,7 @@ async function readBack(db: Client, key: string, value: unknown): Promise<Record
   read['snapshot'] = (await db.snapshot([key]))[0].value;
   for (const [name, store] of Object.entries({ client: db, collection: all as unknown as Client })) {
     read[`${name} get`] = (await store.get(key)).value;
-    read[`${name} getMany`] = (await store.getMany([key]))[0]!.result!.value;
+    read[`${name} getMany`] = (await store.getMany([key]))[0]!.result.value;
     read[`${name} scan`] = await first(store.scan(range));
     read[`${name} page`] = (await store.page(range)).items[0]!.value;
     read[`${name} watch snapshot`] = await first(store.watch({ key, snapshot: true }));

@@ -16,7 +16,7 @@ const inUse = {
   get: db.get('close/get'),
   put: db.put('close/put', 1),
   idempotentPut: db.put('close/idempotent', 1, { opId: 'close-put' }),
-  putMany: db.putMany(entries).then((results) => results.filter(({ ok }) => ok).length),
+  putMany: db.putMany(entries, { allSettled: true }).then((results) => results.filter(({ ok }) => ok).length),
   getMany: db.getMany(entries.map(({ key }) => key)),
   update: db.update<number>('close/update', (n = 0) => n + 1),
   collection: db.collection<number>('close/').put('collection', 1),

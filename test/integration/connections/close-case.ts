@@ -26,7 +26,7 @@ export function closeCase(target: () => ConnectOptions, watches = true): Cases {
       for (const feature of ['put', 'update', 'collection', 'session'])
         t.is((await db.get(`close/${feature}`)).found, outcomes[feature] === 'ok', feature);
       const stored = await db.getMany(Array.from({ length: 600 }, (_, index) => `close/batch/${index}`));
-      t.is(stored.filter(({ result }) => result?.found).length, written);
+      t.is(stored.filter(({ result }) => result.found).length, written);
     },
   };
 }

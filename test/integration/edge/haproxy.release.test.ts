@@ -40,7 +40,7 @@ for (const mode of ['tcp', 'http'] as const) {
     await cluster.kill(connected[0]!);
     await untilAnswered(() => client.put('after', 'the death of its node'));
     const entries = await untilAnswered(async () => {
-      const read = await client.getMany<string>(keys);
+      const read = await client.getMany<string>(keys, { allSettled: true });
       for (const { error } of read) if (error !== undefined) throw error;
       return read;
     });

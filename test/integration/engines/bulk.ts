@@ -26,7 +26,7 @@ export const bulkCalls: Cases = {
   'deleteMany reports each key, and an invalid key fails only its entry': async (t, connect) => {
     const db = await connect(t, OPTIONS);
     const [first, kept, last] = await fill(db, 'bulk/many/', 3);
-    const entries = await db.deleteMany([last!, '', 'bulk/many/none', first!]);
+    const entries = await db.deleteMany([last!, '', 'bulk/many/none', first!], { allSettled: true });
     t.like(entries, [
       { key: last, ok: true },
       { error: { code: 'INVALID_ARGUMENT' } },
@@ -77,7 +77,10 @@ export const bulkCalls: Cases = {
     for (const key of outside) await db.put(key, 1);
     t.is(await items.count(), 12);
     t.deepEqual(await all(items.scanKeys({ prefix: '01' })), ['010', '011']);
-    t.like(await items.deleteMany(['000', '']), [{ key: '000', result: { key: '000' } }, { ok: false }]);
+    t.like(await items.deleteMany(['000', ''], { allSettled: true }), [
+      { key: '000', result: { key: '000' } },
+      { ok: false },
+    ]);
     t.deepEqual((await items.pageKeys({ to: '003', cursor: null })).keys, ['001', '002']);
     t.deepEqual(await items.deletePrefix('01'), { deleted: 2 });
     await t.throwsAsync(items.deletePrefix(''), { message: /all: true/ });

@@ -67,7 +67,7 @@ export const collectionCalls: Cases = {
     );
     const read = await users.getMany(['eve', 'ada']);
     t.deepEqual(
-      read.map(({ key, result }) => [key, result?.key, result?.value]),
+      read.map(({ key, result }) => [key, result.key, result.value]),
       [
         ['eve', 'eve', undefined],
         ['ada', 'ada', adaMade],

@@ -121,13 +121,12 @@ export const keyCalls: Cases = {
     const [here, there] = [await connect(t), await connect(t)];
     const rows = ['a', 'b', 'c'].map((name) => ({ key: `shared/${name}`, value: 'old', opId: 'shared-1' }));
     const keys = rows.map(({ key }) => key);
-    const values = async (): Promise<unknown[]> =>
-      (await here.getMany(keys, QUORUM)).map(({ result }) => result?.value);
+    const values = async (): Promise<unknown[]> => (await here.getMany(keys, QUORUM)).map(({ result }) => result.value);
     await here.putMany(rows);
     t.deepEqual(await values(), ['old', 'old', 'old']);
     for (const key of keys) await here.put(key, 'new', QUORUM);
     for (const repeat of [rows.toReversed(), rows.slice(2)])
-      for (const { result } of await there.putMany(repeat)) t.true(result?.receipt.replayed);
+      for (const { result } of await there.putMany(repeat)) t.true(result.receipt.replayed);
     await here.putMany([{ key: keys[0]!, value: 'expired', ttlMs: -2 }], QUORUM);
     t.deepEqual(await values(), [undefined, 'new', 'new']);
   },

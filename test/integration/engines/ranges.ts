@@ -95,7 +95,7 @@ export const rangeCalls: Cases = {
         { key: '', value: 2 },
         { key: 'many/c', value: 3 },
       ],
-      QUORUM,
+      { ...QUORUM, allSettled: true },
     );
     t.deepEqual(
       stored.map(({ ok, error }) => [ok, error?.code]),
@@ -107,7 +107,7 @@ export const rangeCalls: Cases = {
     );
     const read = await db.getMany(['many/c', 'many/b', 'many/a'], QUORUM);
     t.deepEqual(
-      read.map(({ result }) => result?.value),
+      read.map(({ result }) => result.value),
       [3, undefined, 1],
     );
   },

@@ -48,7 +48,7 @@ test.serial('a restarted node catches up while serving requests, and status show
   t.regex((await cliIn('.')('status', '--cluster', cluster.file)).out, /\d+ keys repaired/);
 
   await until(async () => {
-    const entries = await one.getMany(keys, { level: 'ONE', timeoutMs: 30_000 });
+    const entries = await one.getMany(keys, { level: 'ONE', timeoutMs: 30_000, allSettled: true });
     return entries.every((entry) => entry.ok && entry.result.value === 'meanwhile');
   });
   t.true((await mended()) >= seen);

@@ -69,7 +69,7 @@ test.serial('writes acknowledged at ONE survive killing all nodes simultaneously
     [],
   );
   // A read at ALL returns the write, even if only one node has it. It is refused while a node suspects a peer.
-  const all = await (await clientOf(t, cluster)).getMany(keys, { level: 'ALL', timeoutMs: 30_000 });
+  const all = await (await clientOf(t, cluster)).getMany(keys, { level: 'ALL', timeoutMs: 30_000, allSettled: true });
   t.deepEqual(
     all.filter((entry) => !isWritten(entry) && entry.error?.code !== 'UNAVAILABLE'),
     [],

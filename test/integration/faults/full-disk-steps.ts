@@ -27,7 +27,7 @@ export function logOf(cluster: LocalCluster, index: number): Promise<string> {
 /** Writes a batch of new keys. Returns those that were stored, and whether a full disk refused any. */
 export async function putBatch(client: Client, prefix: string, value: Uint8Array = VALUE, count = 16) {
   const entries = Array.from({ length: count }, (_, index) => ({ key: `${prefix}/${index}`, value }));
-  const results = await client.putMany(entries, { timeoutMs: 30_000 });
+  const results = await client.putMany(entries, { timeoutMs: 30_000, allSettled: true });
   return {
     stored: results.filter(({ ok }) => ok).map(({ key }) => key),
     isRefused: results.some((result) => !result.ok && isDiskFullError(result.error)),

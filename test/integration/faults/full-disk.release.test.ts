@@ -48,7 +48,7 @@ withMounts('values that LevelDB holds itself fill a disk, and deleting them free
   const keys: string[] = [];
   for (let batch = 0, isRefused = false; !isRefused; batch += 1) {
     const entries = Array.from({ length: 500 }, (_, at) => ({ key: `${at}/${batch}`, value: randomBytes(480) }));
-    const results = await client.putMany(entries);
+    const results = await client.putMany(entries, { allSettled: true });
     keys.push(...results.filter(({ ok }) => ok).map(({ key }) => key));
     isRefused = results.some(({ ok }) => !ok);
   }

@@ -120,7 +120,7 @@ export class FailingCluster {
     const options = { nodes: [address], discover: false, timeoutMs: 500 };
     await until(async () => {
       const client = await this.cluster.connect(options).catch(() => undefined);
-      await client?.getMany([...this.#expected.keys()], { level: 'ONE' });
+      await client?.getMany([...this.#expected.keys()], { level: 'ONE', allSettled: true });
       await client?.count().catch(() => undefined);
       await client?.close();
       return this.damagedNodes().includes(id) || hasFailed();

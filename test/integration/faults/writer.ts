@@ -43,7 +43,7 @@ export class Writer {
     let unread = [...this.acknowledged.keys()];
     const lost: string[] = [];
     for (let round = 1; unread.length > 0; round += 1) {
-      const entries = await reader.getMany(unread, { level: 'QUORUM', timeoutMs: 30_000 });
+      const entries = await reader.getMany(unread, { level: 'QUORUM', timeoutMs: 30_000, allSettled: true });
       unread = [];
       for (const entry of entries) {
         if (entry.ok && entry.result.value !== this.acknowledged.get(entry.key)) lost.push(entry.key);

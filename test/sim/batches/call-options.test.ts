@@ -171,7 +171,7 @@ test("an entry's options override the batch's and fail only that entry", simulat
     { key: 'forever', value: 1, ttlMs: Infinity },
     { key: 'row', value: 1, opId: null },
   ];
-  const codes = (await db.putMany(entries, { ttlMs: 60_000 })).map(({ error }) => error?.code);
+  const codes = (await db.putMany(entries, { ttlMs: 60_000, allSettled: true })).map(({ error }) => error?.code);
   t.deepEqual(codes, ['CONDITION_FAILED', undefined, undefined, undefined]);
   t.is((await db.get('taken')).value, 0);
   t.like(await db.get('kept'), { value: 1, expiresAtMs });

@@ -45,7 +45,7 @@ for (const [outage, begin] of Object.entries(OUTAGES)) {
         const startedMs = cluster.scheduler.nowMs;
         const rows: PutRow[] = [];
         for (let value = reported.length; rows.length < BATCH_SIZE; value += 1) rows.push({ key: `k${value}`, value });
-        const batch = client.putMany(rows, { timeoutMs: 5_000 });
+        const batch = client.putMany(rows, { timeoutMs: 5_000, allSettled: true });
         rows.length = 0;
         const entries = await batch;
         t.true(cluster.scheduler.nowMs - startedMs < 5_100, 'the batch ends at its deadline');
@@ -76,7 +76,7 @@ for (const [outage, begin] of Object.entries(OUTAGES)) {
 
       const stored = await client.getMany(
         reported.map(({ key }) => key),
-        { level: 'ALL' },
+        { level: 'ALL', allSettled: true },
       );
       const misreported = reported.find((entry, index) => {
         const read = stored[index]!;

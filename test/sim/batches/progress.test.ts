@@ -33,7 +33,7 @@ test('putMany writes the keys that still have a majority after two of five nodes
     const client = await world.connect();
     for (const name of ['n4', 'n5']) await world.stop(name);
     const startedMs = world.clock.monotonicMs();
-    const entries = await client.putMany(rows);
+    const entries = await client.putMany(rows, { allSettled: true });
     t.is(entries.find(({ key, ok }) => !ok && hasMajority(key))?.error, undefined);
     const tookMs = world.clock.monotonicMs() - startedMs;
     t.true(tookMs < 15_000, `${tookMs} ms`);

@@ -17,7 +17,7 @@ function rowsOf(keys: string, opId = 'import-7'): PutRow[] {
 
 /** Returns `stored`, `replayed` or the error code of each entry. */
 async function outcomes(db: Pick<Client, 'putMany'>, rows: readonly PutRow[]): Promise<string[]> {
-  const entries = await db.putMany(rows);
+  const entries = await db.putMany(rows, { allSettled: true });
   return entries.map(({ result, error }) => error?.code ?? (result!.receipt.replayed ? 'replayed' : 'stored'));
 }
 
@@ -104,8 +104,8 @@ test('concurrent batches in different orders write each key once', simulated, as
   const [first, second] = await Promise.all([db.putMany(rows), other.putMany(rows.toReversed())]);
   t.true(first.every(({ ok }) => ok));
   t.deepEqual(
-    first.map(({ result }) => result?.version),
-    second.map(({ result }) => result?.version).reverse(),
+    first.map(({ result }) => result.version),
+    second.map(({ result }) => result.version).reverse(),
   );
 });
 

@@ -55,7 +55,7 @@ simulate(
     const lock = await client.lock('lock', { ttlMs: 1_500 });
     simulation.slowdown = 4;
     const calls = new Load(simulation, [client], (_, index) =>
-      client.compareAndSet(`row/${index}`, 1, { expect: stored[index]!.result!.version, timeoutMs: 10_000 }),
+      client.compareAndSet(`row/${index}`, 1, { expect: stored[index]!.result.version, timeoutMs: 10_000 }),
     ).openLoop([1_500_000, 1]);
     t.like(await client.resolve('earlier', 'earlier'), { outcome: 'applied' });
     t.deepEqual(codesOf(await calls), ['ok']);

@@ -52,7 +52,7 @@ scenario("a collection's result is checked with its prefix, or the commit is ref
   await seats.put('A1', 'ada');
   const reads = [
     ...(await Promise.all([seats.get('A1'), seats.get('B1')])),
-    ...(await seats.getMany(['A1', 'B1'])).map(({ result }) => result!),
+    ...(await seats.getMany(['A1', 'B1'])).map(({ result }) => result),
     ...(await seats.page()).items,
     ...(await db.transaction((tx) => Promise.all(['A1', 'B1'].map((key) => tx.collection(seats).get(key))))),
   ];
