@@ -6,7 +6,7 @@ import { CallGate } from '../calls/call-gate.js';
 import { captureOptions, deepCopy } from '../calls/copy-arguments.js';
 import {
   COMPARE_AND_SET_OPTION_NAMES,
-  type CallOptions,
+  type BatchOptions,
   type CompareAndSetOptions,
   type CreateOptions,
   type DeleteOptions,
@@ -194,10 +194,10 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Like `client.getMany`. An invalid value fails only its own entry. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
-  async getMany<_T = unknown, Known extends string = ''>(
+  async getMany<_T = unknown, Known extends string = '', AllSettled extends boolean = false>(
     keys: readonly string[],
-    options?: ReadOptions<Known>,
-  ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>>[]> {
+    options?: ReadOptions<Known> & BatchOptions<AllSettled>,
+  ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>, AllSettled>[]> {
     return this.#withSchema(() => this.#getMany(keys, options));
   }
 
@@ -237,7 +237,7 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.deleteMany`. The stored values do not have to match the schema. */
-  async deleteMany(keys: readonly string[], options?: CallOptions): Promise<Entry<MutateResult>[]> {
+  async deleteMany(keys: readonly string[], options?: BatchOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(keys)) return this.#store.deleteMany(keys, options);
     const asked = [...keys];
     const stored = asked.map((key) => this.#prefixedKey(key));
