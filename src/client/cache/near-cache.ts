@@ -136,7 +136,7 @@ export class NearCache {
     key: string,
     options: CachedGetOptions = {},
   ): Promise<CachedReadResult<T> | OrPlain<CachedResult<T>, Known>> {
-    checkOptions('nearCache.get', options, CACHED_GET_OPTION_NAMES, this.#deps.dispatch.warn);
+    checkOptions('nearCache.get', options, CACHED_GET_OPTION_NAMES);
     checkKey(key);
     const signal = signalOf(options);
     const maxAgeMs = options.maxAgeMs === undefined ? this.#settings.maxAgeMs : checkAge(options.maxAgeMs);

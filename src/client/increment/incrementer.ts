@@ -22,7 +22,7 @@ export class Incrementer {
   run(key: string, by: number, options: IncrementOptions, session?: SessionHooks): Promise<IncrementResult> {
     return new Promise((resolve, reject) => {
       const { dispatch } = this;
-      checkOptions('increment', options, INCREMENT_OPTION_NAMES, dispatch.warn);
+      checkOptions('increment', options, INCREMENT_OPTION_NAMES);
       const increment = makeIncrement(by, options, checkTtl(options.ttlMs));
       const problem = incrementProblem(increment);
       if (problem !== undefined) refuse(problem);

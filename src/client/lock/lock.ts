@@ -9,7 +9,6 @@ import type { ClusterClock } from '../cluster-clock.js';
 import type { LockCalls } from './lock-calls.js';
 import type { Watcher } from '../watch/watcher.js';
 import type { WatchOptions } from '../watch/watch-options.js';
-import type { Warn } from '../../core/options/warnings.js';
 
 export interface LockOptions {
   /** How long the lease lasts without a renewal, in milliseconds; 10000 by default. */
@@ -27,7 +26,6 @@ export interface LockContext {
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly random: Random;
-  readonly warn?: Warn;
 }
 
 export interface LockRequest {
@@ -50,8 +48,8 @@ const TTL_MIN_MS = 1_000;
 const TTL_MAX_MS = 24 * 3_600_000;
 
 /** Validates the arguments of `lock`. Throws INVALID_ARGUMENT. */
-export function lockRequest(key: string, options: LockOptions, nowMs: number, warn?: Warn): LockRequest {
-  checkOptions('lock', options, LOCK_OPTION_NAMES, warn);
+export function lockRequest(key: string, options: LockOptions, nowMs: number): LockRequest {
+  checkOptions('lock', options, LOCK_OPTION_NAMES);
   checkKey(key);
   const ttlMs = checkMs('ttlMs', options.ttlMs ?? DEFAULT_TTL_MS, TTL_MIN_MS, TTL_MAX_MS);
   const waitMs = options.waitMs === undefined ? Infinity : checkMs('waitMs', options.waitMs, 0, TTL_MAX_MS);

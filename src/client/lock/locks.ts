@@ -31,7 +31,7 @@ export class Locks {
   constructor(private readonly context: LockContext) {}
 
   async acquire(key: string, options: LockOptions): Promise<Lease> {
-    const request = lockRequest(key, options, this.context.clock.monotonicMs(), this.context.warn);
+    const request = lockRequest(key, options, this.context.clock.monotonicMs());
     if (this.#isClosed) throw lockNotAcquiredError('UNAVAILABLE', key, CLIENT_CLOSED_MESSAGE);
     const cancel = new AbortController();
     const abort = (): void =>

@@ -85,7 +85,7 @@ export class Session {
 
   #get<T>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
-      checkOptions('get', options, GET_OPTION_NAMES, this.#deps.dispatch.warn);
+      checkOptions('get', options, GET_OPTION_NAMES);
       this.#checkCapacity(key);
       const waiter: Waiter<GetResult> = {
         resolve: (result, reply) => {
@@ -101,29 +101,29 @@ export class Session {
 
   /** Like `client.put`. Later reads in this session return this value or a newer one. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<MutateResult> {
-    checkOptions('put', options, PUT_OPTION_NAMES, this.#deps.dispatch.warn);
+    checkOptions('put', options, PUT_OPTION_NAMES);
     return this.#put(key, value, UNCONDITIONAL, options);
   }
 
   /** Like `client.compareAndSet`, with the session's guarantees. */
   async compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     const expect = parseExpectOption((options as CompareAndSetOptions | undefined)?.expect);
-    checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES, this.#deps.dispatch.warn);
+    checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES);
     return this.#put(key, value, { expect, keepExpiry: options.keepExpiry }, options);
   }
 
   /** Like `client.create`, with the session's guarantees. */
   async create(key: string, value: unknown, options: CreateOptions = {}): Promise<MutateResult> {
-    checkOptions('create', options, PUT_OPTION_NAMES, this.#deps.dispatch.warn);
+    checkOptions('create', options, PUT_OPTION_NAMES);
     return this.#put(key, value, { expect: 'absent' }, options);
   }
 
   /** Like `client.delete`. Later reads in this session do not return the deleted value. */
   delete(key: string, options: DeleteOptions = {}): Promise<MutateResult> {
     return this.#deps.dispatch.gate.request('delete', (resolve, reject) => {
-      checkOptions('delete', options, DELETE_OPTION_NAMES, this.#deps.dispatch.warn);
+      checkOptions('delete', options, DELETE_OPTION_NAMES);
       this.#checkCapacity(key);
-      const expect = optionalExpectation('delete', options, this.#deps.dispatch.warn);
+      const expect = optionalExpectation(options);
       const { dispatch } = this.#deps;
       const waiter = this.#createWriteWaiter(key, true, resolve, reject);
       const deadlineMs = dispatch.deadline(options);

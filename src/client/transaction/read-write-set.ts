@@ -71,7 +71,7 @@ export class ReadWriteSet {
   }
 
   increment(key: string, by: number, options: AtomicIncrementOptions): void {
-    this.#write(key, () => buildIncrement(this.deps.dispatch, by, options));
+    this.#write(key, () => buildIncrement(by, options));
   }
 
   /** Refuses further reads and writes. */

@@ -14,13 +14,13 @@ import {
   type AtomicPutOptions,
 } from './types.js';
 
-export type WriteDeps = Pick<Dispatch, 'encode' | 'warn'>;
+export type WriteDeps = Pick<Dispatch, 'encode'>;
 
 /** Returns the value to store, or fails if a schema refuses it. */
 export type Validate = () => MaybePromise<{ readonly stored: unknown }>;
 
 export function buildPut(deps: WriteDeps, validate: Validate, options: AtomicPutOptions): MaybePromise<ValueWrite> {
-  checkOptions('put in a transaction', options, ATOMIC_PUT_OPTION_NAMES, deps.warn);
+  checkOptions('put in a transaction', options, ATOMIC_PUT_OPTION_NAMES);
   const { keepExpiry = false } = options;
   if (typeof keepExpiry !== 'boolean') refuse('keepExpiry must be true or false');
   if (keepExpiry && options.ttlMs !== undefined) refuse('ttlMs and keepExpiry contradict each other: give one of them');
@@ -31,8 +31,8 @@ export function buildPut(deps: WriteDeps, validate: Validate, options: AtomicPut
   });
 }
 
-export function buildIncrement(deps: WriteDeps, by: number, options: AtomicIncrementOptions): Increment {
-  checkOptions('increment in a transaction', options, ATOMIC_INCREMENT_OPTION_NAMES, deps.warn);
+export function buildIncrement(by: number, options: AtomicIncrementOptions): Increment {
+  checkOptions('increment in a transaction', options, ATOMIC_INCREMENT_OPTION_NAMES);
   const increment = makeIncrement(by, options, checkTtl(options.ttlMs));
   const problem = incrementProblem(increment);
   return problem === undefined ? increment : refuse(problem);

@@ -51,7 +51,7 @@ export class Watches {
    * `close()`.
    */
   begin(options: WatchOptions): Watcher {
-    checkOptions('watch', options, WATCH_OPTION_NAMES, this.#deps.dispatch.warn);
+    checkOptions('watch', options, WATCH_OPTION_NAMES);
     if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
     if (this.#openWatchers.size >= WATCHES_MAX)
       throw new FulcrumError({
