@@ -89,15 +89,26 @@ export function recordedBatches(
     putMany(entries: readonly PutRow[], options?: PutManyOptions) {
       const batch = new PutEntries(isList(entries) ? entries : [], options ?? {});
       const begin = (entry: PutRow | null): PendingOperation => {
-        if (!entry) return writer.begin('', 'put', invokeFieldsOf({}, undefined));
-        const { key = '' } = entry as Partial<PutRow>;
-        const plan = batch.planOf(entry);
-        if (plan.kind === 'delete') return writer.begin(key, 'delete', invokeFieldsOf(plan));
-        return writer.begin(key, plan.expect === undefined ? 'put' : 'cas', invokeFieldsOf(plan, plan.value));
+        const plan = planOrNothing(batch, entry);
+        return writer.begin(
+          entry?.key ?? '',
+          plan.expect === undefined ? 'put' : 'cas',
+          invokeFieldsOf(plan, plan.value),
+        );
       };
       return recordEntries(isList(entries) ? entries.map(begin) : [], client.putMany(entries, options));
     },
   };
+}
+
+/** The client refuses an entry that has no plan, so it is recorded as a failed put. */
+function planOrNothing(batch: PutEntries, entry: PutRow | null): WriteOptions & { readonly value?: unknown } {
+  try {
+    return batch.planOf(entry);
+  } catch (error) {
+    if (error instanceof FulcrumError) return { value: entry?.value };
+    throw error;
+  }
 }
 
 async function recordEntries<R extends GetResult | MutateResult>(

@@ -219,7 +219,7 @@ export class Client {
   static {
     function get(this: Client, key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult> {
       return this.dispatch.gate.request('get', (resolve, reject) => {
-        checkOptions('get', options, GET_OPTION_NAMES, this.dispatch.warn);
+        checkOptions('get', options, GET_OPTION_NAMES);
         this.dispatch.get(key, options, this.dispatch.deadline(options), { resolve, reject });
       });
     }
@@ -240,7 +240,7 @@ export class Client {
    */
   put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
     return this.dispatch.gate.request('put', (resolve, reject) => {
-      checkOptions('put', options, PUT_OPTION_NAMES, this.dispatch.warn);
+      checkOptions('put', options, PUT_OPTION_NAMES);
       this.dispatch.put(key, value, UNCONDITIONAL, options, this.dispatch.deadline(options), { resolve, reject });
     });
   }
@@ -258,7 +258,7 @@ export class Client {
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     return this.dispatch.gate.request('compareAndSet', (resolve, reject) => {
       const expect = parseExpectOption((options as CompareAndSetOptions | undefined)?.expect);
-      checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES, this.dispatch.warn);
+      checkOptions('compareAndSet', options, COMPARE_AND_SET_OPTION_NAMES);
       const terms = { expect, keepExpiry: options.keepExpiry };
       this.dispatch.put(key, value, terms, options, this.dispatch.deadline(options), { resolve, reject });
     });
@@ -273,7 +273,7 @@ export class Client {
    */
   create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
     return this.dispatch.gate.request('create', (resolve, reject) => {
-      checkOptions('create', options, PUT_OPTION_NAMES, this.dispatch.warn);
+      checkOptions('create', options, PUT_OPTION_NAMES);
       this.dispatch.put(key, value, { expect: 'absent' }, options, this.dispatch.deadline(options), {
         resolve,
         reject,
@@ -290,8 +290,8 @@ export class Client {
    */
   delete(key: string, options: DeleteOptions = NO_OPTIONS): Promise<MutateResult> {
     return this.dispatch.gate.request('delete', (resolve, reject) => {
-      checkOptions('delete', options, DELETE_OPTION_NAMES, this.dispatch.warn);
-      const expect = optionalExpectation('delete', options, this.dispatch.warn);
+      checkOptions('delete', options, DELETE_OPTION_NAMES);
+      const expect = optionalExpectation(options);
       const deadlineMs = this.dispatch.deadline(options);
       this.dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, { resolve, reject });
     });
@@ -388,7 +388,7 @@ export class Client {
 
   /**
    * Determines the outcome of a write whose reply was lost. `operation` is the write's `opId` or the `operation` of its
-   * error, from any process. The call chooses the levels of its own reads, and ignores `level` with a warning.
+   * error, from any process. The call chooses the levels of its own reads, and ignores `level`.
    *
    * The call never applies the write. A write that has not been applied is fenced, so `notApplied` is final. If you
    * still want a write with an `opId` to happen, send it again instead of resolving it.
@@ -400,7 +400,7 @@ export class Client {
    * if (outcome === 'notApplied') await client.put('order/7', order);
    */
   async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
-    checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE_OPTION_NAMES, this.dispatch.warn);
+    checkOptions<Omit<CallOptions, 'level'>>('resolve', options, RESOLVE_OPTION_NAMES);
     checkKey(key);
     const writeRef = parseWriteRef(key, operation);
     const deadlineMs = this.dispatch.deadline(options);
@@ -512,7 +512,7 @@ export class Client {
    * for await (const { key, value } of client.scan({ prefix: 'user/' })) console.log(key, value);
    */
   scan<T = unknown>(options: ScanOptions = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
-    checkOptions('scan', options, SCAN_OPTION_NAMES, this.dispatch.warn);
+    checkOptions('scan', options, SCAN_OPTION_NAMES);
     return this.#scanner.scan(options) as AsyncGenerator<ScanItem<T>, void, undefined>;
   }
 
@@ -533,7 +533,7 @@ export class Client {
    * if (pagination.hasMore) await client.page({ prefix: 'user/', limit: 20, cursor: pagination.nextCursor });
    */
   async page<T = unknown>(options: PageOptions = {}): Promise<Page<T>> {
-    checkOptions('page', options, PAGE_OPTION_NAMES, this.dispatch.warn);
+    checkOptions('page', options, PAGE_OPTION_NAMES);
     return this.#scanner.page(options) as Promise<Page<T>>;
   }
 
@@ -544,7 +544,7 @@ export class Client {
    * for await (const key of client.scanKeys({ prefix: 'user/' })) console.log(key);
    */
   scanKeys(options: ScanOptions = {}): AsyncGenerator<string, void, undefined> {
-    checkOptions('scanKeys', options, SCAN_OPTION_NAMES, this.dispatch.warn);
+    checkOptions('scanKeys', options, SCAN_OPTION_NAMES);
     return this.#scanner.scanKeys(options);
   }
 
@@ -555,7 +555,7 @@ export class Client {
    * const { keys, pagination } = await client.pageKeys({ prefix: 'user/', limit: 20 });
    */
   async pageKeys(options: PageOptions = {}): Promise<KeysPage> {
-    checkOptions('pageKeys', options, PAGE_OPTION_NAMES, this.dispatch.warn);
+    checkOptions('pageKeys', options, PAGE_OPTION_NAMES);
     return this.#scanner.pageKeys(options);
   }
 
@@ -567,7 +567,7 @@ export class Client {
    * const users = await client.count({ prefix: 'user/' });
    */
   async count(options: CountOptions = {}): Promise<number> {
-    checkOptions('count', options, COUNT_OPTION_NAMES, this.dispatch.warn);
+    checkOptions('count', options, COUNT_OPTION_NAMES);
     return this.#scanner.count(options);
   }
 

@@ -158,7 +158,7 @@ export async function getMany(
   options: GetOptions & BatchOptions,
 ): Promise<Entry<GetResult>[]> {
   if (!isList(keys)) refuse('getMany takes an array of keys');
-  checkOptions('getMany', options, GET_MANY_OPTION_NAMES, dispatch.warn);
+  checkOptions('getMany', options, GET_MANY_OPTION_NAMES);
   const captured = captureOptions(options, GET_MANY_OPTION_NAMES);
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
@@ -174,7 +174,7 @@ export function putMany(
   seal: CursorSigner,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
-  checkOptions('putMany', options, PUT_MANY_OPTION_NAMES, dispatch.warn);
+  checkOptions('putMany', options, PUT_MANY_OPTION_NAMES);
   const captured = captureOptions(options, PUT_MANY_OPTION_NAMES);
   checkTtl(captured.ttlMs);
   const deadline = validatedBatchDeadline(dispatch, captured);
@@ -209,7 +209,7 @@ export async function deleteMany(
   options: BatchOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(keys)) refuse('deleteMany takes an array of keys');
-  checkOptions('deleteMany', options, BATCH_OPTION_NAMES, dispatch.warn);
+  checkOptions('deleteMany', options, BATCH_OPTION_NAMES);
   const captured = captureOptions(options, BATCH_OPTION_NAMES);
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
@@ -249,8 +249,6 @@ export function isList(value: unknown): boolean {
 
 /** Validates the shared options and returns the deadline. Invalid options fail the whole batch. */
 function validatedBatchDeadline(dispatch: Dispatch, options: BatchOptions): BatchDeadline {
-  const { allSettled = false } = options;
-  if (typeof allSettled !== 'boolean') refuse('allSettled must be true or false');
   dispatch.level(options);
   return new BatchDeadline(dispatch, options);
 }

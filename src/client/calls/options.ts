@@ -200,7 +200,7 @@ export interface CompareAndSetOptions extends PutOptions {
 }
 
 export interface DeleteOptions extends MutateOptions {
-  /** Deletes only if the key has this version. Default: deletes unconditionally. */
+  /** Deletes only if the key has this version. Omit it to delete unconditionally; undefined is refused. */
   readonly expect?: string | undefined;
 }
 

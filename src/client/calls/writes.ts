@@ -15,7 +15,6 @@ import { replicationFormOf, type Policy } from '../../core/policy.js';
 import { parseVersion, type Version } from '../../core/register/version.js';
 import { refuse } from './settings.js';
 import type { MutateOptions, PutOptions } from './options.js';
-import type { Warn } from '../../core/options/warnings.js';
 
 /** The parameters of a write, excluding the key. */
 export interface Write {
@@ -82,20 +81,13 @@ export function parseExpectOption(expect: unknown): Expectation {
 }
 
 /**
- * Parses the `expect` of a write that may be unconditional. An explicit undefined gets a warning, because it is also
- * the `version` of a key that was never written, and the caller may have meant `absent`.
+ * Parses the `expect` of a write that may be unconditional. An explicit undefined is refused, because it is also the
+ * `version` of a key that was never written, and the caller may have meant `absent`.
  */
-export function optionalExpectation(
-  call: string,
-  options: { readonly expect?: unknown },
-  warn: Warn,
-): Expectation | null {
+export function optionalExpectation(options: { readonly expect?: unknown }): Expectation | null {
+  if (!('expect' in options)) return null;
   if (options.expect !== undefined) return parseExpectOption(options.expect);
-  if ('expect' in options) {
-    const remedy = "Pass expect: version ?? 'absent' to set a condition, or omit expect";
-    warn('FULCRUM_UNDEFINED_EXPECT', `${call} got an undefined expect, so the write is unconditional. ${remedy}.`);
-  }
-  return null;
+  return refuse("expect is undefined. Pass expect: version ?? 'absent' to set a condition, or omit expect");
 }
 
 /** Parses a version string. Throws INVALID_ARGUMENT if it is malformed. */

@@ -75,7 +75,7 @@ export class AtomicOperation<Input = unknown> {
 
   /** Like `client.increment`. The commit returns the sum in `counters`. No schema validates it. */
   increment(key: string, by = 1, options: AtomicIncrementOptions = {}): this {
-    this.#builder.write(this.#scope.storedKey(key), (deps) => buildIncrement(deps, by, options));
+    this.#builder.write(this.#scope.storedKey(key), () => buildIncrement(by, options));
     return this;
   }
 

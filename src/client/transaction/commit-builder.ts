@@ -58,7 +58,7 @@ export class CommitBuilder {
   }
 
   async #commit(options: CommitOptions): Promise<CommitResult> {
-    checkOptions('commit', options, COMMIT_OPTION_NAMES, this.deps.warn);
+    checkOptions('commit', options, COMMIT_OPTION_NAMES);
     if (this.#validationError !== undefined) refuse(this.#validationError);
     const [keys, captured] = [[...this.#keys.values()], captureOptions(options, COMMIT_OPTION_NAMES)];
     const validated = allOf(keys.map(({ writes }) => writes));

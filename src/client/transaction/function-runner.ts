@@ -61,7 +61,7 @@ export class FunctionRunner {
 
   #buildPlan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {
     if (typeof run !== 'function') refuse('transaction takes a function, such as async (tx) => { … }');
-    checkOptions('transaction', options, TRANSACTION_OPTION_NAMES, this.#context.dispatch.warn);
+    checkOptions('transaction', options, TRANSACTION_OPTION_NAMES);
     const { opId, attempts, onReceipt, timeoutMs = this.settings.timeoutMs } = options;
     if (onReceipt !== undefined && typeof onReceipt !== 'function') refuse('onReceipt must be a function');
     return {

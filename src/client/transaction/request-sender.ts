@@ -22,7 +22,6 @@ import { isHealthy } from '../nodes/node-health.js';
 import { toGetResult, toReceipt, type GetResult } from '../results.js';
 import { SlotCall } from './slot-call.js';
 import type { CommitOptions, CommitResult, SnapshotOptions, TransactionResolution } from './types.js';
-import type { Warn } from '../../core/options/warnings.js';
 
 const ABSENT_VALUE_REPLY = {
   kind: 'value',
@@ -47,10 +46,6 @@ export class RequestSender {
     const isReachable = (node: string): boolean =>
       engine.nodes.members.some(({ id, pipe }) => id === node && pipe !== undefined && isHealthy(pipe, engine.now()));
     this.#slotPicker = new SlotChooser(isReachable, () => random.unit());
-  }
-
-  get warn(): Warn {
-    return this.deps.dispatch.warn;
   }
 
   encode(value: unknown): EncodedValue {
@@ -81,7 +76,7 @@ export class RequestSender {
   }
 
   async snapshot(keys: readonly string[], options: SnapshotOptions): Promise<GetResult[]> {
-    checkOptions('snapshot', options, RESOLVE_OPTION_NAMES, this.warn);
+    checkOptions('snapshot', options, RESOLVE_OPTION_NAMES);
     const given: unknown = keys;
     if (!Array.isArray(given)) refuse('snapshot takes an array of keys');
     const asked = [...keys];
@@ -99,7 +94,7 @@ export class RequestSender {
   }
 
   async resolve(operation: string, options: SnapshotOptions): Promise<TransactionResolution> {
-    checkOptions('resolveTransaction', options, RESOLVE_OPTION_NAMES, this.warn);
+    checkOptions('resolveTransaction', options, RESOLVE_OPTION_NAMES);
     try {
       const { receipt, serverMicros } = (await this.#send(
         this.#buildResolveRequest(operation),

@@ -50,7 +50,7 @@ export class Updater {
 
   #buildPlan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {
     checkUpdateCallback(change);
-    checkOptions('update', options, UPDATE_OPTION_NAMES, this.context.dispatch.warn);
+    checkOptions('update', options, UPDATE_OPTION_NAMES);
     checkKey(key);
     const { opId, ttlMs, attempts, timeoutMs = this.settings.timeoutMs } = options;
     return {

@@ -1,21 +1,22 @@
 /** Rejects unknown option names at run time. In plain JavaScript, a typo such as `ttl` for `ttlMs` would be ignored. */
 import type { FulcrumError } from '../errors.js';
 import { invalidArgument } from '../errors.js';
-import { ignoredOptionWarning, isSharedOption, riskOfIgnoring } from './shared-options.js';
-import type { Warn } from './warnings.js';
+import { isSharedOption, riskOfIgnoring } from './shared-options.js';
 
 /** The set of an options type's keys. The compiler checks that it is exact. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
+/** Options that calls test for truth, so that the text "false" would turn them on. */
+const FLAG_NAMES = new Set(['allowStale', 'allSettled', 'keepExpiry', 'snapshot']);
+
 /**
  * Throws INVALID_ARGUMENT if `options` is not an object or has an option that `what` does not support. Data calls also
- * accept each other's options (shared-options.ts), and report each ignored one to `warn`.
+ * accept those of each other's options that they can safely ignore (shared-options.ts).
  */
 export function checkOptions<Options extends object>(
   what: string,
   options: Options,
   names: OptionNames<Options>,
-  warn?: Warn,
 ): void {
   const given: unknown = options;
   if (typeof given !== 'object' || given === null) {
@@ -24,13 +25,16 @@ export function checkOptions<Options extends object>(
   const known: { readonly [name: string]: unknown } = names;
   // This runs on every call, and for-in avoids the array that Object.keys allocates.
   for (const name in given) {
+    if (FLAG_NAMES.has(name)) checkFlag(name, Reflect.get(given, name));
     if (known[name] === true) continue;
     if (!isSharedOption(what, name)) throw unknownOption(what, name, Object.keys(names));
     const risk = riskOfIgnoring(what, name, given as Record<string, unknown>);
-    if (risk !== undefined) throw invalidArgument(`${what} has no option "${name}": ${risk}. Nothing was written.`);
-    const warning = ignoredOptionWarning(what, name, Reflect.get(given, name));
-    if (warning !== undefined) warn?.('FULCRUM_IGNORED_OPTION', warning);
+    if (risk !== undefined) throw invalidArgument(`${what} has no option "${name}": ${risk}. Nothing was sent.`);
   }
+}
+
+export function checkFlag(name: string, value: unknown): void {
+  if (typeof (value ?? false) !== 'boolean') throw invalidArgument(`${name} must be true or false`);
 }
 
 function unknownOption(what: string, name: string, names: readonly string[]): FulcrumError {

@@ -1,9 +1,6 @@
 /** The SDK's warnings about input that it accepts but does not use in full (docs/sdk/client.md). */
 export type WarningCode =
-  | 'FULCRUM_IGNORED_OPTION'
-  | 'FULCRUM_IGNORED_ENTRY_FIELD'
   | 'FULCRUM_TRANSACTION_POLICY'
-  | 'FULCRUM_UNDEFINED_EXPECT'
   | 'FULCRUM_VALUE_PART_DROPPED'
   | 'FULCRUM_WRITE_OUTSIDE_TRANSACTION';
 

@@ -22,19 +22,6 @@ test.serial('a lock queue is hidden from coordinated scans, watches and the gRPC
   });
 });
 
-test.serial('a process emits each warning once', async (t) => {
-  const cluster = await sharedCluster(ONE_NODE);
-  const codes: unknown[] = [];
-  process.on('warning', (warning) => codes.push(Reflect.get(warning, 'code')));
-  for (const text of ['a', 'b']) {
-    const db = await cluster.connect({ timeoutMs: 30_000 });
-    await db.put('k', [text]);
-    t.deepEqual((await db.get('k', { ttlMs: 1 } as object)).value, [text]);
-    await db.delete('k', { expect: undefined });
-  }
-  t.deepEqual(codes, ['FULCRUM_IGNORED_OPTION', 'FULCRUM_UNDEFINED_EXPECT']);
-});
-
 test.serial('an undefined option does not replace a setting of the connection string', async (t) => {
   const cluster = await sharedCluster(ONE_NODE);
   await using db = await connect({ url: `fulcrum://${cluster.addresses[0]!}`, nodes: undefined });

@@ -117,7 +117,7 @@ export const keyCalls: Cases = {
     t.is((await refusal(there.create('order', 'late', { opId: 'late' }))).code, 'CONDITION_FAILED');
   },
 
-  'putMany applies each entry once under a shared opId, and deletes expired entries': async (t, connect) => {
+  'putMany applies each entry once under a shared opId, and refuses expired entries': async (t, connect) => {
     const [here, there] = [await connect(t), await connect(t)];
     const rows = ['a', 'b', 'c'].map((name) => ({ key: `shared/${name}`, value: 'old', opId: 'shared-1' }));
     const keys = rows.map(({ key }) => key);
@@ -127,8 +127,8 @@ export const keyCalls: Cases = {
     for (const key of keys) await here.put(key, 'new', QUORUM);
     for (const repeat of [rows.toReversed(), rows.slice(2)])
       for (const { result } of await there.putMany(repeat)) t.true(result.receipt.replayed);
-    await here.putMany([{ key: keys[0]!, value: 'expired', ttlMs: -2 }], QUORUM);
-    t.deepEqual(await values(), [undefined, 'new', 'new']);
+    await t.throwsAsync(here.putMany([{ key: keys[0]!, value: 'expired', ttlMs: -2 }]), { code: 'INVALID_ARGUMENT' });
+    t.deepEqual(await values(), ['new', 'new', 'new']);
   },
 
   'resolve reports the outcome of a write and blocks one that was not applied': async (t, connect) => {

@@ -1,16 +1,21 @@
-/** Every data call against every option name: an option takes effect, is refused, or causes a warning. */
+/** Every data call against every option name: an option takes effect, is refused, or is listed as harmless. */
 import test, { type ExecutionContext } from 'ava';
-import type { Client, Entry, FulcrumError, PutRow } from '../../../src/index.js';
+import type { Client, Entry, FulcrumError } from '../../../src/index.js';
 import { WatchedCluster } from '../watch/watched-cluster.js';
 
 const CALL = 'level timeoutMs signal';
 const GET = `${CALL} allowStale knownVersion`;
 const PUT = `${CALL} opId ttlMs`;
+const READ_IGNORES = 'allowStale allSettled knownVersion maxAgeMs opId ttlMs expect keepExpiry attempts';
+const WRITE_IGNORES = 'allowStale allSettled attempts';
+const DELETE_IGNORES = `${WRITE_IGNORES} maxAgeMs ttlMs keepExpiry`;
+const KEEPS_EXPIRY = `${WRITE_IGNORES} keepExpiry`;
 const SCAN = `${CALL} allowStale prefix from to reverse limit cursor`;
 
 interface Row {
   readonly uses: string;
-  readonly refuses?: string;
+  /** The options of other calls that are harmless here. All others are refused. */
+  readonly ignores: string;
   readonly run: (target: Client, key: string, options: object) => Promise<unknown>;
 }
 
@@ -27,44 +32,92 @@ async function keysOf(items: AsyncIterable<{ key: string }>): Promise<string[]> 
 }
 
 const ON_SESSIONS: Record<string, Row> = {
-  get: { uses: GET, run: (db, key, options) => db.get(key, options) },
-  put: { uses: PUT, refuses: 'expect keepExpiry', run: (db, key, options) => db.put(key, 1, options) },
-  create: { uses: PUT, refuses: 'expect', run: (db, key, options) => db.create(key, 1, options) },
+  get: { uses: GET, ignores: READ_IGNORES, run: (db, key, options) => db.get(key, options) },
+  put: { uses: PUT, ignores: WRITE_IGNORES, run: (db, key, options) => db.put(key, 1, options) },
+  create: { uses: PUT, ignores: KEEPS_EXPIRY, run: (db, key, options) => db.create(key, 1, options) },
   compareAndSet: {
     uses: `${PUT} expect keepExpiry`,
+    ignores: `${WRITE_IGNORES} knownVersion`,
     run: (db, key, options) => db.compareAndSet(key, 1, { expect: 'absent', ...options }),
   },
-  delete: { uses: `${CALL} opId expect`, run: (db, key, options) => db.delete(key, options) },
+  delete: { uses: `${CALL} opId expect`, ignores: DELETE_IGNORES, run: (db, key, options) => db.delete(key, options) },
 };
-const increment: Row = { uses: PUT, refuses: 'expect', run: (db, key, options) => db.increment(key, 1, options) };
+const increment: Row = { uses: PUT, ignores: KEEPS_EXPIRY, run: (db, key, options) => db.increment(key, 1, options) };
 const ON_COLLECTIONS: Record<string, Row> = {
   ...ON_SESSIONS,
-  update: { uses: `${PUT} attempts`, refuses: 'expect', run: (db, key, options) => db.update(key, () => 1, options) },
-  getMany: { uses: GET, run: (db, key, options) => only(db.getMany([key], options)) },
+  update: {
+    uses: `${PUT} attempts`,
+    ignores: KEEPS_EXPIRY,
+    run: (db, key, options) => db.update(key, () => 1, options),
+  },
+  deleteMany: {
+    uses: `${CALL} allSettled`,
+    ignores: DELETE_IGNORES,
+    run: (db, key, options) => only(db.deleteMany([key], options)),
+  },
+  getMany: {
+    uses: `${GET} allSettled`,
+    ignores: READ_IGNORES,
+    run: (db, key, options) => only(db.getMany([key], options)),
+  },
   putMany: {
-    uses: `${CALL} ttlMs`,
-    refuses: 'expect opId keepExpiry',
+    uses: `${CALL} ttlMs allSettled`,
+    ignores: WRITE_IGNORES,
     run: (db, key, options) => only(db.putMany([{ key, value: 1 }], options)),
   },
   'putMany entry': {
     uses: 'ttlMs opId expect',
+    ignores: '',
     run: (db, key, options) => only(db.putMany([{ key, value: 1, ...options }])),
   },
-  scan: { uses: SCAN, run: async (db, _, options) => keysOf(db.scan(options)) },
-  page: { uses: `${SCAN} offset`, run: async (db, _, options) => (await db.page(options)).items.map(({ key }) => key) },
+  scan: { uses: SCAN, ignores: READ_IGNORES, run: async (db, _, options) => keysOf(db.scan(options)) },
+  count: {
+    uses: `${CALL} allowStale prefix from to`,
+    ignores: `${READ_IGNORES} reverse`,
+    run: (db, _, options) => db.count(options),
+  },
+  page: {
+    uses: `${SCAN} offset`,
+    ignores: READ_IGNORES,
+    run: async (db, _, options) => (await db.page(options)).items.map(({ key }) => key),
+  },
 };
 const ON_CLIENTS: Record<string, Row> = {
   ...ON_COLLECTIONS,
   increment,
-  resolve: { uses: 'timeoutMs signal', run: (db, key, options) => db.resolve(key, key, options) },
+  resolve: {
+    uses: 'timeoutMs signal',
+    ignores: `${READ_IGNORES} level`,
+    run: (db, key, options) => db.resolve(key, key, options),
+  },
   'nearCache.get': {
     uses: `${CALL} maxAgeMs`,
+    ignores: READ_IGNORES,
     run: (db, key, options) => db.nearCache!.get(key, { maxAgeMs: 0, ...options }),
   },
-  watch: { uses: 'prefix from to cursor snapshot signal', run: async (db, _, options) => db.watch(options).return() },
+  watch: {
+    uses: 'prefix from to cursor snapshot signal',
+    ignores: READ_IGNORES.replace('knownVersion', ''),
+    run: async (db, _, options) => db.watch(options).return(),
+  },
+  snapshot: {
+    uses: 'timeoutMs signal',
+    ignores: `${READ_IGNORES} snapshot`,
+    run: async (db, key, options) => (await db.snapshot([key], options))[0],
+  },
+  commit: {
+    uses: 'timeoutMs signal opId',
+    ignores: WRITE_IGNORES,
+    run: (db, key, options) => db.atomic().put(key, 1).commit(options),
+  },
+  'put in a transaction': {
+    uses: 'ttlMs keepExpiry',
+    ignores: `${WRITE_IGNORES} timeoutMs`,
+    run: async (db, key, options) => db.atomic().put(key, 1, options).commit(),
+  },
   lock: {
     uses: 'ttlMs waitMs signal',
-    refuses: 'expect opId timeoutMs',
+    ignores: 'allowStale allSettled keepExpiry',
     run: async (db, key, options) => (await db.lock(key, options)).release(),
   },
 };
@@ -79,8 +132,6 @@ const LISTED: Record<string, string> = {
   cursor: 'bc',
   offset: 'c',
 };
-/** These flags are tested for truth, so no value is invalid. */
-const FLAGS = ['allowStale', 'keepExpiry', 'snapshot'];
 
 async function samplesFor(db: Client, lister: Client, call: string): Promise<Record<string, unknown>> {
   for (const key of 'bc') await db.put(key, 0);
@@ -92,6 +143,7 @@ async function samplesFor(db: Client, lister: Client, call: string): Promise<Rec
     timeoutMs: 9_000,
     signal: AbortSignal.abort(),
     allowStale: true,
+    allSettled: true,
     knownVersion: version,
     maxAgeMs: 5,
     opId: 'once',
@@ -129,8 +181,8 @@ for (const [kind, rows, targetOf] of [
   ['session', { ...ON_SESSIONS, increment }, (db: Client) => db.session()],
   ['collection', ON_COLLECTIONS, (db: Client) => db.collection('')],
 ] as const) {
-  for (const [call, { uses, refuses = '', run }] of Object.entries(rows)) {
-    test(`${kind} ${call} ignores no option silently`, simulated, async (t, db, warnings) => {
+  for (const [call, { uses, ignores, run }] of Object.entries(rows)) {
+    test(`${kind} ${call} uses or refuses every option that is not harmless`, simulated, async (t, db, warnings) => {
       const target = targetOf(db) as Client;
       const attempt = (name: string, value: unknown): Promise<{ result?: unknown; code?: string }> =>
         run(target, name, { [name]: value }).then(
@@ -141,22 +193,20 @@ for (const [kind, rows, targetOf] of [
         if (Array.isArray(result)) t.is(result.join(''), LISTED[name] ?? 'abc', name);
         if (name === 'ttlMs' && call !== 'lock') t.truthy((await db.get(name)).expiresAtMs);
         if (name === 'opId') t.like(await attempt(name, value), { result: { receipt: { replayed: true } } });
-        if (call === 'putMany entry' && (name === 'ttlMs' || name === 'opId')) {
-          t.is((await attempt(name, NaN)).code, undefined, `invalid ${name}`);
-          t.regex(warnings.splice(0).join(), new RegExp(`ignores "${name}"`));
-        } else if (!FLAGS.includes(name)) t.is((await attempt(name, -1)).code, 'INVALID_ARGUMENT', `invalid ${name}`);
+        t.is((await attempt(name, -1)).code, 'INVALID_ARGUMENT', `invalid ${name}`);
       };
       for (const [name, value] of Object.entries(await samplesFor(db, kind === 'session' ? db : target, call))) {
         const { result, code } = await attempt(name, value);
-        const seen = { code, warnings: warnings.splice(0).map((text) => text.includes(`"${name}"`)) };
         if (uses.split(' ').includes(name)) {
-          t.deepEqual(seen, { code: failureOf(call, name), warnings: [] }, name);
+          t.is(code, failureOf(call, name), name);
           await checkEffect(name, value, result);
-        } else if (refuses.split(' ').includes(name)) {
-          t.deepEqual(seen, { code: 'INVALID_ARGUMENT', warnings: [] }, name);
+        } else if (ignores.split(' ').includes(name)) t.is(code, undefined, name);
+        else {
+          t.is(code, 'INVALID_ARGUMENT', name);
           t.false((await db.get(name)).found, name);
-        } else t.deepEqual(seen, { code: undefined, warnings: [true] }, name);
+        }
       }
+      t.deepEqual(warnings, []);
     });
   }
 }
@@ -180,52 +230,37 @@ test("an entry's options override the batch's and fail only that entry", simulat
   t.deepEqual(warnings, []);
 });
 
-for (const [title, fields, level] of [
-  ['a ttlMs of 0', { ttlMs: 0 }],
-  ['a null ttlMs', { ttlMs: null }],
-  ['a ttlMs that is NaN', { ttlMs: NaN }],
-  ['an empty ttlMs', { ttlMs: '' }],
-  ['a ttlMs that is text', { ttlMs: '1h' }],
-  ['an opId that is a number', { opId: 7 }],
-  ['an empty opId', { opId: '' }],
-  ['opIds at level ONE', { opId: 'import-7' }, 'ONE'],
-] as const) {
-  test(`putMany stores entries with ${title} as 0.2.0 did, and warns`, simulated, async (t, db, warnings) => {
-    const [name] = Object.keys(fields);
-    const keys = level === undefined ? ['a', 'b', 'c'] : ['a'];
-    for (const [value, target, ttlMs] of [[1, db, undefined] as const, [2, db.collection(''), 60_000] as const]) {
-      const rows = keys.map((key) => ({ key, value, ...fields }) as PutRow);
-      for (const { error } of await target.putMany(rows, { ttlMs, level })) t.is(error, undefined);
-      for (const key of keys) {
-        const read = await db.get(key, { level: 'ALL' });
-        t.deepEqual([read.value, read.expiresAtMs !== undefined], [value, ttlMs !== undefined]);
-      }
-      t.regex(warnings.splice(0).join(), new RegExp(`^FULCRUM_IGNORED_ENTRY_FIELD: putMany ignores "${name}"`));
-    }
-  });
-}
-
-test("an entry's ttlMs overrides its keepExpiry, with a warning", simulated, async (t, db, warnings) => {
-  const { version } = await db.put('k', 0);
-  await only(db.putMany([{ key: 'k', value: 1, expect: version, keepExpiry: true, ttlMs: 60_000 }]));
-  t.truthy((await db.get('k')).expiresAtMs);
-  t.regex(warnings.join(), /ignores "keepExpiry"/);
-});
-
 test('an entry whose condition cannot be checked is not stored', simulated, async (t, db) => {
   await t.throwsAsync(only(db.putMany([{ key: 'k', value: 1, expect: 'no version' }])), { code: 'INVALID_ARGUMENT' });
   t.false((await db.get('k')).found);
 });
 
-test('an undefined expect is unconditional and causes a warning', simulated, async (t, db, warnings) => {
-  for (const target of [db, db.session(), db.collection('')]) {
-    await db.put('k', 1);
-    await target.delete('k', { expect: undefined });
-    t.false((await db.get('k')).found);
-    t.regex(warnings.splice(0).join(), /^FULCRUM_UNDEFINED_EXPECT: delete/);
+test('every write refuses an undefined expect, unless it requires an absent key', simulated, async (t, db) => {
+  await db.put('k', 0);
+  for (const [call, { run, ignores }] of Object.entries(ON_CLIENTS)) {
+    if (ignores.includes('expect')) continue;
+    const targets = [db, ...(call in ON_SESSIONS ? [db.session(), db.collection('')] : [])] as Client[];
+    const code = call === 'create' ? 'CONDITION_FAILED' : 'INVALID_ARGUMENT';
+    for (const target of targets) await t.throwsAsync(run(target, 'k', { expect: undefined }), { code }, call);
   }
-  await only(db.putMany([{ key: 'k', value: 1, expect: undefined }]));
-  t.regex(warnings.join(), /^FULCRUM_UNDEFINED_EXPECT: putMany/);
+  t.is((await db.get('k')).value, 0);
+});
+
+test('an option is harmless if the call does what it asks for', simulated, async (t, db) => {
+  for (const [call, harmless, risky] of [
+    ['commit', { level: 'ONE' }, { level: 'ALL' }],
+    ['put', { maxAgeMs: 5, ttlMs: 5 }, { maxAgeMs: 5, ttlMs: undefined }],
+    ['put', { keepExpiry: false }, { keepExpiry: 'false' }],
+    ['get', { waitMs: 5, timeoutMs: 900 }, { waitMs: 5 }],
+    ['get', { prefix: undefined, cursor: null, offset: 0, reverse: false, snapshot: false }, { prefix: true }],
+    ['update', { keepExpiry: false, ttlMs: 5 }, { keepExpiry: true, ttlMs: 5 }],
+    ['update', { keepExpiry: true }, { keepExpiry: false }],
+    ['increment', { keepExpiry: true }, { keepExpiry: false }],
+    ['lock', { attempts: 1, timeoutMs: 900, waitMs: 900 }, { attempts: 1 }],
+  ] as const) {
+    await t.notThrowsAsync(ON_CLIENTS[call]!.run(db, call, harmless), call);
+    await t.throwsAsync(ON_CLIENTS[call]!.run(db, call, risky), { code: 'INVALID_ARGUMENT' }, call);
+  }
 });
 
 test('inherited options take effect', simulated, async (t, db) => {
@@ -236,7 +271,7 @@ test('inherited options take effect', simulated, async (t, db) => {
 });
 
 test('one options object works for reads, writes and scans', simulated, async (t, db) => {
-  const shared = { timeoutMs: 30_000, ttlMs: 3_600_000, allowStale: true, attempts: 5, prefix: 'shared/', limit: 9 };
+  const shared = { timeoutMs: 30_000, ttlMs: 3_600_000, allowStale: true, attempts: 5 };
   await db.create('shared/a', 0, shared);
   await db.putMany([{ key: 'shared/b', value: 0 }], shared);
   await db.put('shared/a', 1, shared);

@@ -1,7 +1,8 @@
-/** `putMany` with database rows: TTLs that `put` refuses, and one `opId` on several entries. */
+/** `putMany` with database rows: columns of any type, and one `opId` on several entries. */
 import test, { type ExecutionContext } from 'ava';
 import { TTL_MS_MAX } from '../../../src/core/limits/key-value-limits.js';
 import type { Client, PutRow } from '../../../src/index.js';
+import { fc } from '../../property-testing.js';
 import { WatchedCluster } from '../watch/watched-cluster.js';
 
 type Scenario = (t: ExecutionContext, db: Client, other: Client, warnings: string[]) => Promise<void>;
@@ -26,7 +27,6 @@ for (const [given, ttlMs] of [
   ['60000', 60_000],
   [' 60000.5', 60_001],
   [60_000n, 60_000],
-  [Number.MAX_VALUE, TTL_MS_MAX],
 ] as const) {
   test(`the ${typeof given} ${given} as an entry's ttlMs means ${ttlMs} ms`, simulated, async (t, db) => {
     await db.putMany([{ key: 'k', value: 1, ttlMs: given as number, opId: 'once' }], { ttlMs: 5 });
@@ -35,52 +35,80 @@ for (const [given, ttlMs] of [
   });
 }
 
-for (const ttlMs of [-5_000, -2, -1.5, -0.5, -Infinity, '-3']) {
-  test(`an entry with the ttlMs ${ttlMs} leaves its key without a value`, simulated, async (t, db, _, warnings) => {
-    for (const target of [db, db.collection('c/')]) {
-      await target.put('a', 'live');
-      const rows = ['a', 'b'].map((key) => ({ key, value: 'expired', ttlMs: ttlMs as number }));
-      t.deepEqual(await outcomes(target, rows), ['stored', 'stored']);
-      for (const { key } of rows) t.false((await target.get(key)).found);
-      t.regex(warnings.splice(0).join(), /negative/);
-    }
+/** For each field, the values that an entry honors. Any other must fail it. */
+const VALID = {
+  ttlMs: [60_000, '60000', 60_000n, Infinity, null, undefined],
+  opId: ['id', null, undefined],
+  expect: ['current', null],
+  keepExpiry: [true, false, null, undefined],
+  expiresAtMs: [null, undefined],
+  ttl: [null, undefined],
+};
+const INVALID = [0, -1, '-1', -1n, -2, -0.5, -Infinity, NaN, '', {}, [], new Date(0), TTL_MS_MAX + 1];
+const fieldsOfRow = fc
+  .record(
+    Object.fromEntries(Object.entries(VALID).map(([name, values]) => [name, fc.constantFrom<unknown>(...values)])),
+    { requiredKeys: [] },
+  )
+  .chain((valid) => {
+    const invalid = fc
+      .tuple(fc.constantFrom(...Object.keys(VALID)), fc.constantFrom<unknown>(...INVALID))
+      .filter(([name, value]) => name !== 'opId' || value !== '-1');
+    const flaw = fc.oneof(invalid, fc.constantFrom<[string, unknown]>(['expect', undefined], ['ttlMs', '30m']));
+    return fc.tuple(fc.constant(valid), fc.option(flaw, { freq: 2 }));
   });
-}
 
-for (const given of [-1, '-1', -1n]) {
-  test(`the ${typeof given} -1 as an entry's ttlMs means no expiry`, simulated, async (t, db, _, warnings) => {
-    const asynchronous = {
-      '~standard': { version: 1, vendor: 'test', validate: async (value: unknown) => ({ value }) },
-    } as const;
-    const targets = [db, db.collection('plain/'), db.collection('checked/', asynchronous)];
-    for (const [index, target] of targets.entries())
-      for (const options of [{}, { ttlMs: 60_000 }]) {
-        const opId = `${index}/${options.ttlMs}`;
-        const { version } = await target.put('conditional', 'old', { ttlMs: 60_000 });
-        await target.put('expiring', 'old', { ttlMs: 60_000 });
-        const rows = [
-          { key: 'expiring' },
-          { key: 'conditional', expect: version },
-          { key: 'once', opId },
-          { key: 'shared', opId },
-        ].map((row) => ({ ...row, value: opId, ttlMs: given as number }));
-        await target.putMany(rows, options);
-        for (const { key } of rows) t.like(await target.get(key), { value: opId, expiresAtMs: undefined }, key);
-      }
+test(
+  'an entry is written with every protection that it asks for, or refused',
+  simulated,
+  async (t, db, _, warnings) => {
+    let run = 0;
+    const property = fc.property(fieldsOfRow, async ([valid, flaw]) => {
+      const key = `k${run++}`;
+      const { version } = await db.put(key, 'old', { ttlMs: 900_000 });
+      const before = await db.get(key);
+      const row: Record<string, unknown> = { key, value: 'new', ...valid };
+      if (row['opId'] === 'id') row['opId'] = key;
+      if (row['expect'] === 'current') row['expect'] = version;
+      const { ttlMs, opId, expect, keepExpiry } = row as Partial<PutRow>;
+      const isRefused = flaw !== null || (keepExpiry === true && (expect == null || ttlMs != null));
+      const rows = [{ ...row, ...(flaw && { [flaw[0]]: flaw[1] }) } as unknown as PutRow];
+      t.deepEqual(await outcomes(db, rows), [isRefused ? 'INVALID_ARGUMENT' : 'stored']);
+      const after = await db.get(key);
+      if (isRefused) return void t.is(after.version, version);
+      t.is(after.value, 'new');
+      if (keepExpiry === true) t.is(after.expiresAtMs, before.expiresAtMs);
+      else t.is(after.expiresAtMs !== undefined, ttlMs != null && ttlMs !== Infinity);
+      const unprotected = expect == null ? 'stored' : 'CONDITION_FAILED';
+      t.deepEqual(await outcomes(db, rows), [opId == null ? unprotected : 'replayed']);
+    });
+    await fc.assert(property, { numRuns: 200 });
     t.deepEqual(warnings, []);
-  });
-}
+  },
+);
 
-test('an expired entry obeys its condition and its opId', simulated, async (t, db) => {
-  const { version } = await db.put('a', 0);
-  await db.put('b', 0);
-  const expired = (key: string, expect: string): PutRow => ({ key, value: 1, ttlMs: -2, expect, opId: key });
-  const rows = [expired('a', version), expired('b', 'absent'), expired('c', 'absent')];
-  t.deepEqual(await outcomes(db, rows), ['stored', 'CONDITION_FAILED', 'stored']);
-  t.false((await db.get('a')).found);
-  await db.put('a', 'new');
-  t.deepEqual(await outcomes(db, rows), ['replayed', 'CONDITION_FAILED', 'replayed']);
-  t.is((await db.get('a')).value, 'new');
+test('an entry with an opId is refused at level ONE', simulated, async (t, db) => {
+  await t.throwsAsync(db.putMany(rowsOf('ab'), { level: 'ONE' }), { code: 'INVALID_ARGUMENT', message: /2 of 2/ });
+});
+
+test('scan items and read results are refused, and the advice keeps their expiry', simulated, async (t, db) => {
+  await db.putMany([
+    { key: 'a', value: 1, ttlMs: 60_000 },
+    { key: 'b', value: 1 },
+  ]);
+  const { items } = await db.page();
+  const reads = (await db.getMany(['a', 'b', 'missing'])).map(({ result }) => result);
+  for (const target of [db, db.collection('')])
+    for (const rows of [items, reads]) t.deepEqual([...new Set(await outcomes(target, rows))], ['INVALID_ARGUMENT']);
+  await t.throwsAsync(db.putMany(items), { message: /expect: version, keepExpiry: true/ });
+  await db.putMany(items.map(({ key, version }) => ({ key, value: 2, expect: version, keepExpiry: true })));
+  const nowMs = db.clusterTimeMs();
+  await db.putMany(
+    items.map(({ key, value, expiresAtMs }) => ({ key: `c${key}`, value, ttlMs: expiresAtMs && expiresAtMs - nowMs })),
+  );
+  const [a, b, copyOfA, copyOfB] = (await db.page()).items.map(({ expiresAtMs }) => expiresAtMs);
+  t.deepEqual([a, b, copyOfB], [items[0]!.expiresAtMs, undefined, undefined]);
+  t.true(Math.abs(copyOfA! - a!) < 1_000);
 });
 
 for (const batches of ['abc abc', 'abc cba', 'abc bc', 'abc c b a', 'a cba', 'b a c abc', 'ab cd dcba', 'aab bba']) {
