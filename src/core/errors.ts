@@ -134,7 +134,9 @@ export interface ErrorDetails {
 }
 
 /** A hidden property of errors. A WeakMap would slow down garbage collection when overload creates many of them. */
-const INTERNAL_FIELDS = Symbol('internal fields');
+const INTERNAL_FIELDS = Symbol.for('fulcrum.internalErrorFields');
+/** Marks the prototype of FulcrumError in every copy of the SDK. */
+const BRAND = Symbol.for('fulcrum.FulcrumError');
 
 function internalFieldsOf(error: ErrorDetails): Pick<ErrorDetails, 'reason' | 'causeText'> | undefined {
   return (error as { [INTERNAL_FIELDS]?: ErrorDetails })[INTERNAL_FIELDS];
@@ -219,6 +221,16 @@ export class FulcrumError extends Error implements ErrorDetails {
     const causeText = causeTextOf(details);
     if (reason !== undefined || causeText !== undefined)
       Object.defineProperty(this, INTERNAL_FIELDS, { value: { reason, causeText } });
+  }
+
+  static {
+    // A process may load several copies of the SDK, as Next.js does, or both packages. Subclasses keep the usual check.
+    function hasInstance(this: unknown, value: unknown): boolean {
+      if (this !== FulcrumError) return Function.prototype[Symbol.hasInstance].call(this, value);
+      return typeof value === 'object' && value !== null && BRAND in value;
+    }
+    Object.defineProperty(this.prototype, BRAND, { value: true });
+    Object.defineProperty(this, Symbol.hasInstance, { value: hasInstance });
   }
 
   toJSON(): ErrorDetails {
