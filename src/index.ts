@@ -11,7 +11,7 @@ import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
 import { loadModule } from './adapters/system/load-module.js';
 import { systemClock } from './adapters/system/system-clock.js';
 import { systemContexts } from './adapters/system/system-async-contexts.js';
-import { systemStacks } from './adapters/system/async-stack-marker.js';
+import { AsyncStackMarker } from './adapters/system/async-stack-marker.js';
 import { systemRandom } from './adapters/system/system-random.js';
 import { warnOnce } from './adapters/system/process-warnings.js';
 import { hmacCursorSigner } from './adapters/system/cursor-signing.js';
@@ -231,7 +231,7 @@ async function openClient(
   const deps = {
     ...SYSTEM_DEPS,
     contexts: systemContexts,
-    stacks: systemStacks,
+    stacks: new AsyncStackMarker(),
     seal: hmacCursorSigner,
     warn: warnOnce,
   };

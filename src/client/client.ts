@@ -3,7 +3,6 @@ import { checkOptions } from '../core/options/option-names.js';
 import type { Warn } from '../core/options/warnings.js';
 import type { ValueReply } from '../core/requests/request.js';
 import { NO_CONTEXTS, type AsyncContexts } from '../ports/async-contexts.js';
-import { type CallStacks, NO_STACKS } from '../ports/call-stacks.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ValueCodec } from '../ports/value-codec.js';
@@ -101,8 +100,6 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'pr
   readonly processLoad?: ProcessLoad;
   /** Default: async contexts are neither restored nor left. */
   readonly contexts?: AsyncContexts;
-  /** Default: a direct write inside a transaction's function causes no warning. */
-  readonly stacks?: CallStacks;
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly changes: ChangeTransport;
@@ -146,7 +143,7 @@ export class Client {
     this.incrementer = new Incrementer(this.dispatch);
     this.#transactions = new RequestSender({ ...deps, engine, dispatch: this.dispatch });
     const context = { ...deps, dispatch: this.dispatch, transactions: this.#transactions };
-    this.transactionRunner = new FunctionRunner(settings, context, deps.stacks ?? NO_STACKS);
+    this.transactionRunner = new FunctionRunner(settings, context);
     if (settings.nearCache !== undefined) {
       this.nearCache = new NearCache(settings.nearCache, { ...deps, nodes: engine.nodes, dispatch: this.dispatch });
       this.dispatch.cache = this.nearCache;
@@ -424,6 +421,7 @@ export class Client {
    * throws, nothing is written, and the error is passed on once the reads have proved current. Under an EL or PA policy,
    * a key that also receives plain writes is not isolated.
    *
+   * @throws INVALID_ARGUMENT if the function writes through this client instead of `tx`.
    * @throws CONDITION_FAILED after `attempts` conflicts, or TIMEOUT after `timeoutMs`, which covers all attempts.
    * @throws OUTCOME_UNKNOWN if the commit was not confirmed. Pass `error.operation` to `client.resolveTransaction`.
    * @example

@@ -1,31 +1,52 @@
 /**
- * Looks for a marker in V8's asynchronous stack trace. AsyncLocalStorage would also follow work that the task starts but
- * does not await.
+ * Code is part of a task only if both AsyncLocalStorage and V8's asynchronous stack trace say so. The first alone would
+ * include background work that the task has started. The second alone would include another caller's work that the task
+ * waits for, as at a mutex, and would cost every write some microseconds.
  */
-import type { CallStacks } from '../../ports/call-stacks.js';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { CallStacks, TaskMark } from '../../ports/call-stacks.js';
 
-/** A computed name, which survives minification. */
-const MARKER = 'fulcrumMarkedCall';
-const FRAMES_MAX = 64;
-
-const { [MARKER]: runMarked } = {
-  [MARKER]: async <T>(task: () => T | Promise<T>): Promise<T> => {
-    // Only a function that awaits appears in the trace.
-    const result = await task();
-    return result;
-  },
-};
-
-function hasMarker(_error: Error, frames: readonly NodeJS.CallSite[]): boolean {
-  return frames.some((frame) => frame.getFunctionName() === MARKER);
+interface Run {
+  /** The name of the function that awaits the task. It is computed, so it survives minification. */
+  readonly frameName: string;
+  /** Undefined once the task has ended. */
+  mark: TaskMark | undefined;
 }
 
-function isMarked(): boolean {
+let runCount = 0;
+
+/** One per client. */
+export class AsyncStackMarker implements CallStacks {
+  readonly #runs = new AsyncLocalStorage<Run>();
+
+  runMarked<T>(mark: TaskMark, task: () => T | Promise<T>): Promise<T> {
+    const run: Run = { frameName: `fulcrumTask${++runCount}`, mark };
+    const { [run.frameName]: awaitTask } = {
+      [run.frameName]: async (): Promise<T> => {
+        try {
+          return await task();
+        } finally {
+          run.mark = undefined;
+        }
+      },
+    };
+    return this.#runs.run(run, awaitTask!);
+  }
+
+  currentMark(): TaskMark | undefined {
+    const run = this.#runs.getStore();
+    return run?.mark !== undefined && isOnStack(run.frameName) ? run.mark : undefined;
+  }
+}
+
+function isOnStack(frameName: string): boolean {
   const { stackTraceLimit } = Error;
   const prepareStackTrace: unknown = Reflect.get(Error, 'prepareStackTrace');
   // Unlike an assignment, Reflect.set does not throw under --frozen-intrinsics.
-  Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);
-  Reflect.set(Error, 'prepareStackTrace', hasMarker);
+  Reflect.set(Error, 'stackTraceLimit', Infinity);
+  Reflect.set(Error, 'prepareStackTrace', (_: Error, frames: readonly NodeJS.CallSite[]) =>
+    frames.some((frame) => frame.getFunctionName() === frameName),
+  );
   try {
     const trace: { stack?: unknown } = {};
     Error.captureStackTrace(trace);
@@ -35,5 +56,3 @@ function isMarked(): boolean {
     Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
   }
 }
-
-export const systemStacks: CallStacks = { runMarked, isMarked };

@@ -3,9 +3,16 @@
  * cannot tell whether a call has further steps.
  */
 import type { FulcrumError } from '../../core/errors.js';
+import { NO_STACKS, type CallStacks } from '../../ports/call-stacks.js';
 import { clientIsClosed } from '../failures.js';
+import { directWriteRefusal } from './direct-writes.js';
 
 type Start<T> = () => Promise<T>;
+
+/** The calls that a transaction's function must not make. `write` is a session's put. A commit has its own check. */
+const WRITE_TITLES = new Set(
+  'put create compareAndSet delete write increment update putMany deleteMany deletePrefix'.split(' '),
+);
 
 export class CallGate {
   /** Resolves once the gate is closed and every call has ended. */
@@ -16,7 +23,7 @@ export class CallGate {
   #holdCount = 0;
   #isInCallback = false;
 
-  constructor() {
+  constructor(readonly stacks: CallStacks = NO_STACKS) {
     this.drained = new Promise((resolve) => (this.#resolveDrained = resolve));
   }
 
@@ -31,18 +38,20 @@ export class CallGate {
    * @param refuse - reports the refusal. Default: the call rejects.
    */
   run<T>(title: string, start: Start<T>, refuse: (error: FulcrumError) => Promise<T> = reject): Promise<T> {
-    return this.#isClosed && this.#holdCount === 0 ? refuse(clientIsClosed({ title })) : this.#track(start);
+    if (this.#isClosed && this.#holdCount === 0) return refuse(clientIsClosed({ title }));
+    return this.#refuseDirectWrite(title) ?? this.#track(start);
   }
 
   /** Runs a call that holds the gate open. After `close`, such a call is always refused. */
   runOuter<T>(title: string, start: Start<T>): Promise<T> {
-    return this.#isClosed ? reject(clientIsClosed({ title })) : this.holdOpen(start);
+    if (this.#isClosed) return reject(clientIsClosed({ title }));
+    return this.#refuseDirectWrite(title) ?? this.holdOpen(start);
   }
 
   /**
    * Keeps admitting calls until `work` has ended. This is for work that makes public calls, itself or in the
-   * application's callbacks. Unrelated calls are admitted too, because only AsyncLocalStorage could tell them apart, and
-   * that slows down every promise of the process. Work that starts after `close` holds nothing, so the wait ends.
+   * application's callbacks. Unrelated calls are admitted too.
+   * Work that starts after `close` holds nothing, so the wait ends.
    */
   holdOpen<T>(work: Start<T>): Promise<T> {
     if (this.#isClosed) return work();
@@ -78,6 +87,11 @@ export class CallGate {
   close(): void {
     this.#isClosed = true;
     if (this.#runningCount === 0) this.#resolveDrained();
+  }
+
+  #refuseDirectWrite(title: string): Promise<never> | undefined {
+    const refusal = WRITE_TITLES.has(title) ? directWriteRefusal(this.stacks, title) : undefined;
+    return refusal && reject(refusal);
   }
 
   /** Returns a new promise, so that Node still reports a rejection that the caller ignores. */

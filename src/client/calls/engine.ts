@@ -35,6 +35,7 @@ import {
   type AttemptOutcome,
 } from './attempt-outcomes.js';
 import { hasAttemptTimedOut, nextCheckMs, setNodeTimeout, setWaitLimit } from './attempt-timeout.js';
+import type { CallStacks } from '../../ports/call-stacks.js';
 import { CallGate } from './call-gate.js';
 import { FailureQueue } from './failure-queue.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
@@ -59,7 +60,11 @@ export interface EngineOptions extends NodesSettings, AdmissionOptions, Observer
   readonly retryBudget: RetryBudgetOptions;
 }
 
-export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | 'linger'> & ObserverDeps;
+export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | 'linger'> &
+  ObserverDeps & {
+    /** Default: a transaction's function may write through the client. */
+    readonly stacks?: CallStacks;
+  };
 
 export class Engine implements AttemptListener, AdmissionHandler {
   readonly nodes: NodePool;
@@ -67,7 +72,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   readonly transfers: SlowTransfers;
   readonly pacing: Pacing;
   readonly failureQueue: FailureQueue;
-  readonly gate = new CallGate();
+  readonly gate: CallGate;
   /** The number of writes that were sent and have ended, successfully or not. */
   writesEnded = 0;
   readonly #attemptTimeoutMs: number;
@@ -90,6 +95,7 @@ export class Engine implements AttemptListener, AdmissionHandler {
   constructor(options: EngineOptions, deps: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     this.events = new Events(deps.clock);
+    this.gate = new CallGate(deps.stacks);
     this.#clock = new CachedClock(deps.clock);
     this.#observers = new Observers(options, deps, () => this.nodes.clusterName);
     this.#clusterClock = new ClusterClock(deps.client, () => deps.random.hex64(), deps.clock);

@@ -1,13 +1,12 @@
 /** The entry point of `client.transaction`: validates a call and tracks it until it ends. */
 import { checkOptions } from '../../core/options/option-names.js';
-import type { CallStacks } from '../../ports/call-stacks.js';
 import { Aborts } from '../calls/aborts.js';
+import { runWithoutDirectWrites } from '../calls/direct-writes.js';
 import { checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
 import { checkIdempotencyKey } from '../calls/writes.js';
 import * as failures from '../failures.js';
 import { checkAttempts } from '../update/retry-limits.js';
 import { ContendedKeys } from './contended-keys.js';
-import { DirectWriteDetector, MonitoredCallback } from './direct-write-detector.js';
 import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
 import { TRANSACTION_OPTION_NAMES, type TransactionOptions } from './types.js';
 
@@ -15,7 +14,6 @@ const UNSENT_CALL_SUMMARY = { title: 'transaction', mutates: true, isSafeToRepea
 
 export class FunctionRunner {
   readonly #context: TransactionContext;
-  readonly #directWrites: DirectWriteDetector;
   readonly #aborts = new Aborts<PendingTransaction>((call, reason) =>
     call.interrupt(failures.aborted(UNSENT_CALL_SUMMARY, reason)),
   );
@@ -24,10 +22,7 @@ export class FunctionRunner {
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
     context: Omit<TransactionContext, 'contended'>,
-    stacks: CallStacks,
   ) {
-    this.#directWrites = new DirectWriteDetector(stacks, context.clock, context.dispatch.warn);
-    context.dispatch.directWrites = this.#directWrites;
     this.#context = { ...context, contended: new ContendedKeys(context.clock) };
   }
 
@@ -37,12 +32,13 @@ export class FunctionRunner {
     if (signal?.aborted === true) throw failures.aborted(UNSENT_CALL_SUMMARY, signal.reason);
     if (this.#pendingCount >= this.settings.maxInFlight + this.settings.maxWaiting)
       throw failures.queueIsFull(UNSENT_CALL_SUMMARY, this.#pendingCount);
-    const watched = new MonitoredCallback(this.#directWrites);
-    const pending = new PendingTransaction(this.#context, { ...plan, run: (tx) => watched.run(() => run(tx)) });
-    if (signal !== undefined) this.#aborts.watch(pending, signal);
-    const result = pending.run().catch((error: unknown) => {
-      throw watched.qualify(error);
+    const { stacks } = this.#context.dispatch.gate;
+    const pending = new PendingTransaction(this.#context, {
+      ...plan,
+      run: (tx) => runWithoutDirectWrites(stacks, () => run(tx)),
     });
+    if (signal !== undefined) this.#aborts.watch(pending, signal);
+    const result = pending.run();
     this.#pendingCount += 1;
     const { value, receipt } = await result.finally(() => {
       this.#pendingCount -= 1;

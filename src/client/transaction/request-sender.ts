@@ -17,6 +17,7 @@ import type { Dispatch, TransactionRequest } from '../calls/dispatch.js';
 import type { Engine } from '../calls/engine.js';
 import { RESOLVE_OPTION_NAMES } from '../calls/options.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
+import { directWriteRefusal } from '../calls/direct-writes.js';
 import { checkIdempotencyKey } from '../calls/writes.js';
 import { isHealthy } from '../nodes/node-health.js';
 import { toGetResult, toReceipt, type GetResult } from '../results.js';
@@ -60,7 +61,9 @@ export class RequestSender {
     steps?: Steps,
   ): Promise<CommitResult> {
     const request = { ...this.#buildRequest(action, items, options.opId), hasFirstReads };
-    if (items.some(({ write }) => write !== null)) this.deps.dispatch.directWrites?.onWrite();
+    const hasWrites = items.some(({ write }) => write !== null);
+    const refusal = hasWrites ? directWriteRefusal(this.deps.engine.gate.stacks, 'commit') : undefined;
+    if (refusal !== undefined) throw refusal;
     const onEnd = this.deps.dispatch.cache?.watchCommit(
       items.filter(({ write }) => write !== null).map(({ key }) => key),
     );

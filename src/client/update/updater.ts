@@ -33,7 +33,6 @@ export class Updater {
     if (signal?.aborted === true) throw aborted(key, signal.reason);
     if (this.#pendingCount >= this.settings.maxInFlight + this.settings.maxWaiting)
       throw queueFull(key, this.#pendingCount);
-    this.context.dispatch.directWrites?.onWrite();
     const queue = this.#queues.get(key) ?? new UpdateQueue(this.context, key);
     const update = new PendingUpdate(this.context, plan, (settled) => {
       this.#pendingCount -= 1;

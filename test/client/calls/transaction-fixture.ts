@@ -1,5 +1,5 @@
 /** A client on scripted nodes that support transactions. */
-import { systemStacks } from '../../../src/adapters/system/async-stack-marker.js';
+import { AsyncStackMarker } from '../../../src/adapters/system/async-stack-marker.js';
 import { transactionOf } from '../../../src/core/register/transaction.js';
 import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { failedCheckReply } from '../../../src/core/transaction/transaction-replies.js';
@@ -7,14 +7,10 @@ import type { ClientOptions } from '../../../src/index.js';
 import { createFixture, goodReply, opening, settled, type Connected } from '../client-fixture.js';
 import { valueReply } from '../fake-cluster.js';
 
-export async function connected(
-  options: ClientOptions = {},
-  stacks = systemStacks,
-): Promise<Connected & { warnings: string[] }> {
-  const warnings: string[] = [];
-  const here = { ...createFixture(), deps: { stacks, warn: (code: string) => void warnings.push(code) } };
+export async function connected(options: ClientOptions = {}): Promise<Connected> {
+  const here = { ...createFixture(), deps: { stacks: new AsyncStackMarker() } };
   here.cluster.script = goodReply;
-  return { ...here, warnings, client: await settled(here, opening(here, undefined, options)) };
+  return { ...here, client: await settled(here, opening(here, undefined, options)) };
 }
 
 export const CONFLICT = failedCheckReply(transactionOf('try', [{ key: 'a', expect: 'absent', write: null }]), 0, {

@@ -1,11 +1,9 @@
 /** Functions of `client.transaction` that leave work unfinished, or write through the client. */
 import test from 'ava';
-import { STACK_CHECKS_PER_SECOND } from '../../../src/client/transaction/direct-write-detector.js';
-import { invalidArgument } from '../../../src/core/errors.js';
 import type { Client, StandardSchema, Transaction } from '../../../src/index.js';
-import { NO_STACKS } from '../../../src/ports/call-stacks.js';
+import { fc } from '../../property-testing.js';
 import { fails, settled, type Connected } from '../client-fixture.js';
-import { CONFLICT, connected, never, requestsOf } from './transaction-fixture.js';
+import { connected, requestsOf } from './transaction-fixture.js';
 
 const sleep = ({ clock }: Connected, ms: number): Promise<void> => new Promise((done) => clock.setTimer(ms, done));
 
@@ -58,7 +56,12 @@ for (const [name, read] of Object.entries(READS)) {
 
 const WRITES: Record<string, (db: Client, here: Connected) => Promise<unknown>> = {
   put: (db) => db.put('n', 1),
+  create: (db) => db.create('n', 1),
+  compareAndSet: (db) => db.compareAndSet('n', 1, { expect: 'absent' }),
   delete: (db) => db.delete('n'),
+  increment: (db) => db.increment('n'),
+  deleteMany: (db) => db.deleteMany(['n'], { allSettled: true }),
+  deletePrefix: (db) => db.deletePrefix('n'),
   update: (db) => db.update('n', () => 1),
   putMany: (db) => db.putMany([{ key: 'n', value: 1 }]),
   'a session': (db) => db.session().put('n', 1),
@@ -68,64 +71,101 @@ const WRITES: Record<string, (db: Client, here: Connected) => Promise<unknown>> 
   'parallel helpers': (db) => Promise.all(['m', 'n'].map(async (key) => db.put(key, (await db.get(key)).found))),
 };
 
-for (const [name, write] of Object.entries(WRITES)) {
-  test(`writing with ${name} inside a function warns once, and the error does not deny the write`, async (t) => {
-    const here = await connected();
-    const script = here.cluster.script!;
-    here.cluster.script = (node, request) => {
-      const mutation = request.kind === 'mutate' ? request.operation.mutation : undefined;
-      return mutation?.kind === 'transaction' && mutation.items[0]!.key === 'a' ? CONFLICT : script(node, request);
-    };
-    const run = async (tx: Transaction): Promise<void> => {
-      tx.put('a', (await tx.get('a')).found);
-      await write(here.client, here);
-    };
-    const error = await fails(t, settled(here, here.client.transaction(run, { attempts: 3 })), 'CONDITION_FAILED');
-    t.deepEqual(here.warnings, ['FULCRUM_WRITE_OUTSIDE_TRANSACTION']);
-    t.notRegex(error.message, /nothing was/i);
-    t.regex(error.message, /not undone/);
-    t.like(error, { key: 'a', definite: true });
-  });
+type Write = () => Promise<unknown>;
+type Route = (write: Write, here: Connected) => Promise<unknown>;
+
+const ignore = (): undefined => undefined;
+const isRefused = (call: Promise<unknown>): Promise<boolean> =>
+  call.then(
+    () => false,
+    (error: unknown) => String(error).includes('wrote through the client'),
+  );
+
+async function nested(depth: number, write: Write): Promise<void> {
+  await Promise.resolve();
+  await (depth === 0 ? write() : nested(depth - 1, write));
 }
 
-test("a timeout does not deny a direct write, and the function's own exception is unchanged", async (t) => {
-  const here = await connected();
-  const db = here.client;
-  const hanging = db.transaction(() => db.put('n', 1).then(never), { timeoutMs: 100 });
-  t.regex((await fails(t, settled(here, hanging), 'TIMEOUT')).message, /not undone/);
-  const own = invalidArgument('Nothing was written');
-  const throwing = db.transaction(() => db.put('n', 1).then(() => Promise.reject(own)));
-  await t.throwsAsync(settled(here, throwing), { is: own });
+/** The ways in which a function can await a write. */
+const AWAITED: Route[] = [
+  (write) => write(),
+  (write, here) => sleep(here, 5).then(write),
+  (write, { client }) => client.get('b').then(write),
+  (write) => nested(100, write),
+  (write, here) => Promise.all([sleep(here, 1), nested(1, write)]),
+  (write) => Promise.allSettled([nested(1, write)]),
+  (write) => write().catch(ignore),
+];
+
+test('a write that a function awaits is refused with its transaction, and nothing is written', async (t) => {
+  const routes = fc.array(fc.constantFrom(...AWAITED), { maxLength: 3 });
+  const property = fc.property(fc.constantFrom(...Object.keys(WRITES)), routes, async (name, chosen) => {
+    const here = await connected();
+    const write = chosen.reduce<Write>(
+      (inner, route) => () => route(inner, here),
+      () => WRITES[name]!(here.client, here),
+    );
+    const call = here.client.transaction(async (tx) => {
+      tx.put('a', 1);
+      await write();
+    });
+    t.true(await settled(here, isRefused(call)), name);
+    t.false(
+      requestsOf(here).some(({ kind }) => kind === 'mutate'),
+      name,
+    );
+  });
+  await fc.assert(property, { numRuns: 150 });
 });
 
-test('reads inside a function, and writes beside or after it, cause no warning', async (t) => {
+test('a function that mistakes the client for tx fails, however many writes run beside it', async (t) => {
   const here = await connected();
   const db = here.client;
-  const slow = db.transaction(async (tx) => {
-    await db.get('a');
-    await db.transaction((inner) => Promise.all([inner.get('a'), inner.get('b')]));
-    await sleep(here, 1_000);
+  const calls = Array.from({ length: 300 }, () => [
+    isRefused(db.transaction(() => void db.put('n', 1).catch(ignore))),
+    isRefused(db.put('other', 1)),
+  ]);
+  t.deepEqual(
+    await settled(here, Promise.all(calls.flat())),
+    calls.flatMap(() => [true, false]),
+  );
+});
+
+test('writes beside a function, in its background work or ahead of it at a mutex are not refused', async (t) => {
+  for (const [name, write] of Object.entries(WRITES)) {
+    const here = await connected();
+    const db = here.client;
+    const refusals: boolean[] = [];
+    const writeAfter = async (ms: number): Promise<void> => {
+      await sleep(here, ms);
+      refusals.push(await isRefused(write(db, here)));
+    };
+    const mutex = writeAfter(10);
+    let background: Promise<void> | undefined;
+    const slow = db.transaction(async (tx) => {
+      void writeAfter(2_000);
+      background = writeAfter(20);
+      await mutex;
+      await sleep(here, 1_000);
+      tx.put('a', 1);
+    });
+    await settled(here, Promise.all([slow, writeAfter(30), db.transaction(() => background), sleep(here, 3_000)]));
+    t.deepEqual(refusals, [false, false, false, false], name);
+  }
+});
+
+test('a function may read, hold a lock that is renewed, and write through another client', async (t) => {
+  const [here, there] = [await connected(), await connected()];
+  const db = here.client;
+  const call = db.transaction(async (tx) => {
+    await db.transaction((inner) => Promise.all([inner.get('a'), db.get('b')]));
+    await settled(there, there.client.put('n', 1));
+    await using lease = await db.lock('lock', { ttlMs: 1_000 });
+    await sleep(here, 2_000);
     tx.put('a', 1);
+    return lease.signal.aborted;
   });
-  const others = Object.values(WRITES).map(async (write) => {
-    await db.transaction((tx) => tx.get('b'));
-    await write(db, here);
-  });
-  await settled(here, Promise.all([slow, ...others]));
-  t.deepEqual(here.warnings, []);
+  t.false(await settled(here, call));
+  t.deepEqual(writtenKeys(here), ['a']);
   t.is(typeof new Error('stack traces are restored').stack, 'string');
-});
-
-test('stacks are inspected only while a function runs, and at a limited rate', async (t) => {
-  let inspections = 0;
-  const here = await connected({}, { ...NO_STACKS, isMarked: () => ++inspections < 0 });
-  const burst = (): Promise<unknown> =>
-    settled(here, here.client.deleteMany(Array.from({ length: 2 * STACK_CHECKS_PER_SECOND }, (_, n) => `${n}`)));
-  const slow = here.client.transaction(() => sleep(here, 3_000));
-  await burst();
-  await here.clock.pass(1_000);
-  await burst();
-  await settled(here, slow, 500);
-  await burst();
-  t.is(inspections, 2 * STACK_CHECKS_PER_SECOND);
 });

@@ -51,13 +51,13 @@ export const transactionCases: Cases = {
   },
 
   'an outdated read repeats the function, whether it writes, returns or throws': async (t, connect) => {
-    const db = await connect(t, PATIENT);
+    const [db, other] = [await connect(t, PATIENT), await connect(t, PATIENT)];
     for (const ending of ['writes', 'returns', 'throws']) {
       const { a, b } = newKeys();
       const seen: unknown[] = [];
       const result = await db.transaction(async (tx) => {
         const { found, value } = await tx.get(a);
-        if (!found) await db.create(a, 'new');
+        if (!found) await other.create(a, 'new');
         seen.push((await tx.get(a)).value);
         if (ending === 'writes') tx.put(b, found);
         if (ending === 'throws' && !found) throw new Error('based on an outdated read');

@@ -100,11 +100,11 @@ for (const [name, finish] of Object.entries<(tx: Transaction) => unknown>({
   'a later put': (tx) => tx.put('balance', 2),
 })) {
   scenario(`an increment that ${name} refuses after a stale read runs again`, async (t, simulation) => {
-    const db = await simulation.connect();
+    const [db, other] = [await simulation.connect(), await simulation.connect()];
     await db.atomic().put('balance', 5).put('price', 9).commit();
     await db.transaction(async (tx) => {
       const { value: price = 0 } = await tx.get<number>('price');
-      if (price === 9) await db.put('price', 3);
+      if (price === 9) await other.put('price', 3);
       tx.increment('balance', -price, { min: 0 });
       await finish(tx);
     });
