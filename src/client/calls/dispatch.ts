@@ -77,8 +77,6 @@ export class Dispatch {
   tap: CallInterceptor | undefined;
   /** The near cache, which is notified of this client's writes. */
   cache: WriteWatcher | undefined;
-  /** Notified when the application asks for a write. */
-  directWrites: { onWrite(): void } | undefined;
 
   constructor(
     private readonly settings: Pick<Settings, 'level' | 'allowStale' | 'timeoutMs' | 'hasDefaultTimeout'>,
@@ -131,7 +129,6 @@ export class Dispatch {
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
     const [plain, signal] = [buildWrite(mutation, above, options, defaults), signalOf(options)];
     const write = reservation === undefined ? plain : { ...plain, reservation };
-    if (waiter.traffic !== 'lock' && waiter.traffic !== 'lease') this.directWrites?.onWrite();
     const effectiveWaiter = this.cache?.watch(key, mutation, waiter, write.idempotencyKey !== null) ?? waiter;
     this.#start(
       new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, effectiveWaiter) ?? effectiveWaiter),
