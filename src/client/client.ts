@@ -103,7 +103,7 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'pr
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly changes: ChangeTransport;
-  /** Receives warnings about the application's arguments. Default: they are discarded. */
+  /** Receives the SDK's warnings. Default: they are discarded. */
   readonly warn?: Warn;
   /** For a client embedded in a node: reads the local replica synchronously, or returns undefined if it cannot. */
   readonly readLocal?: (key: string) => ValueReply | undefined;

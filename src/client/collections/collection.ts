@@ -2,9 +2,11 @@ import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { isList, type Entry } from '../calls/batch.js';
+import { batchResult } from '../calls/batch-result.js';
 import { CallGate } from '../calls/call-gate.js';
 import { captureOptions, deepCopy } from '../calls/copy-arguments.js';
 import {
+  BATCH_OPTION_NAMES,
   COMPARE_AND_SET_OPTION_NAMES,
   type BatchOptions,
   type CompareAndSetOptions,
@@ -37,7 +39,7 @@ import type { CheckedValue } from './schema-writer.js';
 import { isObject } from './value-diff.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
-import { PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
+import { allHaveOpIds, PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
 import {
   deletePrefix,
   type DeletePrefixOptions,
@@ -56,7 +58,7 @@ export interface CollectionStore extends PrefixStore {
   create(key: string, value: unknown, options?: CreateOptions): Promise<MutateResult>;
   delete(key: string, options?: DeleteOptions): Promise<MutateResult>;
   update(key: string, change: Change<unknown>, options?: UpdateOptions): Promise<UpdateResult>;
-  getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult>[]>;
+  getMany(keys: readonly string[], options?: GetOptions & BatchOptions): Promise<Entry<GetResult>[]>;
   putMany(entries: readonly PutRow[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
   scan(options?: ScanOptions): AsyncGenerator<ScanItem, void, undefined>;
   page(options?: PageOptions): Promise<Page>;
@@ -75,6 +77,7 @@ export type CollectionChange<Input, Output> = (
 const MIN_SUFFIX = '\0';
 /** The options that are copied even if they are inherited or getters. */
 const COPIED_OPTION_NAMES = {
+  ...BATCH_OPTION_NAMES,
   ...COMPARE_AND_SET_OPTION_NAMES,
   ...PAGE_OPTION_NAMES,
   ...COUNT_OPTION_NAMES,
@@ -198,13 +201,14 @@ export class Collection<Input = unknown, Output = Input> {
     keys: readonly string[],
     options?: ReadOptions<Known> & BatchOptions<AllSettled>,
   ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>, AllSettled>[]> {
-    return this.#withSchema(() => this.#getMany(keys, options));
+    const captured = copyOptions(options);
+    return batchResult('getMany', await this.#withSchema(() => this.#getMany(keys, captured)), captured);
   }
 
-  async #getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult<Output>>[]> {
+  async #getMany(keys: readonly string[], options?: GetOptions & BatchOptions): Promise<Entry<GetResult<Output>>[]> {
     const asked = isList(keys) ? [...keys] : keys;
     const stored = isList(asked) ? asked.map((key) => this.#prefixedKey(key)) : asked;
-    const entries = await this.#store.getMany(stored, options);
+    const entries = await this.#store.getMany(stored, settling(options));
     return Promise.all(
       entries.map(async (entry, index) => {
         const key = asked[index]!;
@@ -215,20 +219,28 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.putMany`. An invalid value fails only its own entry, and the others are written. */
-  async putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
-    return this.#withSchema(() => this.#putMany(entries, options));
+  async putMany<AllSettled extends boolean = false>(
+    entries: readonly PutRow<Input>[],
+    options?: PutManyOptions<AllSettled>,
+  ): Promise<Entry<MutateResult, AllSettled>[]> {
+    if (!isList(entries)) return this.#store.putMany(entries, options);
+    const [captured, isIdempotent] = [copyOptions(options), allHaveOpIds(entries)];
+    return batchResult(
+      'putMany',
+      await this.#withSchema(() => this.#putMany(entries, captured)),
+      captured,
+      isIdempotent,
+    );
   }
 
   async #putMany(entries: readonly PutRow<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
-    if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
-    const captured = copyOptions(options);
     const checks = Array.from(entries, (entry) => this.#entryToPut(entry));
     // If any validation is asynchronous, copy the entries, because the caller may modify their values during the wait.
     const pending = allOf(checks.some((check) => check instanceof Promise) ? checks.map(deepCopy) : checks);
     const checked = pending instanceof Promise ? await pending : pending;
     const fit = checked.filter((entry): entry is PutRow => !(entry instanceof FulcrumError));
-    const written = (await this.#store.putMany(fit, captured)).values();
+    const written = (await this.#store.putMany(fit, settling(options))).values();
     return checked.map((entry, index) => {
       const key = keys[index] ?? '';
       if (entry instanceof FulcrumError) return { key, ok: false, result: undefined, error: entry };
@@ -237,11 +249,20 @@ export class Collection<Input = unknown, Output = Input> {
   }
 
   /** Like `client.deleteMany`. The stored values do not have to match the schema. */
-  async deleteMany(keys: readonly string[], options?: BatchOptions): Promise<Entry<MutateResult>[]> {
+  async deleteMany<AllSettled extends boolean = false>(
+    keys: readonly string[],
+    options?: BatchOptions<AllSettled>,
+  ): Promise<Entry<MutateResult, AllSettled>[]> {
     if (!isList(keys)) return this.#store.deleteMany(keys, options);
     const asked = [...keys];
     const stored = asked.map((key) => this.#prefixedKey(key));
-    return (await this.#store.deleteMany(stored, options)).map((entry, index) => withKey(entry, asked[index]!));
+    const captured = copyOptions(options);
+    const entries = await this.#store.deleteMany(stored, settling(captured));
+    return batchResult(
+      'deleteMany',
+      entries.map((entry, index) => withKey(entry, asked[index]!)),
+      captured,
+    );
   }
 
   /** Like `client.deletePrefix`, within the collection. `deletePrefix('', { all: true })` empties the collection. */
@@ -377,6 +398,13 @@ async function toBatchEntry<R>(key: string, read: () => Promise<R>): Promise<Ent
 /** Copies an options object, because the caller may modify it while asynchronous validation delays the write. */
 function copyOptions<Options>(options: Options): Options {
   return isObject(options) && !Array.isArray(options) ? captureOptions(options, COPIED_OPTION_NAMES) : options;
+}
+
+/** Makes the client return failed entries, whose keys still have the prefix. Invalid options are left for it to refuse. */
+function settling<Options extends BatchOptions>(options: Options | undefined): Options | BatchOptions {
+  if (options === undefined) return { allSettled: true };
+  const isValid = isObject(options) && !Array.isArray(options) && typeof (options.allSettled ?? false) === 'boolean';
+  return isValid ? { ...options, allSettled: true } : options;
 }
 
 function rethrowUnlessFulcrumError(error: unknown): FulcrumError {

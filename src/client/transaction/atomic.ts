@@ -9,7 +9,7 @@ import type { ScanItem } from '../scan/scan-options.js';
 import type { CommitBuilder } from './commit-builder.js';
 import { DELETION } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, CommitOptions, CommitResult } from './types.js';
-import { buildIncrement, buildPut, type Validate } from './write-arguments.js';
+import { buildIncrement, buildPut, checkDeleteOptions, type Validate } from './write-arguments.js';
 
 type ExpectedVersion = string | Pick<GetResult, 'found' | 'version'> | Pick<ScanItem, 'value' | 'version'>;
 
@@ -67,7 +67,8 @@ export class AtomicOperation<Input = unknown> {
     return this;
   }
 
-  delete(key: string): this {
+  delete(key: string, options?: never): this {
+    checkDeleteOptions(options);
     this.#builder.write(this.#scope.storedKey(key), () => DELETION);
     this.#previousValues.delete(this.#scope.storedKey(key));
     return this;
@@ -89,7 +90,7 @@ export class AtomicOperation<Input = unknown> {
    */
   collection<In, Out>(collection: Collection<In, Out>): AtomicOperation<In> {
     if (!(collection instanceof Collection))
-      refuse('atomic().collection takes the result of client.collection(prefix)');
+      refuse('atomic().collection takes the result of client.collection(prefix), from the same copy of the SDK');
     return new AtomicOperation(this.#builder, Collection.internalsOf(collection), this.#previousValues);
   }
 

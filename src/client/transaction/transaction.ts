@@ -4,6 +4,7 @@ import { Collection } from '../collections/collection.js';
 import { tagWithStoredKey } from '../collections/prefixed-key-lookup.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
+import { checkDeleteOptions } from './write-arguments.js';
 
 /** A collection's keys within a transaction. Keys have no prefix, and the collection's schema validates the values. */
 export interface TransactionView<Input = unknown, Output = Input> {
@@ -37,7 +38,8 @@ export class Transaction {
   }
 
   /** Buffers a deletion until the commit. */
-  delete(key: string): void {
+  delete(key: string, options?: never): void {
+    checkDeleteOptions(options);
     this.#buffer.delete(key);
     this.#previousValues.delete(key);
   }
@@ -61,7 +63,8 @@ export class Transaction {
    * const { value: user } = await tx.collection(users).get('1');
    */
   collection<Input, Output>(collection: Collection<Input, Output>): TransactionView<Input, Output> {
-    if (!(collection instanceof Collection)) refuse('tx.collection takes the result of client.collection(prefix)');
+    if (!(collection instanceof Collection))
+      refuse('tx.collection takes the result of client.collection(prefix), from the same copy of the SDK');
     const { storedKey, check } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
     return {
@@ -82,7 +85,7 @@ export class Transaction {
           options,
         ),
       increment: (key, by, options) => this.increment(storedKey(key), by, options),
-      delete: (key) => this.delete(storedKey(key)),
+      delete: (key, options?: never) => this.delete(storedKey(key), options),
     };
   }
 }

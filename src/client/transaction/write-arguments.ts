@@ -38,6 +38,11 @@ export function buildIncrement(by: number, options: AtomicIncrementOptions): Inc
   return problem === undefined ? increment : refuse(problem);
 }
 
+/** A JavaScript caller could pass `expect`, as `client.delete` takes it. */
+export function checkDeleteOptions(options: unknown): void {
+  if (typeof options === 'object' && options !== null) checkOptions('delete in a transaction', options, {});
+}
+
 export function throwTooManyKeys(): never {
   refuse(`a transaction has at most ${TRANSACTION_KEYS_MAX} keys. Split it`);
 }

@@ -11,7 +11,7 @@ type Rule = (call: string, value: unknown, options: Options) => string | undefin
 const KEY_READS = ['get', 'getMany', 'nearCache.get', 'resolve', 'snapshot', 'resolveTransaction'];
 const READS = [...KEY_READS, 'scan', 'page', 'scanKeys', 'pageKeys', 'count', 'watch'];
 const COMMITS = ['transaction', 'commit'];
-const BUFFERED_WRITES = ['put in a transaction', 'increment in a transaction'];
+const BUFFERED_WRITES = ['put in a transaction', 'increment in a transaction', 'delete in a transaction'];
 const KEY_WRITES = ['put', 'putMany', 'create', 'compareAndSet', 'delete', 'deleteMany', 'update', 'increment', 'lock'];
 const DATA_CALLS = new Set([...READS, ...COMMITS, ...BUFFERED_WRITES, ...KEY_WRITES]);
 
@@ -89,7 +89,7 @@ function batchRisk(call: string, name: string): string | undefined {
 }
 
 function maxAgeRisk(call: string, _: unknown, { ttlMs }: Options): string | undefined {
-  const storesValue = !READS.includes(call) && call !== 'delete' && call !== 'deleteMany';
+  const storesValue = !READS.includes(call) && !call.startsWith('delete');
   return storesValue && ttlMs === undefined ? 'it does not set an expiry. Use ttlMs' : undefined;
 }
 

@@ -52,11 +52,15 @@ export const collectionCalls: Cases = {
     for (const call of [users.put('eve', wrong), users.create('eve', wrong), users.update('eve', () => wrong)]) {
       t.like(await t.throwsAsync(call, { instanceOf: FulcrumError }), { code: 'INVALID_ARGUMENT', definite: true });
     }
-    const entries = await users.putMany([
+    const rows = [
       { key: 'eve', value: wrong },
       { key: 'ada', value: ada },
       { key: '', value: ada },
-    ]);
+    ];
+    const { entries = [], definite } = await t.throwsAsync(users.putMany(rows), { instanceOf: FulcrumError });
+    t.false(definite);
+    t.like(await users.putMany(rows, { allSettled: true }), [{ ok: false }, { ok: true }, { ok: false }]);
+    t.like(await t.throwsAsync(users.deleteMany(['eve', ''])), { entries: [{ key: 'eve' }, { ok: false }] });
     t.deepEqual(
       entries.map(({ key, ok, error }) => [key, ok, error?.code]),
       [
@@ -82,7 +86,8 @@ export const collectionCalls: Cases = {
     const error = await t.throwsAsync(users.get('old'), { instanceOf: FulcrumError });
     t.regex(error.message, /"mended\/old" does not fit the schema: born: /);
     t.deepEqual(error.issues?.[0]?.path, ['born']);
-    const [good, bad] = await users.getMany(['ada', 'old']);
+    await t.throwsAsync(users.getMany(['ada', 'old']), { message: /getMany failed for 1 of 2 entries/ });
+    const [good, bad] = await users.getMany(['ada', 'old'], { allSettled: true });
     t.deepEqual([good?.ok, bad?.error?.currentVersion], [true, error.currentVersion]);
     await t.throwsAsync(users.page(), { message: error.message });
     await t.throwsAsync(collected(users), { message: error.message });

@@ -319,3 +319,16 @@ test('a schema that accepts everything stores any value as the client does', asy
   };
   await fc.assert(fc.property(anything, anything, (first, second) => cluster.settle(check(first, second))));
 });
+
+test('a delete in a transaction refuses a condition that it would not check', simulated, async (t, db) => {
+  const [rows, options] = [rowsOf(db, Priced), { expect: 'absent' }];
+  const refusal = { code: 'INVALID_ARGUMENT', message: /condition would not be checked/ };
+  const remove = (target: { delete: (key: string) => unknown }) =>
+    void Reflect.apply(target.delete, target, ['k', options]);
+  t.throws(() => remove(db.atomic()), refusal);
+  await t.throwsAsync(db.transaction(remove), refusal);
+  await t.throwsAsync(
+    db.transaction((tx) => remove(tx.collection(rows))),
+    refusal,
+  );
+});
