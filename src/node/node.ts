@@ -87,8 +87,8 @@ export class Node implements Kv {
   }
 
   /** Calls `onFound` if the refused caller proves that this node has founded a second cluster, and must stop. */
-  checkNonMember(caller: NonMember, onFound: () => void): void {
-    checkForEarlierCluster(this.#components.membership, caller, onFound);
+  checkNonMember(caller: NonMember, createdAtMs: number, onFound: () => void): void {
+    checkForEarlierCluster(this.#components.membership, caller, createdAtMs, onFound);
   }
 
   /** The cluster's nodes, and any rebalance in progress. */

@@ -183,9 +183,10 @@ export interface LinkEnd {
 /** An authenticated node that calls this one by its cluster name and node id, but is not one of its peers. */
 export interface NonMember {
   readonly node: string;
-  /** The caller's membership epoch, and the members in that epoch. */
-  readonly epoch: number;
+  /** The members of the caller's cluster. */
   readonly members: readonly string[];
+  /** When the caller's store was created. Undefined if the caller has never voted, and so belongs to no cluster. */
+  readonly createdAtMs: number | undefined;
 }
 
 export interface LinkReceiver {

@@ -11,7 +11,7 @@ import type { Epochs, Heartbeat, LinkReceiver, NonMember, PeerTransport, Request
 import type { PeerAddresses } from '../../ports/peer-addresses.js';
 import type { Random } from '../../ports/random.js';
 import type { Tls } from '../../ports/tls.js';
-import { addressHeader, announcedAddresses } from './address-header.js';
+import { announcedAddresses, linkHeaders } from './link-headers.js';
 import { dialProblem } from './admin/peer-probe.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import type { DuplexFrameStream } from './frame-stream.js';
@@ -29,6 +29,8 @@ interface GrpcLinksOptions {
   readonly epochs: () => Epochs;
   /** Returns this node's current view of the membership. */
   readonly members: () => Membership;
+  /** Returns when this node's store was created, or undefined if the node has never voted with it. */
+  readonly createdAtMs: () => number | undefined;
   /** Called for each link that is refused because its caller is no member. */
   readonly onNonMember: (caller: NonMember) => void;
   readonly addresses: PeerAddresses;
@@ -192,7 +194,7 @@ export class GrpcLinks implements PeerTransport {
       peer,
       addresses: () => this.#candidates(peer),
       onOpened: () => this.#reportReached(peer),
-      headers: addressHeader(this.#options.addresses.own),
+      headers: () => linkHeaders(this.#options.addresses.own, this.#options.createdAtMs()),
       dialer: this.#dialer,
       wireVersion: this.#options.software.wireVersion,
     };

@@ -11,6 +11,7 @@ import { MESSAGE_BYTES_MAX } from './grpc-options.js';
 import { negotiateWireVersion, type DuplexFrameStream } from './frame-stream.js';
 import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
 import { encodeReplyFrame, splitReplyFrame, UPLOAD_PROGRESS } from '../wire/link-replies.js';
+import { announcedCreationTime } from './link-headers.js';
 import { ServerProof, wrongSecretMessage } from './peer-auth.js';
 import { ServerStream } from './server-stream.js';
 
@@ -73,11 +74,7 @@ export class InboundLinks {
         const reason = certificateProblem(frame.hello.process.node, call);
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });
         served.widenWindow();
-        link = this.#acceptHandshake(
-          frame.hello,
-          served,
-          negotiateWireVersion(call, this.options.software.wireVersion),
-        );
+        link = this.#acceptHandshake(frame.hello, served, call);
         if (link !== undefined) this.options.onAccepted(frame.hello.process, call);
       },
       progressed: () => link?.reportProgress(),
@@ -98,9 +95,10 @@ export class InboundLinks {
     for (const call of [...this.#calls]) call.shutDown();
   }
 
-  #acceptHandshake(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
+  #acceptHandshake(hello: LinkHello, call: ServerStream, stream: DuplexFrameStream): InboundLink | undefined {
+    const wireVersion = negotiateWireVersion(stream, this.options.software.wireVersion);
     // Validate the caller's handshake only after this node has started, because until then it does not know its peers.
-    const problem = this.#receiver === undefined ? undefined : this.#validateHandshake(hello, wireVersion);
+    const problem = this.#receiver === undefined ? undefined : this.#validateHandshake(hello, wireVersion, stream);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
     if (!isTaken || this.#receiver === undefined) {
       this.#refuse(
@@ -123,12 +121,12 @@ export class InboundLinks {
     call.refuse(refusal(code, `Link refused: ${reason}.`));
   }
 
-  #validateHandshake(hello: LinkHello, wireVersion: number): LinkRefusal | undefined {
-    const reason = this.#handshakeMismatch(hello, wireVersion);
+  #validateHandshake(hello: LinkHello, wireVersion: number, stream: DuplexFrameStream): LinkRefusal | undefined {
+    const reason = this.#handshakeMismatch(hello, wireVersion, stream);
     return reason === undefined ? undefined : { code: 'INVALID_ARGUMENT', reason };
   }
 
-  #handshakeMismatch(hello: LinkHello, wireVersion: number): string | undefined {
+  #handshakeMismatch(hello: LinkHello, wireVersion: number, stream: DuplexFrameStream): string | undefined {
     const { cluster, process, isPeer, epochs } = this.options;
     const members = this.options.members();
     const from = hello.process.node;
@@ -137,7 +135,11 @@ export class InboundLinks {
     if (hello.to !== process.node)
       return `this is node ${process.node}, but the caller expected node ${hello.to} at this address`;
     if (!isPeer(from))
-      this.options.onNonMember({ node: from, epoch: hello.epochs.config, members: hello.members.nodes });
+      this.options.onNonMember({
+        node: from,
+        members: hello.members.nodes,
+        createdAtMs: announcedCreationTime(stream),
+      });
     const tooOld = oldNodeProblem(from, wireVersion);
     if (tooOld !== undefined) return tooOld;
     const withCaller = { nodes: [...members.nodes, from], replicas: members.replicas, zones: hello.members.zones };

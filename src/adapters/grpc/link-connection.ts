@@ -20,7 +20,7 @@ export interface LinkConnectionOptions {
   readonly peer: string;
   readonly address: string;
   readonly dialer: Dialer;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: () => Readonly<Record<string, string>>;
   /** The cluster secret for mutual authentication. Undefined if certificates are used. */
   readonly secret: Uint8Array | undefined;
   /** The highest wire version that this node supports. */
@@ -96,7 +96,7 @@ export class LinkConnection {
       address,
       dialer,
       path: LINK_PATH,
-      headers,
+      headers: headers(),
       secret,
       wireVersion,
       hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk }),

@@ -4,6 +4,7 @@ import { runningNode, writeRunFile } from '../../../cluster/processes/run-file.j
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiries } from '../../adapters/cluster-file/certificate-files.js';
+import { readCreationTime, writeCreationTime } from '../../adapters/disk/creation-time.js';
 import { readDamageMarker, openDataFolder, quarantineDamagedData } from '../../adapters/disk/data-folder.js';
 import { isDeviceError } from '../../adapters/disk/disk-errors.js';
 import { waitOutDiskErrors, type OutageOptions } from '../../adapters/disk/disk-outage.js';
@@ -190,7 +191,7 @@ export class NodeAssembly {
     this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await wrapDataFolderErrors(this.#loadMetadata(store));
     const cluster = clusterOf(this.#directory.withSavedMembers(topology), memory, folder);
-    const links: GrpcLinks = this.#createLinks(() => node);
+    const links: GrpcLinks = this.#createLinks(() => node, memory, await this.#loadCreationTime(memory));
     this.#getPeerRefusals = () => links.refusals;
     let usersChanged = (): void => undefined;
     const node: Node = this.#createNode({ store, links, memory, cluster });
@@ -345,7 +346,16 @@ export class NodeAssembly {
     return { ...memory, lossEvidence: memory.lossEvidence ?? this.#lossEvidence };
   }
 
-  #createLinks(node: () => Node): GrpcLinks {
+  /** Returns when the store was created. A new store gets the current time. */
+  #loadCreationTime({ log }: PersistentMetadata): Promise<number> {
+    const { folder } = this.#options;
+    return this.#onDisk(async () => {
+      if (log === undefined) await this.#disk.withSpace(() => writeCreationTime(folder, Date.now()));
+      return readCreationTime(folder);
+    });
+  }
+
+  #createLinks(node: () => Node, memory: PersistentMetadata, createdAtMs: number): GrpcLinks {
     const { self, topology, tls, secret, log } = this.#options;
     return new GrpcLinks({
       cluster: topology.name,
@@ -353,8 +363,9 @@ export class NodeAssembly {
       software: localNodeVersion(),
       epochs: () => node().epochs,
       members: () => node().layout,
+      createdAtMs: () => (this.#hasVoted || memory.members !== undefined ? createdAtMs : undefined),
       onNonMember: (caller) =>
-        node().checkNonMember(caller, () => {
+        node().checkNonMember(caller, createdAtMs, () => {
           this.#options.secondCluster.record(caller);
           this.#requestRestart();
         }),

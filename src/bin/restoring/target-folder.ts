@@ -8,6 +8,7 @@ import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isAlive } from '../../../cluster/processes/run-file.js';
+import { CREATION_TIME_FILE, writeCreationTime } from '../../adapters/disk/creation-time.js';
 import {
   readRestoreMarker,
   replaceRestoreMarker,
@@ -21,7 +22,7 @@ import { invalidArgument, messageOf } from '../../core/errors.js';
 /** Entries that hold no data: those of a new volume, of a refused start, and of an interrupted write of the marker. */
 const NO_DATA = /^(lost\+found|node\.log(\.\d+)?|identity\.json\.\d+\.tmp|identity\.\d+\.stamp)$/;
 const DRAFT = /^restoring-[0-9a-f]{12}$/;
-const RESTORED_PARTS = new Set(['store', 'log', 'users.json']);
+const RESTORED_PARTS = new Set(['store', 'log', 'users.json', CREATION_TIME_FILE]);
 
 interface FolderContent {
   readonly marker?: RestoreMarker | undefined;
@@ -78,6 +79,7 @@ export class TargetFolder {
   /** Moves the complete draft into place. The node still cannot start. */
   async prepare(backup: string): Promise<void> {
     await this.#mark({ ...(await this.#requireOwnMarker()), backup });
+    await writeCreationTime(this.draft, Date.now());
     for (const name of await readdir(this.draft)) await rename(join(this.draft, name), join(this.path, name));
     await rmdir(this.draft);
     await syncFolder(this.path);

@@ -12,16 +12,22 @@ interface SecondClusterDeps {
   readonly register: MembershipRegister;
 }
 
-/** Calls `onFound` if the caller proves that this node belongs to an earlier cluster. The caller will call again. */
+/**
+ * Calls `onFound` if the caller proves that this node belongs to an earlier cluster. The caller will call again.
+ * @param createdAtMs - when this node's store was created
+ */
 export function checkForEarlierCluster(
-  { members: { config, voterId }, changes, register }: SecondClusterDeps,
-  earlier: NonMember,
+  { members: { config }, changes, register }: SecondClusterDeps,
+  caller: NonMember,
+  createdAtMs: number,
   onFound: () => void,
 ): void {
-  if (!isFoundingConfig(config) || earlier.epoch <= config.epoch || !earlier.members.includes(voterId.node)) return;
-  const founders = earlier.members.filter((node) => changes.layout.nodes.includes(node));
+  if (caller.createdAtMs === undefined || caller.createdAtMs >= createdAtMs) return;
+  const founders = changes.layout.nodes;
+  // A cluster that has changed may have removed the caller.
+  if (!isFoundingConfig(config) || !founders.every((node) => caller.members.includes(node))) return;
   // If most members have started again with empty disks, the cluster was re-created and the caller is left over.
-  if (founders.length >= majority(earlier.members.length)) return;
+  if (founders.length >= majority(caller.members.length)) return;
   // This node may only have missed the changes that made the caller a member, so a majority must confirm.
   register.change(
     config,

@@ -67,6 +67,7 @@ export class LinkNode implements LinkReceiver {
   /** Whether the node claims that its earlier requests are still unanswered. */
   isAwaitingReplies = false;
   members = MEMBERS;
+  createdAtMs: number | undefined;
   software: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
   clock = systemClock;
@@ -98,6 +99,7 @@ export class LinkNode implements LinkReceiver {
       software: this.software,
       epochs: () => EPOCHS,
       members: () => this.members,
+      createdAtMs: () => this.createdAtMs,
       onNonMember: (caller) => this.nonMembers.push(caller),
       addresses: this.addresses,
       tls: this.tls,

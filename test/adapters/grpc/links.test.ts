@@ -141,8 +141,14 @@ test('a caller is reported as a non-member only if it knows the secret, and name
   const b = node('b');
   await b.start({});
   t.teardown(() => b.stop());
-  const call = async (id: string, cluster: string, to: string, secret = b.secret): Promise<void> => {
-    const caller = Object.assign(node(id), { secret });
+  const call = async (
+    id: string,
+    cluster: string,
+    to: string,
+    secret = b.secret,
+    createdAtMs?: number,
+  ): Promise<void> => {
+    const caller = Object.assign(node(id), { secret, createdAtMs });
     await caller.start({ [to]: b.server.address }, cluster);
     await until(() => caller.logged.lines.some((line) => /link is down/.test(line)));
     await caller.stop();
@@ -152,7 +158,12 @@ test('a caller is reported as a non-member only if it knows the secret, and name
   await call('e', 'linked', 'z');
   t.deepEqual(b.nonMembers, []);
   await call('a', 'linked', 'b');
-  t.deepEqual(b.nonMembers[0], { node: 'a', epoch: EPOCHS.config, members: MEMBERS.nodes });
+  t.deepEqual(b.nonMembers[0], { node: 'a', members: MEMBERS.nodes, createdAtMs: undefined });
+  await call('f', 'linked', 'b', b.secret, 0);
+  t.like(
+    b.nonMembers.find((caller) => caller.node === 'f'),
+    { createdAtMs: 0 },
+  );
 });
 
 test('a node that is still starting rejects peer connections only temporarily', async (t) => {

@@ -60,7 +60,7 @@ test('after a kill at any step, incomplete nodes cannot start, and the same comm
     await t.notThrowsAsync(refuseUnfinishedRestore(cluster, topology.nodes));
     t.deepEqual(
       (await readdir(join(folder, 'n2'))).filter((name) => !name.startsWith('identity.')),
-      ['log', 'store'],
+      ['created.txt', 'log', 'store'],
     );
     if (!isHalfDone) continue;
 

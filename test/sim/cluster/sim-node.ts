@@ -102,6 +102,8 @@ export class SimNode {
   clusterFile: SimNodeOptions['cluster'];
   /** Whether the node has stopped because it founded a second cluster. */
   isSecondCluster = false;
+  /** When the node's store was created, which a real node keeps in a file beside the store. */
+  createdAtMs = 0;
   /** Called whenever the node would tell its clients about a slow node. */
   onSlowNode: ((slowNode: string | undefined) => void) | undefined;
 
@@ -150,20 +152,11 @@ export class SimNode {
   }
 
   #run(process: Process, store: LoggedStore, memory: PersistentMetadata): void {
-    const { name, seed, zones, cacheBytesMax, graceMs, settings, network, observer } = this.#options;
+    const { name, seed, zones, cacheBytesMax, graceMs, settings, observer } = this.#options;
     const random = new Prng(seed, `node/${name}/${this.#startCount}`);
     const self = { node: name, incarnation: random.hex64() };
-    const members = Object.keys(memory.membershipConfig.layout?.addresses ?? addressesOf(this.clusterFile.nodes));
-    const peers = new Set(members.filter((id) => id !== name));
-    const transport = network.attach({
-      host: process,
-      process: self,
-      epoch: () => process.node?.epochs.policy ?? 0,
-      receiver: undefined,
-      peers,
-      membership: () => ({ epoch: process.node!.epochs.config, members: process.node!.layout.nodes }),
-      onNonMember: (caller) => this.calledByNonMember(caller),
-    });
+    if (memory.log === undefined) this.createdAtMs = this.clock.physicalMicros() / 1_000;
+    const transport = this.#attach(process, self, memory);
     const file = this.#ownFile();
     const membershipConfig =
       memory.membershipConfig === INITIAL_MEMBERSHIP_CONFIG
@@ -210,6 +203,24 @@ export class SimNode {
     process.node.start();
   }
 
+  #attach(process: Process, self: NodeOptions['self'], memory: PersistentMetadata): PeerTransport {
+    const { name, network } = this.#options;
+    const members = Object.keys(memory.membershipConfig.layout?.addresses ?? addressesOf(this.clusterFile.nodes));
+    const peers = new Set(members.filter((id) => id !== name));
+    return network.attach({
+      host: process,
+      process: self,
+      epoch: () => process.node?.epochs.policy ?? 0,
+      receiver: undefined,
+      peers,
+      membership: () => ({
+        members: process.node!.layout.nodes,
+        createdAtMs: process.hasVoted || memory.members !== undefined ? this.createdAtMs : undefined,
+      }),
+      onNonMember: (caller) => this.calledByNonMember(caller),
+    });
+  }
+
   #restart(): void {
     this.crash();
     this.start();
@@ -222,7 +233,7 @@ export class SimNode {
   }
 
   calledByNonMember(caller: NonMember): void {
-    this.#process?.node?.checkNonMember(caller, () => {
+    this.#process?.node?.checkNonMember(caller, this.createdAtMs, () => {
       this.isSecondCluster = true;
       this.crash();
     });

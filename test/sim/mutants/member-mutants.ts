@@ -207,7 +207,7 @@ export const SECOND_CLUSTER_MUTANTS: readonly (Mutant & { readonly caughtBy: str
   {
     name: 'a re-created cluster stopped by a leftover node',
     file: SECOND_CLUSTER,
-    find: 'founders.length >= majority(earlier.members.length)',
+    find: 'founders.length >= majority(caller.members.length)',
     by: 'false',
     caughtBy: 'leftover nodes stop no cluster that most of its members have re-created',
   },
@@ -217,6 +217,27 @@ export const SECOND_CLUSTER_MUTANTS: readonly (Mutant & { readonly caughtBy: str
     find: '!isFoundingConfig(config)',
     by: 'false',
     caughtBy: 'a leftover node with a higher epoch stops no cluster that has changed',
+  },
+  {
+    name: 'a first cluster stopped by a newer node',
+    file: SECOND_CLUSTER,
+    find: 'caller.createdAtMs >= createdAtMs',
+    by: 'false',
+    caughtBy: 'a second cluster that has grown does not stop the first',
+  },
+  {
+    name: 'a first cluster stopped by a node that does not know its members',
+    file: SECOND_CLUSTER,
+    find: 'caller.members.includes(node)',
+    by: 'true',
+    caughtBy: 'a second cluster with slow clocks does not stop a cluster that has other members',
+  },
+  {
+    name: 'a first cluster stopped by a node that has never voted',
+    file: SECOND_CLUSTER,
+    find: 'caller.createdAtMs === undefined',
+    by: 'false',
+    caughtBy: 'a node that has waited to join since before a cluster was founded does not stop it',
   },
   {
     name: 'a second cluster assumed without a majority',

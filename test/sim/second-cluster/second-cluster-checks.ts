@@ -86,6 +86,33 @@ class Cluster extends SimCluster {
     return members;
   }
 
+  /**
+   * Founds a second cluster on n1 and adds the `joiners`. Then the `members` of the first cluster start on their own
+   * disks, and the joiners call n1.
+   */
+  callFromSecondCluster(joiners: readonly string[], members: readonly string[], joinersCreatedAtMs?: number): void {
+    const first = this.node('n1');
+    this.crash(members);
+    const [disk, createdAtMs] = [first.disk.copy(), first.createdAtMs];
+    this.startEmpty(['n1'], ['n1']);
+    this.untilServing(['n1']);
+    for (const id of joiners) {
+      this.startEmpty([id], [...first.membershipView!.layout.nodes, id]);
+      this.change('n1', { kind: 'add', node: id, at: addressesOf([id])[id]! });
+      this.untilServing(first.membershipView!.layout.nodes);
+      if (joinersCreatedAtMs !== undefined) this.node(id).createdAtMs = joinersCreatedAtMs;
+    }
+    this.crash(['n1', ...joiners]);
+    first.disk.replace(disk);
+    first.disk.isOriginal = true;
+    first.createdAtMs = createdAtMs;
+    first.clusterFile = { ...first.clusterFile, nodes: members, replicas: Math.min(3, members.length) };
+    this.start(members);
+    this.untilServing(members);
+    this.start(joiners);
+    this.wait(CALLS_MS);
+  }
+
   put(via: string, key: string, byte: number): void {
     const mutation = { kind: 'put', value: Uint8Array.of(byte), encoding: 'bytes', ttlMs: 0, expect: null } as const;
     const operation = makeOperation(this.node(via).mint(key)!, 'consensus', mutation);
@@ -147,6 +174,67 @@ export const SECOND_CLUSTER_CHECKS: Readonly<Record<string, (seed?: number) => v
       assert.deepEqual(cluster.stopped, []);
       for (const id of members) assert.equal(cluster.get(id, 'stock'), 1);
     }
+  },
+
+  'a second cluster stops whatever the epochs of the two clusters are': (seed = 1) => {
+    const random = new Prng(seed, 'second cluster');
+    const members = MACHINES.slice(0, 2 + (seed % 4));
+    const cluster = new Cluster(seed, members);
+    cluster.put('n1', 'stock', 1);
+    if (seed % 3 === 0) cluster.change('n1', { kind: 'enable-transactions' });
+    const lost = random.pick(members);
+    const peers = members.filter((id) => id !== lost);
+    cluster.crash(peers);
+    cluster.startEmpty([lost], [lost]);
+    cluster.untilServing([lost]);
+    if (seed % 2 === 0) cluster.change(lost, { kind: 'enable-transactions' });
+    cluster.start([random.pick(peers)]);
+    cluster.until(() => cluster.stopped.length > 0);
+    assert.deepEqual(cluster.stopped, [lost]);
+  },
+
+  'a second cluster that has grown does not stop the first': (seed = 1) => {
+    const cluster = new Cluster(seed, ['n1']);
+    cluster.put('n1', 'stock', 1);
+    cluster.callFromSecondCluster(['n4', 'n5'].slice(seed % 2), ['n1']);
+    assert.deepEqual(cluster.stopped, []);
+    assert.equal(cluster.get('n1', 'stock'), 1);
+  },
+
+  'a second cluster with slow clocks does not stop a cluster that has other members': (seed = 1) => {
+    const members = ['n1', 'n2'];
+    const cluster = new Cluster(seed, members);
+    cluster.put('n1', 'stock', 1);
+    cluster.callFromSecondCluster(['n3', 'n4', 'n5'], members, 0);
+    assert.deepEqual(cluster.stopped, []);
+    assert.equal(cluster.get('n1', 'stock'), 1);
+  },
+
+  'a cluster that has shrunk is not stopped by its former members': (seed = 1) => {
+    const removed = ['n3', 'n4', 'n5'];
+    const cluster = new Cluster(seed, removed);
+    for (const id of ['n1', 'n2']) {
+      cluster.add(id, 'n3');
+      cluster.untilServing(cluster.layout.nodes);
+    }
+    const returning = cluster.node(removed[seed % 3]!);
+    const before = returning.disk.copy();
+    for (const node of removed) cluster.change('n1', { kind: 'remove', node });
+    cluster.crash(removed);
+    returning.disk.replace(before);
+    returning.start();
+    cluster.wait(CALLS_MS);
+    assert.deepEqual(cluster.stopped, []);
+  },
+
+  'a node that has waited to join since before a cluster was founded does not stop it': (seed = 1) => {
+    const cluster = new Cluster(seed, ['n1']);
+    cluster.crash(['n1']);
+    cluster.startEmpty(['n2'], MACHINES.slice(0, 2 + (seed % 4)));
+    cluster.wait(CALLS_MS);
+    cluster.startEmpty(['n1'], ['n1']);
+    cluster.wait(CALLS_MS);
+    assert.deepEqual(cluster.stopped, []);
   },
 
   'nodes that found a second cluster together lose their majority': (seed = 1) => {
@@ -212,7 +300,8 @@ export const SECOND_CLUSTER_CHECKS: Readonly<Record<string, (seed?: number) => v
     for (const way of ['n1>n2', 'n2>n1', 'n1>n3', 'n3>n1']) cluster.network.cut(way, false);
     cluster.wait((seed % 3) * 1_000);
     // A join completes without n1 only after its vote has been revoked, so the call is scripted.
-    cluster.node('n1').calledByNonMember({ node: 'n4', epoch: 9, members: ['n1', 'n4', 'n5'] });
+    const members = [...MACHINES, 'n6', 'n7'];
+    cluster.node('n1').calledByNonMember({ node: 'n4', members, createdAtMs: 0 });
     cluster.wait(6_000);
     assert.deepEqual(cluster.stopped, []);
   },
