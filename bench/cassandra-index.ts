@@ -69,7 +69,7 @@ async function scanAll(url: string): Promise<{ live: number; firstItemMs: number
 
 const cluster = await startCassandra(1);
 try {
-  const url = `cassandra://${cluster.addresses[0]}/churn`;
+  const url = `cassandra://${cluster.addresses[0]}/churn?policy=PA/EL`;
   await initKeyspace(url, { copies: 1 });
   const [, loadMs] = await timed(() => loadKeys(url, keys, keyStateOf, (done) => note(`loading: ${done} keys`)));
   const pageBeforeMs = await pageMs(url);

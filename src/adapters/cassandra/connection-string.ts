@@ -8,7 +8,7 @@ import {
   parseQueryParameters,
   invalidConnectionString,
 } from '../../core/cluster-file/connection-string-parsing.js';
-import type { Policy } from '../../core/policy.js';
+import { POLICY_DEFAULT, type Policy } from '../../core/policy.js';
 
 const URL_PATTERN = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
 const QUERY_PARAMETER_NAMES: readonly string[] = [
@@ -52,7 +52,7 @@ export async function parseCassandraUrl(text: string): Promise<CassandraConnecti
     );
   }
   const parameters = parseQueryParameters(query, QUERY_PARAMETER_NAMES);
-  const policy = (parameters.get('policy') ?? KEYSPACE_POLICIES[0]) as Policy;
+  const policy = (parameters.get('policy') ?? POLICY_DEFAULT) as Policy;
   if (!KEYSPACE_POLICIES.includes(policy))
     throw invalidConnectionString(`Cassandra does not support policy ${policy}. Use ${KEYSPACE_POLICIES.join(' or ')}`);
   const addresses = hosts.split(',').map(addressOf);

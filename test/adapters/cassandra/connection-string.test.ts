@@ -10,7 +10,8 @@ test('a Cassandra URL is parsed into hosts, keyspace, datacenter and credentials
   t.like(connection, { keyspace: 'shop', datacenter: 'eu', policy: 'PC/EC', tls: { rejectUnauthorized: true } });
   t.deepEqual(connection.hosts, ['10.0.0.1:9042', 'db2:9142']);
   t.deepEqual(connection.login, { username: 'ada', password: 's@crt' });
-  t.like(await parseCassandraUrl('cassandra://db/shop'), { datacenter: undefined, policy: 'PA/EL', tls: undefined });
+  t.like(await parseCassandraUrl('cassandra://db/shop'), { datacenter: undefined, policy: 'PC/EC', tls: undefined });
+  t.like(await parseCassandraUrl('cassandra://db/shop?policy=PA/EL'), { policy: 'PA/EL' });
 });
 
 test('an invalid Cassandra URL is rejected before connecting, without revealing the password', async (t) => {

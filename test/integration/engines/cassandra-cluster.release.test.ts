@@ -31,7 +31,7 @@ testCalls('Cassandra', withCassandra as typeof test, async (t, options) => {
 });
 
 withCassandra('Cassandra: PC/EC reads at QUORUM are linearizable, except after a write at ONE', async (t) => {
-  const db = await connect(`${await keyspace()}?policy=PC/EC`);
+  const db = await connect(await keyspace());
   t.teardown(() => db.close());
   const told = async (level: Level): Promise<unknown> => {
     await db.put('decided', level, { level });
@@ -45,7 +45,7 @@ withCassandra('Cassandra: PC/EC reads at QUORUM are linearizable, except after a
 
 withCassandra('Cassandra: each level stays available only while enough servers are running', async (t) => {
   t.timeout(240_000);
-  const db = await connect({ url: await keyspace(), level: 'QUORUM' });
+  const db = await connect({ url: `${await keyspace()}?policy=PA/EL`, level: 'QUORUM' });
   t.teardown(() => db.close());
   const cluster = await starting!;
   await db.put('alone', 1, { level: 'ALL' });

@@ -51,7 +51,7 @@ withCassandra('with consistency=local, a datacenter keeps serving after the othe
   });
 
   await cluster.kill('n2');
-  const fast = await open('datacenter=eu&consistency=local');
+  const fast = await open('datacenter=eu&consistency=local&policy=PA/EL');
   const strict = await open('datacenter=eu&consistency=local&policy=PC/EC');
   t.like(await untilAnswered(() => fast.put('one', 1, { level: 'ONE' })), {
     receipt: { guarantee: 'eventual', local: undefined },

@@ -93,7 +93,7 @@ withCassandra('a transaction is refused and writes nothing', async (t) => {
 });
 
 withCassandra('a TTL may end before or after January 2038', async (t) => {
-  const db = await open(t, `cassandra://${APP}@${await node(t)}/shop`);
+  const db = await open(t, `cassandra://${APP}@${await node(t)}/shop?policy=PA/EL`);
   const untilLimitMs = 2 ** 31 * 1_000 - Date.now();
   const around = [-2 * 86_400_000, -3_600_000, 0].map((ms) => untilLimitMs + ms);
   for (const ttlMs of [...[1, 10, 12, 19, 21].map((years) => years * YEAR_MS), ...around]) {
@@ -104,7 +104,7 @@ withCassandra('a TTL may end before or after January 2038', async (t) => {
 });
 
 withCassandra('a client that blocked its event loop still overwrites an earlier write', async (t) => {
-  const url = `cassandra://${APP}@${await node(t)}/shop`;
+  const url = `cassandra://${APP}@${await node(t)}/shop?policy=PA/EL`;
   const [a, b] = [await open(t, url), await open(t, url)];
   await a.put('late', 'start');
   for (let round = 0; round < 20; round += 1) {

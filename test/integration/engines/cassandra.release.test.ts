@@ -53,7 +53,7 @@ withCassandra('Cassandra: the CLI connects using only FULCRUM_URL', async (t) =>
     const { code, out, err } = await new RunningCli(folder, args, undefined, settings).finished;
     return code === 0 ? out : `${code} ${err}`;
   };
-  t.regex(await said('put', 'cli/greeting', 'hello', '--level', 'QUORUM'), /QUORUM, quorum · 1 acks? · /);
+  t.regex(await said('put', 'cli/greeting', 'hello'), /QUORUM, linearizable · 1 acks? · /);
   t.is(await said('get', 'cli/greeting', '--level', 'QUORUM'), 'hello');
   t.regex(await said('scan', '--prefix', 'cli/', '--level', 'QUORUM'), /"cli\/greeting".*"hello"/);
   t.regex(await said('watch'), /^2 .*need Fulcrum nodes/s);
