@@ -4,6 +4,7 @@ import { readConnectionString } from './adapters/cluster-file/connection-string.
 import { environmentUrl } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
 import { clusterPath } from './adapters/cluster-file/cluster-path.js';
+import { mayHoldSecret } from './core/cluster-file/connection-string-parsing.js';
 import { clientAddress, type NodeTopology } from './core/cluster-file/topology.js';
 import { MAP_ADDRESS, withAddressMapping, type AddressMappingOption } from './adapters/grpc/address-mapping.js';
 import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
@@ -25,6 +26,7 @@ import { refuse, settingsOf } from './client/calls/settings.js';
 import type { SeedNode } from './client/nodes/node-pool.js';
 import { waitForReady } from './client/wait-for-ready.js';
 import type { ClusterWatch } from './adapters/grpc/admin/cluster-watch.js';
+import { parseToken } from './core/access/token.js';
 import { FulcrumError, permanentRefusal } from './core/errors.js';
 import { checkOptions, type OptionNames } from './core/options/option-names.js';
 import type { Credentials } from './ports/tls.js';
@@ -310,7 +312,7 @@ function withoutUndefined(options: ConnectOptions): ConnectOptions {
 }
 
 function parseTarget(text: string): ConnectOptions {
-  return /^[a-z]+:\/\//.test(text) ? { url: text } : { nodes: text.split(',') };
+  return /^[a-z]+:\/\//.test(text.trim()) ? { url: text } : { nodes: text.split(',') };
 }
 
 function hasExplicitTarget({ nodes, cluster }: AdminConnectOptions): boolean {
@@ -321,7 +323,7 @@ function hasExplicitTarget({ nodes, cluster }: AdminConnectOptions): boolean {
 function urlOf({ url, ...asked }: ConnectOptions): string | undefined {
   if (url === undefined) return hasExplicitTarget(asked) ? undefined : environmentUrl();
   if (hasExplicitTarget(asked)) refuse('set only one of the options url, nodes and cluster');
-  return typeof url === 'string' ? url : refuse('url must be a connection string, such as fulcrum://db1:7401');
+  return typeof url === 'string' ? url.trim() : refuse('url must be a connection string, such as fulcrum://db1:7401');
 }
 
 interface ClusterTarget {
@@ -332,7 +334,7 @@ interface ClusterTarget {
 async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   const url = urlOf(asked);
   const { nodes, cluster, tls, token } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
-  const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : checkedToken(token) };
+  const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : parseToken(token) };
   if (nodes !== undefined) return { nodes: givenNodes(nodes, cluster), credentials: given };
   if (cluster !== undefined && typeof cluster !== 'string') refuse('cluster must be the path of a file or folder');
   const file = clusterPath(cluster ?? (process.env['FULCRUM_CLUSTER'] || CLUSTER_FILE_DEFAULT));
@@ -346,16 +348,13 @@ async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   return { nodes: found.topology.nodes.map(givenNode), credentials };
 }
 
-/** Validates a token. The error omits the token, because errors are often logged. */
-function checkedToken(token: unknown): string {
-  if (typeof token === 'string' && /^[\x21-\x7e]+$/.test(token)) return token;
-  return refuse('token must be a string such as name:secret');
-}
-
 function givenNodes(nodes: readonly string[], cluster: string | undefined): SeedNode[] {
   if (cluster !== undefined) refuse('set either the option nodes or the option cluster, not both');
   if (!Array.isArray(nodes)) refuse('nodes must be an array of addresses, host:port each');
-  return nodes.map((address: unknown) => ({ address: typeof address === 'string' ? address.trim() : String(address) }));
+  const addresses = nodes.map((address: unknown) => String(address).trim());
+  if (addresses.some(mayHoldSecret))
+    refuse('an address must be host:port, without credentials. Pass a token as token, and fulcrum://… as url');
+  return addresses.map((address) => ({ address }));
 }
 
 function givenNode(node: NodeTopology): SeedNode {

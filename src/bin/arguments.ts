@@ -145,6 +145,11 @@ export function parsePolicy(text: string): Policy {
   throw new InvalidArgumentError(`${explainCapTerm(text) ?? `The value must be one of ${POLICIES.join(', ')}`}.`);
 }
 
+/** Removes the white space and byte order mark that a file leaves around a host or URL. */
+export function trimmed(text: string): string {
+  return text.trim();
+}
+
 export function parseAddresses(text: string): readonly string[] {
   const addresses = text.split(',').map((one) => one.trim());
   if (addresses.every((one) => parseAddress(one) !== undefined)) return addresses;

@@ -1,5 +1,6 @@
 /** Builds the CLI from a list of commands: argument parsing, help, usage errors and exit codes. */
 import { Command, CommanderError } from 'commander';
+import { mayHoldSecret } from '../core/cluster-file/connection-string-parsing.js';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { packageVersion } from './package-version.js';
 import { EXIT, EXIT_CODES_HELP, exitCodeOf, type ExitCode } from './terminal/exit-codes.js';
@@ -111,7 +112,10 @@ export function example(...lines: readonly string[]): string {
 }
 
 function usageError(error: CommanderError): FulcrumError {
-  const message = error.message.replace(/^error: /, '');
+  // Commander quotes the arguments that it refuses.
+  const message = error.message
+    .replace(/^error: /, '')
+    .replaceAll(/'[^']*'/g, (text) => (mayHoldSecret(text) ? "'…'" : text));
   const sentence = message.charAt(0).toUpperCase() + message.slice(1);
-  return invalidArgument(`${sentence} (see fulcrum --help)`, error);
+  return invalidArgument(`${sentence} (see fulcrum --help)`);
 }

@@ -45,7 +45,7 @@ export interface CassandraConnection {
 
 /** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a password. */
 export async function parseCassandraUrl(text: string): Promise<CassandraConnection> {
-  const [, user, password, hosts = '', keyspace, query] = URL_PATTERN.exec(text) ?? [];
+  const [, user, password, hosts = '', keyspace, query] = URL_PATTERN.exec(text.trim()) ?? [];
   if (keyspace === undefined) {
     throw invalidConnectionString(
       'expected cassandra://NAME:PASSWORD@HOST,HOST:PORT/KEYSPACE?datacenter=NAME (NAME:PASSWORD@ is optional)',
@@ -55,7 +55,7 @@ export async function parseCassandraUrl(text: string): Promise<CassandraConnecti
   const policy = (parameters.get('policy') ?? POLICY_DEFAULT) as Policy;
   if (!KEYSPACE_POLICIES.includes(policy))
     throw invalidConnectionString(`Cassandra does not support policy ${policy}. Use ${KEYSPACE_POLICIES.join(' or ')}`);
-  const addresses = hosts.split(',').map(addressOf);
+  const addresses = hosts.split(',').map((host) => addressOf(host.trim()));
   return {
     hosts: addresses,
     keyspace: keyspace.toLowerCase(),
@@ -78,7 +78,8 @@ function isLocal(parameters: URLSearchParams): boolean {
 
 function addressOf(host: string): string {
   const address = parseAddress(host) ?? parseAddress(`${host}:${DEFAULT_PORT}`);
-  if (address === undefined) throw invalidConnectionString(`${JSON.stringify(host)} is not a valid HOST or HOST:PORT`);
+  if (address === undefined)
+    throw invalidConnectionString('each server must be HOST or HOST:PORT, after NAME:PASSWORD@ if it needs a login');
   return formatAddress(address);
 }
 
@@ -88,7 +89,7 @@ async function loadTlsOptions(
   addresses: readonly string[],
 ): Promise<ConnectionOptions | undefined> {
   const [ca, cert, key] = await Promise.all(['ca', 'cert', 'key'].map((name) => readParameterFile(parameters, name)));
-  const servername = parameters.get('name') ?? undefined;
+  const servername = parameters.get('name')?.trim();
   if (parameters.get('tls') !== 'true' && (ca ?? cert ?? key ?? servername) === undefined) {
     if (parameters.has('tls')) throw invalidConnectionString('tls must be "true" or omitted');
     return undefined;

@@ -11,6 +11,7 @@ import {
   invalidConnectionString,
 } from '../../core/cluster-file/connection-string-parsing.js';
 import { ROOT } from '../../core/access/permissions.js';
+import { parseToken } from '../../core/access/token.js';
 import type { Credentials } from '../../ports/tls.js';
 import { readTls } from './tls-files.js';
 
@@ -28,18 +29,18 @@ export function isConnectionString(text: string): boolean {
 
 /** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a token. */
 export async function readConnectionString(text: string): Promise<Connection> {
-  const [, user, secret, hosts = '', query] = URL_PATTERN.exec(text) ?? [];
-  const nodes = hosts.split(',');
+  const [, user, secret, hosts = '', query] = URL_PATTERN.exec(text.trim()) ?? [];
+  const nodes = hosts.split(',').map((host) => host.trim());
   if (nodes.some((node) => parseAddress(node) === undefined)) {
     throw invalidConnectionString(
       'expected fulcrum://NAME:SECRET@HOST:PORT,HOST:PORT/?tls=FOLDER (the credentials and tls are optional)',
     );
   }
   const parameters = parseQueryParameters(query, QUERY_PARAMETER_NAMES);
-  const token = user === undefined ? undefined : `${decodeCredential(user)}:${decodeCredential(secret ?? '')}`;
+  const token = user === undefined ? undefined : parseToken(decodeCredential(`${user}:${secret}`));
   const folder = parameters.get('tls');
   if (folder === null) return { nodes, token };
-  const named = parameters.get('cert') ?? (user === undefined ? ROOT : decodeCredential(user));
+  const named = parameters.get('cert') ?? token?.split(':', 1)[0] ?? ROOT;
   const at = (file: string): string => join(resolve(folder), file);
   const files = { ca: at('ca.pem'), cert: at(`${named}.pem`), key: at(`${named}.key`) };
   return { nodes, token, tls: await readTls({ ...files, name: parameters.get('name') ?? undefined }, folder) };

@@ -3,7 +3,7 @@ let hasWarned = false;
 
 /** Returns FULCRUM_URL. Warns once per process if the CLI would choose FULCRUM_CLUSTER instead. */
 export function environmentUrl(): string | undefined {
-  const url = process.env['FULCRUM_URL'] || undefined;
+  const url = process.env['FULCRUM_URL']?.trim() || undefined;
   if (url !== undefined && process.env['FULCRUM_CLUSTER'] && !hasWarned) {
     hasWarned = true;
     process.emitWarning(

@@ -39,7 +39,7 @@ export function validateTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): 
   if (!isObject(given)) throw invalidTlsError('tls must be { ca, cert, key, name? }, each in PEM form');
   checkOptions('tls', given, ALLOWED_TLS_OPTIONS);
   const { name } = given;
-  if (name !== undefined && (typeof name !== 'string' || name === '')) {
+  if (name !== undefined && (typeof name !== 'string' || name.trim() === '')) {
     throw invalidTlsError("tls.name must be the host name in the nodes' certificates, or omitted");
   }
   const tls = {
@@ -52,7 +52,7 @@ export function validateTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): 
     throw invalidTlsError(`${names.key} is not the key of ${names.cert}: use a matching key and certificate`);
   }
   checkSecureContext(tls, names);
-  return name === undefined ? tls : { ...tls, name };
+  return name === undefined ? tls : { ...tls, name: name.trim() };
 }
 
 /** Runs OpenSSL's own checks, which reject a weak key or a malformed intermediate certificate, for example. */
@@ -67,8 +67,9 @@ function checkSecureContext({ ca, cert, key }: Tls, names: TlsNames): void {
 }
 
 function bytesOf(pem: unknown, name: string): Uint8Array {
-  if (typeof pem === 'string') return Buffer.from(pem);
-  if (types.isUint8Array(pem)) return pem;
+  // OpenSSL finds a -----BEGIN marker only at the start of a line.
+  if (typeof pem === 'string') return Buffer.from(pem.trimStart());
+  if (types.isUint8Array(pem)) return bytesOf(Buffer.from(pem).toString(), name);
   throw invalidTlsError(`${name} is missing: TLS takes ca, cert and key together, each in PEM form, as text or bytes`);
 }
 

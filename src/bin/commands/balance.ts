@@ -9,7 +9,14 @@ import type { L4Backend, L4NodeStats } from '../../edge/balancer/l4-node.js';
 import { L4Balancer, type L4Event, type L4Stats } from '../../edge/balancer/l4-balancer.js';
 import { L4_STRATEGIES, type L4Strategy } from '../../edge/balancer/l4-strategy.js';
 import { bytesText } from '../../edge/format-bytes.js';
-import { addClusterOptions, parseAddresses, parseDuration, integerParser, type ClusterOptions } from '../arguments.js';
+import {
+  addClusterOptions,
+  parseAddresses,
+  parseDuration,
+  integerParser,
+  type ClusterOptions,
+  trimmed,
+} from '../arguments.js';
 import { followBackends } from '../cluster/balancer-backends.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
@@ -39,7 +46,7 @@ export function setup(command: Command): void {
   addClusterOptions(command)
     .option('--nodes <addresses>', 'gRPC addresses host:port,… to use instead of a cluster file', parseAddresses)
     .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), L4_PORT)
-    .option('--host <host>', 'host name or address to listen on', '127.0.0.1')
+    .option('--host <host>', 'host name or address to listen on', trimmed, '127.0.0.1')
     .option('--insecure', 'accept connections from other machines even if the nodes have no TLS')
     .addOption(
       new Option('--strategy <name>', 'how to choose the node for a new connection')

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { AdminPool } from '../../adapters/grpc/admin/admin-pool.js';
 import { messageOf, permanentRefusal } from '../../core/errors.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
-import { addConnectionOptions, integerParser, type NodesOptions } from '../arguments.js';
+import { addConnectionOptions, integerParser, type NodesOptions, trimmed } from '../arguments.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { loadServerTls, usesClusterFile } from '../cluster/locate-cluster.js';
 import { locateObservedNodes } from '../cluster/observed-nodes.js';
@@ -22,7 +22,7 @@ interface ConsoleOptions extends NodesOptions {
 export function setup(command: Command): void {
   addConnectionOptions(command, 'of one or more nodes, instead of a cluster file')
     .option('--port <port>', 'port of the console (default: the first free port from 7600)', integerParser(0, 65_535))
-    .option('--host <host>', 'host name or address to listen on', '127.0.0.1')
+    .option('--host <host>', 'host name or address to listen on', trimmed, '127.0.0.1')
     .option('--insecure', 'let other machines use the console without TLS')
     .addHelpText('after', example('console', 'console --nodes db1:7401 --port 8080', 'console --cluster prod --json'))
     .addHelpText('after', '\nTo connect as a user, set FULCRUM_URL to fulcrum://NAME:SECRET@HOST:PORT/?tls=FOLDER.')

@@ -20,7 +20,14 @@ import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
 import type { Client, ConnectOptions } from '../../index.js';
 import { connectForServer } from '../server-client.js';
-import { addClientOptions, parseDuration, parseDurationOrZero, integerParser, type ClientFlags } from '../arguments.js';
+import {
+  addClientOptions,
+  parseDuration,
+  parseDurationOrZero,
+  integerParser,
+  type ClientFlags,
+  trimmed,
+} from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, loadServerTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
@@ -60,7 +67,7 @@ export function setup(command: Command): void {
       `port to listen on; 0 picks a free port (default: the first free port from ${GATEWAY_PORT_FIRST})`,
       integerParser(0, PORT_MAX),
     )
-    .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
+    .option('--host <address>', 'host name or address to listen on', trimmed, '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
     .option(
       '--allow-host <name>',

@@ -91,7 +91,8 @@ function topologyOf(hosts: readonly string[], options: InitOptions, $schema: str
 }
 
 /** Parses a host or host:port. A bare host gets the first gRPC port that no other node on that host uses. */
-function addressOf(text: string, isFree: (address: string) => boolean): HostPort {
+function addressOf(argument: string, isFree: (address: string) => boolean): HostPort {
+  const text = argument.trim();
   const given = parseAddress(text);
   if (given !== undefined) return given;
   const host = parseAddress(formatAddress({ host: text.replace(/^\[|\]$/g, ''), port: GRPC_PORT_FIRST }))?.host;

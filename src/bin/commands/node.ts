@@ -3,7 +3,7 @@ import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { parseAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { toAddNodeChange, nodeNamed } from '../../core/cluster-file/topology.js';
-import { addJsonOption } from '../arguments.js';
+import { addJsonOption, trimmed } from '../arguments.js';
 import { clusterFileForJoin } from '../cluster/join-cluster-file.js';
 import { changeMembers } from '../cluster/member-change.js';
 import { withAdmin } from '../cluster/with-connection.js';
@@ -42,6 +42,7 @@ export function setup(command: Command): void {
     .option(
       '--host <host>',
       'with --join: the host at which peers reach this node (default: its address, or a name in its certificate)',
+      trimmed,
     )
     .option('--zone <zone>', 'with --join: the zone of this node, required if the cluster has zones')
     .addOption(new Option('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info'))
@@ -95,7 +96,7 @@ async function join(configFile: string, id: string, output: Output): Promise<voi
 }
 
 function parseHostPort(text: string): HostPort {
-  const address = parseAddress(text);
+  const address = parseAddress(text.trim());
   if (address === undefined)
     throw new InvalidArgumentError('The value must be the address of a node, such as 10.0.0.1:7401.');
   return address;

@@ -6,7 +6,7 @@ import { formatAddress } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
 import type { Client } from '../../index.js';
 import { connectForServer } from '../server-client.js';
-import { addClientOptions, parseDurationOrZero, integerParser, type ClientFlags } from '../arguments.js';
+import { addClientOptions, parseDurationOrZero, integerParser, type ClientFlags, trimmed } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, loadServerTls } from '../cluster/locate-cluster.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
@@ -33,7 +33,7 @@ const PORT_MAX = 65_535;
 export function setup(command: Command): void {
   addClientZone(addClientOptions(command))
     .option('--port <number>', 'port to listen on; 0 picks a free port', integerParser(0, PORT_MAX), REDIS_PORT)
-    .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
+    .option('--host <address>', 'host name or address to listen on', trimmed, '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
     .option('--strict-transactions', 'refuse MULTI/EXEC on several keys, which is not atomic')
     .addOption(

@@ -33,6 +33,7 @@ import {
   parseFraction,
   integerParser,
   type ClusterOptions,
+  trimmed,
 } from '../arguments.js';
 import { nodeTable, buildClusterReport, type ClusterReport } from '../cluster/cluster-report.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
@@ -108,7 +109,7 @@ export function setup(command: Command): void {
     .option('--http-port <port>', 'first HTTP port of a new cluster (default: 7501)', parsePort)
     .option('--no-console', 'do not serve the web console (implied by --detach)')
     .option('--console-port <port>', 'port of the console (default: the first free port from 7600)', parsePort)
-    .option('--console-host <host>', 'host name or address on which the console listens (default: 127.0.0.1)')
+    .option('--console-host <host>', 'host name or address on which the console listens (default: 127.0.0.1)', trimmed)
     .option('--insecure', 'let other machines use the console without TLS')
     .option('--chaos', 'route all connections through proxies for fault injection (set by npm start)')
     .option('--direct', 'override --chaos and use no proxies, as in: npm start -- --direct')

@@ -19,6 +19,11 @@ export function decodeCredential(part: string): string {
   }
 }
 
+/** Whether an error must not quote the text, because it has the credentials of a URL or looks like a token. */
+export function mayHoldSecret(text: string): boolean {
+  return /@|:[\w-]{16}/.test(text);
+}
+
 export function invalidConnectionString(problem: string): FulcrumError {
   return invalidArgument(`The connection string cannot be used: ${problem}. No connection was attempted.`);
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
 import { DATABASE_COUNT } from '../../../edge/redis/rules/databases.js';
 import { connect, type Client } from '../../../index.js';
-import { addConnectionOptions, integerParser, type NodesOptions } from '../../arguments.js';
+import { addConnectionOptions, integerParser, type NodesOptions, trimmed } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { compareStores } from '../../copying/comparison.js';
 import { CopyCheckpoint } from '../../copying/copy-checkpoint.js';
@@ -37,8 +37,12 @@ Stop the writers first.`;
 
 export function setup(command: Command): void {
   addConnectionOptions(command)
-    .option('--to <address>', 'connection string of the destination')
-    .option('--from <url>', 'copy from redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] instead of from the cluster')
+    .option('--to <address>', 'connection string of the destination', trimmed)
+    .option(
+      '--from <url>',
+      'copy from redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] instead of from the cluster',
+      trimmed,
+    )
     .option(
       '--to-database <number>',
       "with --from: database to write to; 0 has the SDK's keys (default: the source's number)",

@@ -1,4 +1,5 @@
 /** Connection commands: handshake, authentication, PING, SELECT, WAIT, QUIT and RESET. */
+import { trimToken } from '../../../core/access/token.js';
 import { MapReply, ErrorReply, OK, StatusReply, type RespReply } from '../resp/reply.js';
 import { SYNTAX_ERROR } from '../rules/set-options.js';
 import { NO_AUTH } from '../error-replies.js';
@@ -114,7 +115,7 @@ async function authenticateSession({ session, endpoint }: CommandCall, token: st
 /** Builds the `name:secret` token. Without a user name, the password is the complete token. */
 function tokenOf(words: CommandArgs, user: number, secret: number): string {
   const name = words.text(user);
-  return name === DEFAULT_USER || name === '' ? words.text(secret) : `${name}:${words.text(secret)}`;
+  return trimToken(name === DEFAULT_USER || name === '' ? words.text(secret) : `${name}:${words.text(secret)}`);
 }
 
 /** Reads a client name, rejecting characters that would corrupt the output of CLIENT LIST. */
