@@ -1,7 +1,7 @@
 /** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
 import { validateTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
 import { readConnectionString } from './adapters/cluster-file/connection-string.js';
-import { environmentUrl } from './adapters/cluster-file/environment-url.js';
+import { environmentUrl, requireOneCluster } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
 import { clusterPath } from './adapters/cluster-file/cluster-path.js';
 import { mayHoldSecret } from './core/cluster-file/connection-string-parsing.js';
@@ -146,7 +146,7 @@ export interface ConnectOptions extends ClientOptions {
   readonly nodes?: readonly string[] | undefined;
   /**
    * The path of the cluster file or its folder. Without `url`, `nodes` or `cluster`, the client uses the first of: the
-   * connection string in FULCRUM_URL, the path in FULCRUM_CLUSTER, and .fulcrum/cluster.json.
+   * connection string in FULCRUM_URL, the path in FULCRUM_CLUSTER, and .fulcrum/cluster.json. If both variables are set, the file must list the URL's nodes.
    */
   readonly cluster?: string | undefined;
   /** The CA, certificate and key for mutual TLS. Default: the cluster file's TLS settings, or no TLS with `nodes`. */
@@ -223,7 +223,7 @@ async function openClient(
   mapAddress?: (address: string) => string,
   codec = new MsgpackValueCodec(),
 ): Promise<Client> {
-  const url = urlOf(asked);
+  const url = await urlOf(asked);
   const backend = await systemContexts.shared.run(() =>
     url?.startsWith(KEYSPACE_SCHEME) ? cassandraBackend(url, asked) : fulcrumBackend(asked),
   );
@@ -320,10 +320,13 @@ function hasExplicitTarget({ nodes, cluster }: AdminConnectOptions): boolean {
 }
 
 /** Returns the `url` option, or FULCRUM_URL if the options do not identify a cluster. */
-function urlOf({ url, ...asked }: ConnectOptions): string | undefined {
-  if (url === undefined) return hasExplicitTarget(asked) ? undefined : environmentUrl();
-  if (hasExplicitTarget(asked)) refuse('set only one of the options url, nodes and cluster');
-  return typeof url === 'string' ? url.trim() : refuse('url must be a connection string, such as fulcrum://db1:7401');
+async function urlOf({ url, ...asked }: ConnectOptions): Promise<string | undefined> {
+  if (hasExplicitTarget(asked))
+    return url === undefined ? undefined : refuse('set only one of the options url, nodes and cluster');
+  if (url !== undefined)
+    return typeof url === 'string' ? url.trim() : refuse('url must be a connection string, such as fulcrum://db1:7401');
+  await requireOneCluster();
+  return environmentUrl();
 }
 
 interface ClusterTarget {
@@ -332,7 +335,7 @@ interface ClusterTarget {
 }
 
 async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
-  const url = urlOf(asked);
+  const url = await urlOf(asked);
   const { nodes, cluster, tls, token } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
   const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : parseToken(token) };
   if (nodes !== undefined) return { nodes: givenNodes(nodes, cluster), credentials: given };

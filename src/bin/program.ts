@@ -1,5 +1,6 @@
 /** Builds the CLI from a list of commands: argument parsing, help, usage errors and exit codes. */
 import { Command, CommanderError } from 'commander';
+import { requireOneCluster } from '../adapters/cluster-file/environment-url.js';
 import { mayHoldSecret } from '../core/cluster-file/connection-string-parsing.js';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { packageVersion } from './package-version.js';
@@ -84,8 +85,8 @@ export function commandAction<Given extends readonly unknown[]>(
   return async (...given) => {
     const command = given.at(-1) as Command;
     const output = new Output(command.opts<{ readonly json?: boolean }>().json === true);
-    warnOfConflictingEnv(command, output);
     try {
+      if (selectsClusterByEnvironment(command)) await requireOneCluster();
       process.exitCode = (await run(...(given.slice(0, -1) as unknown as Given), output)) ?? EXIT.done;
     } catch (error) {
       output.failure(error);
@@ -94,16 +95,11 @@ export function commandAction<Given extends readonly unknown[]>(
   };
 }
 
-/**
- * Warns if both FULCRUM_URL and FULCRUM_CLUSTER are set. The CLI prefers FULCRUM_CLUSTER and the SDK prefers
- * FULCRUM_URL, and existing programs rely on both behaviours.
- */
-function warnOfConflictingEnv(command: Command, output: Output): void {
-  const hasAddresses = Array.isArray(command.getOptionValue('nodes'));
-  if (!process.env['FULCRUM_URL'] || command.getOptionValueSource('cluster') !== 'env' || hasAddresses) return;
-  output.warning(
-    'FULCRUM_URL and FULCRUM_CLUSTER are both set. This command uses FULCRUM_CLUSTER, but the SDK uses FULCRUM_URL. Unset one of them.',
-  );
+/** Whether the command would use FULCRUM_CLUSTER where it could also use FULCRUM_URL. */
+function selectsClusterByEnvironment(command: Command): boolean {
+  // The commands that read the TLS variables are those that read FULCRUM_URL.
+  const readsUrl = command.options.some(({ envVar }) => envVar === 'FULCRUM_TLS_CA');
+  return readsUrl && command.getOptionValueSource('cluster') === 'env' && command.getOptionValue('nodes') === undefined;
 }
 
 /** Formats the example section of a command's --help. */

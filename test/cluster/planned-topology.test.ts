@@ -50,7 +50,15 @@ test('a multi-machine cluster cannot be started locally', (t) => {
 const WRITTEN = {
   comment: 'ours',
   nodes: [
-    { id: 'a', address: 'localhost:1', http: '[::1]:3', redis: '127.0.0.1:5', listen: '0.0.0.0', folder: 'x', rack: 1 },
+    {
+      id: 'a',
+      address: 'localhost:1',
+      http: '[::1]:3',
+      redis: '127.0.0.1:5',
+      listen: '0.0.0.0',
+      folder: 'x',
+      _rack: 1,
+    },
     {
       id: 'b',
       address: '127.0.0.1:2',

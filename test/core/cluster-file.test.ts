@@ -12,11 +12,10 @@ const PAGE = read('docs/operations/cluster-file.md');
 /** The minimal and the complete example in docs/operations/cluster-file.md. */
 const [MINIMAL, FULL] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
 
-/** Returns the validation errors of a cluster file's text or, if it has none, its warnings. */
+/** Returns the validation errors of a cluster file's text. */
 function problems(text: string): string[] {
-  const warnings: string[] = [];
   try {
-    parseClusterFile(text, 'cluster.json', (warning) => warnings.push(warning));
+    parseClusterFile(text, 'cluster.json');
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'INVALID_ARGUMENT') throw error;
     const [first, ...lines] = error.message.split('\n');
@@ -24,7 +23,7 @@ function problems(text: string): string[] {
       ? lines.slice(0, -1).map((line) => line.trim())
       : [first!];
   }
-  return warnings;
+  return [];
 }
 
 test('a minimal cluster file gets defaults for all optional fields', (t) => {
@@ -96,7 +95,7 @@ function* changed(value: unknown): Generator {
       for (const other of changed(item)) yield value.with(index, other) as unknown;
     return;
   }
-  yield { ...value, unknown: 1 };
+  for (const name of ['unknown', 'comment', 'x-rack']) yield { ...value, [name]: 1 };
   for (const [name, item] of Object.entries(value)) {
     yield Object.fromEntries(Object.entries(value).filter(([other]) => other !== name));
     for (const other of changed(item)) yield { ...value, [name]: other };

@@ -4,7 +4,6 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { NodeTopology, Topology } from '../../core/cluster-file/topology.js';
 import { formatTopology, parseClusterFile } from './cluster-json.js';
-import { escapeControls } from '../../core/util/control-characters.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { PRIVATE_FILE } from '../disk/private-files.js';
 import { decodeText, readText } from '../disk/text-files.js';
@@ -23,7 +22,7 @@ export interface ClusterFile {
 export async function readClusterFile(path: string): Promise<ClusterFile | undefined> {
   const file = resolve(path);
   const text = await readTextIfExists(file);
-  return text === undefined ? undefined : { file, topology: parseClusterFile(text, file, warnOnce) };
+  return text === undefined ? undefined : { file, topology: parseClusterFile(text, file) };
 }
 
 function readTextIfExists(file: string): Promise<string | undefined> {
@@ -31,15 +30,6 @@ function readTextIfExists(file: string): Promise<string | undefined> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw invalidArgument(`The cluster file ${file} cannot be read: ${messageOf(error)}`, error);
   });
-}
-
-/** Warnings already emitted. A process may read the same file many times. */
-const emittedWarnings = new Set<string>();
-
-function warnOnce(warning: string): void {
-  if (emittedWarnings.has(warning)) return;
-  emittedWarnings.add(warning);
-  process.emitWarning(escapeControls(warning), { code: 'FULCRUM_UNKNOWN_FIELD' });
 }
 
 /** Rereads the cluster file. Returns the previous topology if the file is unreadable or invalid. */
@@ -51,7 +41,7 @@ export function reloadTopology({ file, topology }: ClusterFile): Topology {
   }
 }
 
-/** Writes the cluster file, keeping unknown fields, and creates the cluster secret if it is missing. */
+/** Writes the cluster file, keeping its comments, and creates the cluster secret if it is missing. */
 export async function writeClusterFile(path: string, topology: Topology): Promise<ClusterFile> {
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });

@@ -1,25 +1,20 @@
 /** Converts between the text of a cluster file and its topology. */
 import { CLUSTER_SCHEMA } from '../../core/cluster-file/schema.js';
-import { isFatal, parseTopology, topologyProblems, type Topology } from '../../core/cluster-file/topology.js';
-import { withoutUnknownFields, withUnknownFields } from '../../core/cluster-file/unknown-fields.js';
+import { parseTopology, topologyProblems, type Topology } from '../../core/cluster-file/topology.js';
+import { withoutComments, withComments } from '../../core/cluster-file/comments.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
 import { JsonProblem, readJson, type JsonDocument } from './json-document.js';
 
-/**
- * Parses the text of the cluster file named `source`. Unknown fields are reported to `warn` and left out. Throws
- * INVALID_ARGUMENT listing every line to fix.
- */
-export function parseClusterFile(text: string, source: string, warn?: (warning: string) => void): Topology {
+/** Parses the text of the cluster file named `source`. Throws INVALID_ARGUMENT listing every line to fix. */
+export function parseClusterFile(text: string, source: string): Topology {
   const document = parseDocument(text, source);
   const problems = topologyProblems(document.value);
   const lines = problems.map(({ path, text: problem }) => `line ${document.lineOf(path)}: ${problem}`);
-  if (problems.some(isFatal)) throw invalidClusterFileError(source, lines);
-  for (const line of lines.slice(0, PROBLEMS_MAX)) warn?.(`${source}, ${line}. The field is ignored.`);
-  if (lines.length > PROBLEMS_MAX) warn?.(`${source} has ${lines.length - PROBLEMS_MAX} more unknown fields.`);
-  return parseTopology(withoutUnknownFields(document.value, CLUSTER_SCHEMA));
+  if (lines.length > 0) throw invalidClusterFileError(source, lines);
+  return parseTopology(withoutComments(document.value, CLUSTER_SCHEMA));
 }
 
-/** Returns the text of a cluster file, keeping the unknown fields of the text that it replaces. */
+/** Returns the text of a cluster file, keeping the comments of the text that it replaces. */
 export function formatTopology(topology: Topology, previousText = '{}'): string {
   let previous: unknown;
   try {
@@ -28,7 +23,7 @@ export function formatTopology(topology: Topology, previousText = '{}'): string 
     // A file that is not JSON has no fields to keep.
     if (!(error instanceof JsonProblem)) throw error;
   }
-  return `${JSON.stringify(withUnknownFields(topology, previous, CLUSTER_SCHEMA), null, 2)}\n`;
+  return `${JSON.stringify(withComments(topology, previous, CLUSTER_SCHEMA), null, 2)}\n`;
 }
 
 function parseDocument(text: string, source: string): JsonDocument {

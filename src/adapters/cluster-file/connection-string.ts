@@ -27,10 +27,16 @@ export function isConnectionString(text: string): boolean {
   return text.startsWith('fulcrum:');
 }
 
+/** Returns the addresses without validating them. A malformed string has one empty address. */
+export function addressesIn(text: string): string[] {
+  const hosts = URL_PATTERN.exec(text.trim())?.[3] ?? '';
+  return hosts.split(',').map((host) => host.trim());
+}
+
 /** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a token. */
 export async function readConnectionString(text: string): Promise<Connection> {
-  const [, user, secret, hosts = '', query] = URL_PATTERN.exec(text.trim()) ?? [];
-  const nodes = hosts.split(',').map((host) => host.trim());
+  const [, user, secret, , query] = URL_PATTERN.exec(text.trim()) ?? [];
+  const nodes = addressesIn(text);
   if (nodes.some((node) => parseAddress(node) === undefined)) {
     throw invalidConnectionString(
       'expected fulcrum://NAME:SECRET@HOST:PORT,HOST:PORT/?tls=FOLDER (the credentials and tls are optional)',

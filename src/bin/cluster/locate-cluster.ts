@@ -3,6 +3,7 @@ import { relative } from 'node:path';
 import { CLUSTER_FILE, readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
 import { isConnectionString, readConnectionString } from '../../adapters/cluster-file/connection-string.js';
+import { environmentUrl } from '../../adapters/cluster-file/environment-url.js';
 import { clientCredentials, loadAnyNodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -44,7 +45,7 @@ interface ConnectionTarget extends Credentials {
 
 /** Whether the node addresses come from a cluster file rather than --nodes or FULCRUM_URL. */
 export function usesClusterFile({ nodes, cluster }: NodesOptions): boolean {
-  return nodes === undefined && (cluster !== undefined || !process.env['FULCRUM_URL']);
+  return nodes === undefined && (cluster !== undefined || environmentUrl() === undefined);
 }
 
 /** Selects .fulcrum, if it exists, ahead of FULCRUM_URL. Scripts rely on this order for `status` and `top`. */
@@ -61,14 +62,14 @@ export function preferLocalCluster(options: NodesOptions, output: Output): Nodes
 export async function locateNodes(options: NodesOptions): Promise<ConnectionTarget> {
   const given = await credentialsFromFlags(options);
   if (options.nodes !== undefined) return { nodes: options.nodes, ...given };
-  if (!usesClusterFile(options)) return { ...(await readConnectionString(process.env['FULCRUM_URL']!)), ...given };
+  if (!usesClusterFile(options)) return { ...(await readConnectionString(environmentUrl()!)), ...given };
   const cluster = await locateCluster(options);
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
 }
 
 /** Returns the nodes to connect to and their credentials, or FULCRUM_URL if it names another kind of database. */
 export async function locateStore(options: NodesOptions): Promise<ConnectionTarget | { readonly url: string }> {
-  const url = process.env['FULCRUM_URL'];
+  const url = environmentUrl();
   const isNamed = options.nodes !== undefined || options.cluster !== undefined;
   return url && !isNamed && !isConnectionString(url) ? { url } : locateNodes(options);
 }

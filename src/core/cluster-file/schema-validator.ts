@@ -22,8 +22,17 @@ export interface Schema {
   readonly items?: Schema;
   readonly required?: readonly string[];
   readonly properties?: Readonly<Record<string, Schema>>;
-  /** The schema of fields not listed in `properties`, or false to report them as unknown. */
+  /** The schema of fields not listed in `properties`, or false to refuse them unless they are comments. */
   readonly additionalProperties?: false | Schema;
+  /** For editors only: allows the comments. */
+  readonly patternProperties?: Readonly<Record<string, object>>;
+}
+
+/** The names of fields that hold the user's own notes. No misspelling of a setting has such a name. */
+export const COMMENT_PATTERN = '^(\\$?comment$|x-|_|//)';
+
+export function isComment(name: string): boolean {
+  return new RegExp(COMMENT_PATTERN).test(name);
 }
 
 /** The field names and array indexes that lead from the document root to a value. */
@@ -32,7 +41,6 @@ export type Path = readonly (string | number)[];
 export interface Problem {
   readonly path: Path;
   readonly text: string;
-  readonly isUnknownField?: boolean;
 }
 
 /** Yields every validation error in document order. Undefined fields count as absent. */
@@ -58,9 +66,9 @@ function* fieldProblems(value: Fields, schema: Schema, path: Path): Generator<Pr
     if (item === undefined) continue;
     const known = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
     if (known) yield* findSchemaProblems(item, known, [...path, name]);
-    else {
-      const text = `${formatFieldPath([...path, name])} is not known; the fields here are ${Object.keys(properties).join(', ')}`;
-      yield { path: [...path, name], text, isUnknownField: true };
+    else if (!isComment(name)) {
+      const text = `${formatFieldPath([...path, name])} is not known; the fields here are ${Object.keys(properties).join(', ')}. For a note of your own, use "comment" or a name that starts with "x-"`;
+      yield { path: [...path, name], text };
     }
   }
   for (const name of required) {

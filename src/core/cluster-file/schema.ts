@@ -12,11 +12,14 @@ import {
 } from '../defaults.js';
 import { POLICIES, POLICY_DEFAULT } from '../policy.js';
 import { ADDRESS_PATTERN } from './address.js';
-import type { Schema } from './schema-validator.js';
+import { COMMENT_PATTERN, type Schema } from './schema-validator.js';
 
 /** Valid node and cluster names. */
 export const NAME_PATTERN = '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$';
 const HOST_NAME_PATTERN = '^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$';
+
+/** Refuses every field that an object's `properties` lack, except comments. */
+const ONLY_COMMENTS = { additionalProperties: false, patternProperties: { [COMMENT_PATTERN]: {} } } as const;
 
 function addressSchema(description: string, port: number): Schema {
   return { type: 'string', pattern: ADDRESS_PATTERN, description, examples: [`10.0.0.1:${port}`] };
@@ -30,7 +33,7 @@ const NODE_SCHEMA: Schema = {
   type: 'object',
   description: 'a node: { id, address, http }',
   required: ['id', 'address', 'http'],
-  additionalProperties: false,
+  ...ONLY_COMMENTS,
   properties: {
     id: {
       type: 'string',
@@ -78,7 +81,7 @@ const CLIENT_LIMIT_SCHEMA: Schema = {
   type: 'object',
   description: 'the rate limit per client and node, { ratePerSecond, burst, perByte }',
   required: ['ratePerSecond'],
-  additionalProperties: false,
+  ...ONLY_COMMENTS,
   properties: {
     ratePerSecond: { type: 'number', exclusiveMinimum: 0, description: 'a number of requests above 0' },
     burst: { type: 'number', minimum: 1, description: 'a burst size of at least 1 request' },
@@ -95,7 +98,7 @@ const TLS_SCHEMA: Schema = {
   type: 'object',
   description: 'an object { ca, cert, key, client: { cert, key } } that names files in PEM form',
   required: ['ca', 'cert', 'key', 'client'],
-  additionalProperties: false,
+  ...ONLY_COMMENTS,
   properties: {
     ca: filePathSchema('the CA certificate file, relative to the cluster file', 'certs/ca.pem'),
     cert: filePathSchema("each node's certificate file; {id} is replaced by the node id", 'certs/{id}.pem'),
@@ -104,7 +107,7 @@ const TLS_SCHEMA: Schema = {
       type: 'object',
       description: 'the credentials of clients, including the fulcrum command: { cert, key }',
       required: ['cert', 'key'],
-      additionalProperties: false,
+      ...ONLY_COMMENTS,
       properties: {
         cert: filePathSchema('the client certificate file', 'certs/client.pem'),
         key: filePathSchema('the client private key file', 'certs/client.key'),
@@ -125,7 +128,7 @@ export const CLUSTER_SCHEMA: Schema = {
   type: 'object',
   description: 'an object { name, nodes }',
   required: ['name', 'nodes'],
-  additionalProperties: false,
+  ...ONLY_COMMENTS,
   properties: {
     $schema: {
       type: 'string',

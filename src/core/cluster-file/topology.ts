@@ -115,11 +115,7 @@ export function parseTopology(document: unknown): Topology {
 
 export function topologyProblems(document: unknown): readonly Problem[] {
   const problems = [...findSchemaProblems(document, CLUSTER_SCHEMA)];
-  return problems.some(isFatal) ? problems : [...problems, ...findCrossFieldProblems(document as RawTopology)];
-}
-
-export function isFatal(problem: Problem): boolean {
-  return problem.isUnknownField !== true;
+  return problems.length > 0 ? problems : [...findCrossFieldProblems(document as RawTopology)];
 }
 
 /** Checks the cross-field constraints, which the schema validator does not cover. */

@@ -1,8 +1,6 @@
 /** How commands select a cluster, and how they report credentials that the cluster rejects. */
-import { execFile } from 'node:child_process';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import type { ProcessStatus } from '../../../src/bin/cluster/node-status.js';
@@ -99,23 +97,6 @@ test.serial('add and replace check their TLS flags before they touch a node', as
   for (const command of [['add'], ['replace', 'n1']])
     t.regex((await run(t, {}, ...command, '--cluster', cluster.file, '--tls-ca', 'ca.pem')).err, /TLS requires/);
   t.is((await run(t, {}, 'status', '--cluster', cluster.file)).out.match(/^ *n\d/gm)?.length, 1);
-});
-
-test.serial('with both variables set, a command uses FULCRUM_CLUSTER and warns unless a flag decides', async (t) => {
-  const env = { FULCRUM_URL: urls.unknown, FULCRUM_CLUSTER: cluster.file };
-  const { code, err } = await run(t, env, 'get', 'key');
-  t.is(code, 0);
-  t.is(err.match(/are both set/g)?.length, 1);
-  t.notRegex((await run(t, env, 'get', 'key', '--cluster', cluster.file)).err, /both set/);
-});
-
-test.serial('with both variables set, the SDK uses FULCRUM_URL and warns once', async (t) => {
-  const program = `const { connect } = await import(process.argv[1]);
-    for (const db of [await connect(), await connect()]) await db.close();`;
-  const sdk = new URL('../../../src/index.js', import.meta.url).href;
-  const env = { ...process.env, FULCRUM_URL: urls.reader, FULCRUM_CLUSTER: 'missing' };
-  const { stderr } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program, sdk], { env });
-  t.is(stderr.match(/FULCRUM_AMBIGUOUS_CLUSTER/g)?.length, 1);
 });
 
 test.serial('copy --to reports an outcome for every key', async (t) => {
