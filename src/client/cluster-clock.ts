@@ -1,18 +1,22 @@
 /**
  * Estimates the cluster's time and generates operation IDs from it. The estimate is the monotonic clock plus an offset
- * learned from the replies and heartbeats of the connected nodes. In doubt it runs ahead: nodes refuse a write that is
- * dated too late, but cannot tell one that is dated too early from a retry.
+ * learned from the replies and heartbeats of the connected nodes. The local wall clock never moves it, so after a
+ * sleep it is behind until a node answers. Operation IDs add the presumed sleep: nodes refuse a write that is dated too
+ * late, but cannot tell one that is dated too early from a retry (docs/protocol.md rule 30h).
  */
 import { BALLOT_TIME_MAX, type Ballot, type Micros, type ProcessId } from '../core/register/ballot.js';
 import { CLOCK_BOUND_MS } from '../core/defaults.js';
 import { clamp, driftSince, refineOffset, type ClockRoundTrip, type OffsetSample } from '../core/peers/clock-offset.js';
 import { makeOperation, type Mutation, type Operation, type ReplicationForm } from '../core/register/operation.js';
 import type { Clock } from '../ports/clock.js';
+import { SleepTracker } from './sleep-tracker.js';
 
 const MICROS_PER_MS = 1_000;
 const MAX_SKEW_MICROS = CLOCK_BOUND_MS * MICROS_PER_MS;
 /** The most keys whose future floor is remembered. A write to another such key first learns it from a refusal. */
 const FUTURE_FLOORS_MAX = 10_000;
+/** An idle connection is pinged at every second heartbeat, so a reachable node has answered by the third. */
+const BEATS_FOR_ANSWER = 3;
 
 interface NodeSample {
   readonly sample: OffsetSample;
@@ -21,17 +25,17 @@ interface NodeSample {
 }
 
 export class ClusterClock {
-  /** Called when a node shows that the cluster's time is later than was estimated, by more than the allowed skew. */
+  /**
+   * Called when a node shows that the cluster's time is later than was estimated, by more than the allowed skew, and at
+   * each heartbeat while no node answers after a presumed sleep.
+   */
   readonly jumpListeners = new Set<() => void>();
   readonly #samples = new Map<string, NodeSample>();
   /** The keys whose floor is ahead of the cluster's time, because they were written before the clocks were set back. */
   readonly #futureFloors = new Map<string, Micros>();
   #offset = 0;
-  /** The part of the offset that a jump of the wall clock has added, until a node reports its time. */
-  #presumedSleep: Micros = 0;
-  /** The wall clock minus the monotonic clock, and when that was read. */
-  #wall = { offset: Infinity, atMs: NaN };
-  #wokeAtMs = -Infinity;
+  readonly #sleep: SleepTracker;
+  #beatsSincePresumedSleep = 0;
   /** How far any node's clock may be ahead of the estimate. The skew between nodes counts up to the allowed skew. */
   #maxLead: Micros = 0;
   /** The largest valid timestamp seen from the cluster. New operation IDs must exceed it. */
@@ -42,18 +46,23 @@ export class ClusterClock {
   constructor(
     private client: ProcessId,
     private readonly newIncarnation: () => string,
-    private readonly machine?: Pick<Clock, 'physicalMicros' | 'monotonicMs'>,
-  ) {}
+    machine?: Pick<Clock, 'physicalMicros' | 'monotonicMs'>,
+  ) {
+    this.#sleep = new SleepTracker(machine);
+  }
 
   /** Updates the estimate from a node's reported time. Ignores times that are out of range, or from before a sleep. */
   learn(node: string, exchange: ClockRoundTrip): void {
     const { clock, sentMs, receivedMs, wallClock = -Infinity } = exchange;
-    this.#detectSleep(receivedMs);
-    if (!Number.isSafeInteger(clock) || clock <= 0 || clock > BALLOT_TIME_MAX || sentMs < this.#wokeAtMs) return;
+    const longSteps = this.#longSteps(receivedMs);
+    if (!Number.isSafeInteger(clock) || clock <= 0 || clock > BALLOT_TIME_MAX || sentMs < this.#sleep.wokeAtMs) return;
     const known = this.#samples.get(node)?.sample;
     const sample = refineOffset(known, exchange);
-    const jump = known === undefined ? 0 : sample.low - known.high;
-    if (jump > 0) for (const other of this.#samples.values()) other.missed += sample.offset - known!.offset;
+    const jump = known === undefined ? longSteps : forwardJump(known, sample);
+    if (jump > 0) for (const other of this.#samples.values()) other.missed += jump;
+    const lowestBefore = known?.low ?? this.#offset - 2 * MAX_SKEW_MICROS;
+    this.#sleep.settle((clock - lowestBefore) / MICROS_PER_MS - sentMs);
+    this.#beatsSincePresumedSleep = 0;
     this.#samples.set(node, { sample, missed: 0 });
     const votes: Micros[] = [];
     for (const { sample: older, missed } of this.#samples.values()) {
@@ -61,16 +70,15 @@ export class ClusterClock {
       const drift = driftSince(older, receivedMs);
       votes.push(clamp(sample.offset, older.offset - drift, older.offset + drift + missed));
     }
-    const confirmed = this.#offset - this.#presumedSleep;
+    const before = this.#offset;
     this.#offset = median(votes, wallClock - receivedMs * MICROS_PER_MS);
-    this.#presumedSleep = 0;
     this.#maxLead = 0;
     for (const {
       sample: { offset, high },
     } of this.#samples.values())
       this.#maxLead = Math.max(this.#maxLead, Math.min(offset - this.#offset, MAX_SKEW_MICROS) + (high - offset));
     this.advancePast(clock, receivedMs);
-    if (this.#offset > confirmed + MAX_SKEW_MICROS) for (const listener of [...this.jumpListeners]) listener();
+    if (this.#offset > before + MAX_SKEW_MICROS) this.#notify();
   }
 
   /** Stops counting a node that is no longer connected. The estimate stays until another node reports its time. */
@@ -80,27 +88,38 @@ export class ClusterClock {
 
   /**
    * Takes a time that a node sent unasked, as it does after correcting its clock. The message may have been delayed, so
-   * it can only show that the node's clock has jumped forward.
+   * it can only show that the node's clock has jumped forward, and not how long this machine has slept.
    */
   learnAtLeast(node: string, clock: Micros, nowMs: number): void {
     const high = this.#samples.get(node)?.sample.high ?? Infinity;
-    if (clock > nowMs * MICROS_PER_MS + high + MAX_SKEW_MICROS)
+    if (this.#longSteps(nowMs) === 0 && clock > nowMs * MICROS_PER_MS + high + MAX_SKEW_MICROS)
       this.learn(node, { sentMs: nowMs, receivedMs: nowMs, clock });
   }
 
-  /** Returns the best estimate of the cluster's time, in whole milliseconds since 1970. */
+  /** Returns the cluster's time as the nodes have confirmed it, in whole milliseconds since 1970. */
   estimateMs(nowMs: number): number {
     return Math.floor(this.exactMs(nowMs));
   }
 
   /** Like {@link estimateMs}, with the fraction of a millisecond. */
   exactMs(nowMs: number): number {
-    return this.#estimate(nowMs) / MICROS_PER_MS;
+    return this.#confirmed(nowMs) / MICROS_PER_MS;
   }
 
-  /** Returns the latest time that a node's clock may show, in whole milliseconds since 1970. */
+  /** Like {@link estimateMs}, for the node whose clock may be furthest ahead. */
   latestMs(nowMs: number): number {
-    return Math.ceil((this.#estimate(nowMs) + this.#maxLead) / MICROS_PER_MS);
+    return Math.ceil((this.#confirmed(nowMs) + this.#maxLead) / MICROS_PER_MS);
+  }
+
+  /** Returns how far the confirmed time may be behind after a sleep. Add it wherever an early time is unsafe. */
+  presumedSleepMs(nowMs?: number): number {
+    this.#sleep.check(nowMs);
+    return this.#sleep.shortStepsMs + this.#sleep.longStepsMs;
+  }
+
+  /** The total time for which the machine may have slept before {@link presumedSleepMs}. It never decreases. */
+  get settledSleepMs(): number {
+    return this.#sleep.settledMs;
   }
 
   /**
@@ -109,14 +128,14 @@ export class ClusterClock {
    */
   advancePast(time: Micros, nowMs: number): boolean {
     if (!(time > this.#maxSeenTimestamp)) return true;
-    if (time > this.#estimate(nowMs) + MAX_SKEW_MICROS) return false;
+    if (time > this.#presumed(nowMs) + MAX_SKEW_MICROS) return false;
     this.#maxSeenTimestamp = time;
     return true;
   }
 
   /** Returns a new operation ID. IDs increase strictly, unless the cluster's clocks are set back. */
   mint(nowMs: number): Ballot {
-    const now = Math.ceil(this.#estimate(nowMs));
+    const now = Math.ceil(this.#presumed(nowMs));
     if (Math.max(this.#lastIssuedTimestamp, this.#maxSeenTimestamp) > now + 2 * MAX_SKEW_MICROS) this.#reset();
     const time = Math.max(now, this.#lastIssuedTimestamp + 1, this.#maxSeenTimestamp + 1);
     this.#lastIssuedTimestamp = time;
@@ -148,7 +167,7 @@ export class ClusterClock {
 
   /** Called before each heartbeat's pings, so that their answers are known to follow a sleep. */
   beat(): void {
-    this.#detectSleep(NaN);
+    if (this.presumedSleepMs() > CLOCK_BOUND_MS && ++this.#beatsSincePresumedSleep >= BEATS_FOR_ANSWER) this.#notify();
   }
 
   /**
@@ -161,24 +180,26 @@ export class ClusterClock {
     this.#maxSeenTimestamp = 0;
   }
 
-  #estimate(nowMs: number): number {
-    this.#detectSleep(nowMs);
+  #confirmed(nowMs: number): Micros {
     return nowMs * MICROS_PER_MS + this.#offset;
   }
 
-  /** The monotonic clock stops while the machine is suspended, which looks like a forward jump of the wall clock. */
-  #detectSleep(nowMs: number): void {
-    if (this.machine === undefined || nowMs === this.#wall.atMs) return;
-    const [physical, monotonicMs] = [this.machine.physicalMicros(), this.machine.monotonicMs()];
-    const offset = physical - monotonicMs * MICROS_PER_MS;
-    const slept = offset - this.#wall.offset;
-    this.#wall = { offset, atMs: nowMs };
-    if (slept <= MAX_SKEW_MICROS) return;
-    this.#offset += slept;
-    this.#presumedSleep += slept;
-    this.#wokeAtMs = monotonicMs;
-    this.#samples.clear();
+  #presumed(nowMs: number): Micros {
+    return this.#confirmed(nowMs) + this.#longSteps(nowMs);
   }
+
+  #longSteps(nowMs: number): Micros {
+    this.#sleep.check(nowMs);
+    return this.#sleep.longStepsMs * MICROS_PER_MS;
+  }
+
+  #notify(): void {
+    for (const listener of [...this.jumpListeners]) listener();
+  }
+}
+
+function forwardJump(known: OffsetSample, sample: OffsetSample): Micros {
+  return sample.low > known.high ? sample.offset - known.offset : 0;
 }
 
 /** With an even number of nodes, the local wall clock breaks the tie, so that no single wrong clock sets the time. */

@@ -66,6 +66,8 @@ interface NearCacheDeps {
 interface PendingRead {
   readonly level: Level;
   readonly sentMs: number;
+  /** The same moment on the cluster's clock, which a later sleep does not move. */
+  readonly sentClusterMs: number;
   readonly answer: Promise<FetchResult>;
   readonly deadlineMs: number;
   /** The latest deadline of the lookups that have joined the read. */
@@ -185,8 +187,7 @@ export class NearCache {
   /** Returns how many milliseconds a result's value certainly has left before it expires; Infinity if it has no TTL. */
   remainingTtlMs({ expiresAtMs }: Pick<GetResult, 'expiresAtMs'>): number {
     if (expiresAtMs === undefined) return Infinity;
-    const { clock, nodes } = this.#deps;
-    return Math.max(0, expiresAtMs - nodes.clusterClock.latestMs(clock.monotonicMs()));
+    return Math.max(0, expiresAtMs - this.#latestClusterMs(this.#deps.clock.monotonicMs()));
   }
 
   /** Removes one key from the cache, or all keys if none is given. */
@@ -285,7 +286,12 @@ export class NearCache {
   }
 
   #getUnexpiredEntry(key: string, nowMs: number): CachedValue | undefined {
-    return this.#values.get(key, this.#deps.nodes.clusterClock.latestMs(nowMs));
+    return this.#values.get(key, this.#latestClusterMs(nowMs));
+  }
+
+  #latestClusterMs(nowMs: number): number {
+    const { clusterClock } = this.#deps.nodes;
+    return clusterClock.latestMs(nowMs) + clusterClock.presumedSleepMs(nowMs);
   }
 
   async #fetchFromCluster<T>(lookup: Lookup, known: CachedValue | undefined): Promise<CachedResult<T>> {
@@ -348,8 +354,7 @@ export class NearCache {
 
   #findReadAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): PendingRead | undefined {
     const flight = this.#pendingReadOf(key, level);
-    const { clusterClock } = this.#deps.nodes;
-    return flight !== undefined && clusterClock.latestMs(flight.sentMs) >= expiresAtMs ? flight : undefined;
+    return flight !== undefined && flight.sentClusterMs >= expiresAtMs ? flight : undefined;
   }
 
   #startRead(
@@ -359,13 +364,14 @@ export class NearCache {
     deadlineMs: number,
     traffic: 'application' | 'cache' = 'application',
   ): PendingRead {
-    const { clock, dispatch } = this.#deps;
+    const { clock, dispatch, nodes } = this.#deps;
     const sentMs = clock.monotonicMs();
     // A commit is acknowledged before its keys are released. Until then, a read at ONE would cache the old value.
     const mayBeLocked = level === 'ONE' && known === undefined && this.#recentlyCommittedKeys.has(key, sentMs);
     const asked = mayBeLocked ? POST_COMMIT_READ_OPTIONS : { level, knownVersion: known?.version, allowStale: false };
     const { promise: answer, resolve, reject } = Promise.withResolvers<FetchResult>();
-    const flight: PendingRead = { level, sentMs, answer, deadlineMs, latestDeadlineMs: deadlineMs, isOutdated: false };
+    const sent = { sentMs, sentClusterMs: nodes.clusterClock.latestMs(sentMs) };
+    const flight: PendingRead = { level, ...sent, answer, deadlineMs, latestDeadlineMs: deadlineMs, isOutdated: false };
     this.#pendingReads.set(key, (this.#pendingReads.get(key) ?? new Set()).add(flight));
     // Register the read before sending it, because `dispatch.get` can reject synchronously.
     dispatch.get(key, asked, deadlineMs, {

@@ -1,4 +1,5 @@
 /** One `lock` call: waits for its turn and for the lock to be free or expired, then claims it by compare-and-set. */
+import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { pause } from '../calls/aborts.js';
 import type { GetResult } from '../results.js';
@@ -83,9 +84,10 @@ export class Acquisition {
 
   /** Tries once to acquire the lock. Returns the lease, or the milliseconds to wait before the next attempt. */
   async #tryAcquire(): Promise<Lease | number> {
-    const { calls } = this.context;
-    const { key, signal, deadlineMs } = this.request;
-    const [read] = await Promise.all([calls.get(key, { level: 'QUORUM', signal }), this.#queue.read({ signal })]);
+    const { deadlineMs } = this.request;
+    let read = await this.#read();
+    // Only the reply to a request that is known to follow a sleep confirms the cluster's time.
+    if (this.context.clusterClock.presumedSleepMs() > CLOCK_BOUND_MS) read = await this.#read();
     this.failure = undefined;
     const record = parseLockRecord(read);
     if (this.#observedVersion === undefined || this.#observedVersion.version !== read.version)
@@ -98,6 +100,13 @@ export class Acquisition {
     if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
     if (this.#nowMs < deadlineMs) await this.#queue.join();
     return heldMs > 0 ? heldMs : POLL_MS;
+  }
+
+  async #read(): Promise<GetResult> {
+    const { key, signal } = this.request;
+    const { calls } = this.context;
+    const [read] = await Promise.all([calls.get(key, { level: 'QUORUM', signal }), this.#queue.read({ signal })]);
+    return read;
   }
 
   /**
@@ -128,7 +137,7 @@ export class Acquisition {
     if (!read.found && read.version !== undefined)
       await pause(clock, Math.max(0, this.#observedVersion!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
     signal?.throwIfAborted();
-    const [sinceMs, sinceWall] = [this.#nowMs, clock.physicalMicros()];
+    const [sinceMs, sleptBeforeMs] = [this.#nowMs, clusterClock.settledSleepMs];
     // Base the fencing token on the clock, so that it keeps increasing even if the lock expires, is deleted or is
     // restored from a backup.
     const token = Math.max(
@@ -155,7 +164,7 @@ export class Acquisition {
       return this.#claim({ ...read, found: true, version }, record);
     // If the reply has shown a later time, contenders would take the lease for expired too soon. Claim it again.
     if (clusterClock.estimateMs(sinceMs) + ttlMs > record.expiresAtMs + SKEW_MARGIN_MS) return this.#tryAcquire();
-    const lease = new Lease(this.context, key, { record, version, sinceMs, sinceWall }, this.leases);
+    const lease = new Lease(this.context, key, { record, version, sinceMs, sleptBeforeMs }, this.leases);
     await this.#queue.leave();
     if (!lease.signal.aborted) return lease;
     const message = `the lease of ${ttlMs} ms ended before the cluster's reply arrived`;

@@ -1,5 +1,4 @@
 /** A held lock, which renews itself until it is released or lost. */
-import type { Micros } from '../../core/register/ballot.js';
 import type { Timer } from '../../ports/clock.js';
 import { toReleasedRecord, replaceRecordIfHeld, type LockRecord, type OwnLockRecord } from './lock-record.js';
 import type { LockContext } from './lock.js';
@@ -15,8 +14,8 @@ interface Grant {
   readonly version: string;
   /** When the write began, on the monotonic clock. The lease ends `ttlMs` later. */
   readonly sinceMs: number;
-  /** The same moment on the wall clock, which keeps running while the machine is suspended. */
-  readonly sinceWall: Micros;
+  /** The machine's settled sleep at that moment. Any further sleep shortens the lease. */
+  readonly sleptBeforeMs: number;
 }
 
 /** The leases of a client that have not ended, each with the function that ends it when the client closes. */
@@ -82,28 +81,31 @@ export class Lease implements AsyncDisposable {
     return this.signal.aborted && !this.#isHeld;
   }
 
-  /** A suspended machine loses its lease if its wall clock and the cluster's time both say so. Either alone may jump. */
+  /** Counts every forward step of the wall clock as a sleep, unless a node has shown that it was none. */
   get #remainingTtlMs(): number {
     const { clock, clusterClock } = this.#context;
-    const { record, sinceMs, sinceWall } = this.#grant;
-    const nowMs = clock.monotonicMs();
-    const byWallMs = record.ttlMs - (clock.physicalMicros() - sinceWall) / 1_000;
-    const byClusterMs = record.expiresAtMs - clusterClock.estimateMs(nowMs);
-    return Math.min(sinceMs + record.ttlMs - nowMs, Math.max(byWallMs, byClusterMs));
+    const { record, sinceMs, sleptBeforeMs } = this.#grant;
+    const sleptMs = clusterClock.presumedSleepMs() + clusterClock.settledSleepMs - sleptBeforeMs;
+    return sinceMs + record.ttlMs - sleptMs - clock.monotonicMs();
   }
 
-  /** Renews at once, because contenders judge the stored expiry by the new time. */
+  /** Renews at once, because contenders judge the stored expiry by the new time. Timers do not count a sleep. */
   readonly #onTimeJump = (): void => {
+    this.#scheduleExpiry();
     if (this.#renewalTimer === undefined) return;
     this.#renewalTimer.cancel();
     this.#renewAfter(0);
   };
 
+  #scheduleExpiry(): void {
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer = this.#context.clock.setTimer(Math.max(0, this.#remainingTtlMs), () => this.#expire());
+  }
+
   #schedule(): void {
     const { clock, clusterClock } = this.#context;
     const { ttlMs, expiresAtMs } = this.#grant.record;
-    this.#expiryTimer?.cancel();
-    this.#expiryTimer = clock.setTimer(Math.max(0, this.#remainingTtlMs), () => this.#expire());
+    this.#scheduleExpiry();
     const leftMs = Math.min(this.#remainingTtlMs, expiresAtMs - clusterClock.estimateMs(clock.monotonicMs()));
     this.#renewAfter(leftMs - ttlMs * (1 - RENEW_AT_TTL_FRACTION));
   }
@@ -118,7 +120,7 @@ export class Lease implements AsyncDisposable {
   async #renew(): Promise<void> {
     if (this.#hasEnded) return;
     const { clock, clusterClock } = this.#context;
-    const [sinceMs, sinceWall] = [clock.monotonicMs(), clock.physicalMicros()];
+    const [sinceMs, sleptBeforeMs] = [clock.monotonicMs(), clusterClock.settledSleepMs];
     const { record: held, sinceMs: heldSinceMs } = this.#grant;
     // A starting node may report a time in the past. An expiry based on that time would let a contender take the lock.
     const extendedMs = held.expiresAtMs + Math.floor(sinceMs - heldSinceMs);
@@ -126,7 +128,7 @@ export class Lease implements AsyncDisposable {
     try {
       const version = await this.#write(record, Math.min(Math.max(1, this.#remainingTtlMs), WRITE_TIMEOUT_MS));
       if (version === undefined) return this.#markLost('another client has taken it, or its key was changed');
-      this.#grant = { record, version, sinceMs, sinceWall };
+      this.#grant = { record, version, sinceMs, sleptBeforeMs };
       this.#renewalError = undefined;
       if (this.#isHeld) this.#schedule();
     } catch (error) {

@@ -118,7 +118,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     const known = typeof from === 'string' ? undefined : from;
     this.#positions = known?.positions;
     this.#sinceStart = new Stopwatch(deps.clock);
-    this.#initialAgeMs = known === undefined ? 0 : this.#clusterTimeMs - known.atMs;
+    this.#initialAgeMs = known === undefined ? 0 : this.#clusterTimeMs + this.#presumedSleepMs - known.atMs;
     if (from === 'snapshot') this.#snapshot = { reportsDeletion: false, listing: undefined, through: '' };
     if (known?.through !== undefined)
       this.#snapshot = { reportsDeletion: true, listing: undefined, through: known.through };
@@ -138,7 +138,15 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    */
   get cursor(): string {
     const known = { positions: this.#positions ?? new Map(), through: this.#snapshot?.through };
-    return this.#deps.cursors.make(known, this.#clusterTimeMs - this.#disconnectedMs);
+    // The time since the last message includes a presumed sleep, which the cluster's time lacks.
+    return this.#deps.cursors.make(
+      known,
+      this.#clusterTimeMs - Math.max(0, this.#disconnectedMs - this.#presumedSleepMs),
+    );
+  }
+
+  get #presumedSleepMs(): number {
+    return this.#deps.engine.nodes.clusterClock.presumedSleepMs();
   }
 
   get #clusterTimeMs(): number {

@@ -65,7 +65,7 @@ export class Watches {
     const signal = signalOf(options);
     if (cursor !== undefined && snapshot) refuse('a watch cannot have both a cursor and a snapshot: give one of them');
     const cursors = this.#cursors(range);
-    const nowMs = this.#deps.dispatch.clusterTimeMs();
+    const nowMs = this.#deps.dispatch.clusterTimeMs() + this.#deps.engine.nodes.clusterClock.presumedSleepMs();
     const from = cursor === undefined ? (snapshot ? 'snapshot' : 'now') : cursors.read(cursor, nowMs);
     let stopListening = (): void => undefined;
     const watcher: Watcher = new Watcher({ ...this.#deps, reads: this.#reads, cursors }, range, from, () => {
