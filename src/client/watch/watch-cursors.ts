@@ -1,6 +1,6 @@
 /** Creates and verifies watch cursors: signed strings that hold a position in each node's change log. */
 import { rangeFingerprint } from '../../core/scan/cursor.js';
-import type { KeyRange } from '../../core/scan/key-range.js';
+import { boundProblem, type KeyRange } from '../../core/scan/key-range.js';
 import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
 import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
@@ -58,9 +58,7 @@ export class WatchCursors {
     const sealed = bytes && splitMac(bytes);
     if (sealed === undefined || !sameMac(sealed.mac, this.seal.mac(this.#secret, sealed.encoded)))
       refuse(INVALID_CURSOR_MESSAGE);
-    const [fingerprint, atMs, positions, through] = JSON.parse(
-      new TextDecoder().decode(sealed.encoded),
-    ) as SerializedCursor;
+    const [fingerprint, atMs, positions, through] = parseCursor(sealed.encoded) ?? refuse(INVALID_CURSOR_MESSAGE);
     if (fingerprint !== rangeFingerprint(this.range))
       refuse(
         'the cursor was made with another range: pass the same key, prefix, from and to, or begin without a cursor',
@@ -71,6 +69,21 @@ export class WatchCursors {
       positions: new Map(positions.map(([node, log, position]) => [node, { log, position }])),
       through: through ?? undefined,
     };
+  }
+}
+
+/** Checks every field, because anyone can sign a cursor unless `cursorSecret` is set. */
+function parseCursor(encoded: Uint8Array): SerializedCursor | undefined {
+  const isText = (text: unknown): boolean => boundProblem('text', text) === undefined;
+  try {
+    const cursor = JSON.parse(new TextDecoder().decode(encoded)) as SerializedCursor;
+    const [, atMs, positions, through] = cursor;
+    const arePositions = positions.every(
+      ([node, log, position]) => isText(node) && isText(log) && Number.isSafeInteger(position) && position >= 0,
+    );
+    return arePositions && Number.isFinite(atMs) && (through === null || isText(through)) ? cursor : undefined;
+  } catch {
+    return undefined;
   }
 }
 

@@ -7,7 +7,7 @@
  * A later version must keep the first byte and the MAC, so that this SDK can tell its cursors from arbitrary text.
  */
 import { hashText } from '../util/hash.js';
-import type { KeyRange } from './key-range.js';
+import { boundProblem, type KeyRange } from './key-range.js';
 import { LEVELS, type Level } from '../level.js';
 
 export const CURSOR_VERSION = 1;
@@ -42,6 +42,7 @@ export function decodeCursor(encoded: Uint8Array): Cursor | undefined {
   if (level === undefined || encoded[1]! > (LEVEL_BITS | REVERSE)) return undefined;
   const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.byteLength);
   const position = new TextDecoder('utf-8', { ignoreBOM: true }).decode(encoded.subarray(HEAD_BYTES));
+  if (boundProblem('position', position) !== undefined) return undefined;
   return { level, fingerprint: view.getUint32(2), reverse: (encoded[1]! & REVERSE) !== 0, position };
 }
 

@@ -55,9 +55,9 @@ export function intersectRanges(range: KeyRange, other: { readonly from: string;
   return { from, to: lowerEnd(range.to, other.to), reverse: range.reverse };
 }
 
-/** Returns the part of a range that remains after the key `through`. */
+/** Returns the part of a range that remains after the key `through`, which may lie outside it. */
 export function rangeAfterKey(range: KeyRange, through: string): KeyRange {
-  return range.reverse ? { ...range, to: through } : { ...range, from: keyAfter(through) };
+  return intersectRanges(range, range.reverse ? { from: '', to: through } : { from: keyAfter(through), to: '' });
 }
 
 /** Returns the part of a range up to and including the key `through`, in scan order. */

@@ -3,7 +3,7 @@ import type { Ballot } from '../../../core/register/ballot.js';
 import type { ChooseSlot } from '../../../core/transaction/slot-choice.js';
 import type { DecodeBudget } from '../../../core/values/decode-budget.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
-import { boundProblem, intersectRanges, rangeAfterKey, type KeyRange } from '../../../core/scan/key-range.js';
+import { boundProblem, rangeAfterKey, type KeyRange } from '../../../core/scan/key-range.js';
 import { isLevel, type Level } from '../../../core/level.js';
 import {
   KEEP_EXPIRY,
@@ -155,7 +155,7 @@ export function remainingRange({ after, from, to, reverse }: UnaryList): KeyRang
   const problem = boundProblem('after', after);
   if (problem !== undefined) throw new CodecError(problem);
   const range = { from, to, reverse };
-  return after === '' ? range : intersectRanges(range, rangeAfterKey({ from: '', to: '', reverse }, after));
+  return after === '' ? range : rangeAfterKey(range, after);
 }
 
 export function getReplyMessage(reply: ValueReply): Record<string, unknown> {
