@@ -23,19 +23,19 @@ export function isAtLeastAsNew(seenState: SeenKeyState | undefined, reply: Value
 export class SeenVersions {
   readonly all: Map<KeyHash, SeenKeyState>;
 
-  constructor(known: ReadonlyMap<KeyHash, SeenKeyState>) {
-    this.all = new Map(known);
+  constructor(private readonly fromToken: ReadonlyMap<KeyHash, SeenKeyState>) {
+    this.all = new Map(fromToken);
   }
 
   get size(): number {
     return this.all.size;
   }
 
-  /** The highest timestamp that the session has seen, or 0 if it tracks no keys. */
-  get newest(): Micros {
-    let newest = 0;
-    for (const { accepted } of this.all.values()) newest = Math.max(newest, accepted.time);
-    return newest;
+  /** Returns the time of the key's state if only the token vouches for that state. */
+  unconfirmedTimeOf(key: string): Micros | undefined {
+    const state = this.of(key);
+    if (state === undefined || state !== this.fromToken.get(hashOfKey(key))) return undefined;
+    return Math.max(state.accepted.time, state.version.time);
   }
 
   of(key: string): SeenKeyState | undefined {

@@ -4,6 +4,7 @@ import {
   COMPARE_AND_SET_OPTION_NAMES,
   DELETE_OPTION_NAMES,
   GET_OPTION_NAMES,
+  INCREMENT_OPTION_NAMES,
   PUT_OPTION_NAMES,
   type SessionOptions,
   type CompareAndSetOptions,
@@ -16,7 +17,8 @@ import {
 import { refuse, checkKey } from '../calls/settings.js';
 import { SessionTokens } from './session-tokens.js';
 import { SeenVersions } from './seen-versions.js';
-import type { Ballot } from '../../core/register/ballot.js';
+import { WriteOrder } from './write-order.js';
+import { deepCopy } from '../calls/copy-arguments.js';
 import { invalidArgument, permanentRefusal, type FulcrumError } from '../../core/errors.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import { supersededReceipt } from '../../core/receipt.js';
@@ -53,6 +55,7 @@ export class Session {
   readonly #deps: SessionDeps;
   readonly #tokens: SessionTokens;
   readonly #seenVersions: SeenVersions;
+  readonly #order: WriteOrder;
   readonly #keysMax: number;
 
   /** Internal: use `client.session()`. Throws INVALID_ARGUMENT. */
@@ -62,8 +65,7 @@ export class Session {
     this.#keysMax = checkKeysMax(options);
     this.#tokens = new SessionTokens(seal, engine.nodes.view.name, cursorSecret);
     this.#seenVersions = new SeenVersions(options.token === undefined ? new Map() : this.#tokens.read(options.token));
-    // Order this client's writes after everything in the token, including other clients' writes.
-    engine.advancePast(this.#seenVersions.newest);
+    this.#order = new WriteOrder(deps, this.#seenVersions);
   }
 
   /**
@@ -126,10 +128,11 @@ export class Session {
       const expect = optionalExpectation(options);
       const { dispatch } = this.#deps;
       const waiter = this.#createWriteWaiter(key, true, resolve, reject);
-      const deadlineMs = dispatch.deadline(options);
-      dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, {
-        above: this.#highestSeenBallot(key),
-      });
+      this.#order
+        .after(key, options, DELETE_OPTION_NAMES, (given, above) =>
+          dispatch.mutate(key, { kind: 'delete', expect }, given, dispatch.deadline(given), waiter, { above }),
+        )
+        .catch(reject);
     });
   }
 
@@ -142,12 +145,12 @@ export class Session {
     this.#checkCapacity(key);
     const { incrementer, engine } = this.#deps;
     const write: { stands?: boolean } = {};
-    const result = await incrementer.run(key, by, options, {
-      above: this.#highestSeenBallot(key),
-      onReply: (reply) => {
-        write.stands = this.#seenVersions.wrote(key, false, reply, engine.nodes.ring.replicasOf(key).length);
-      },
-    });
+    const onReply = (reply: MutateReply): void => {
+      write.stands = this.#seenVersions.wrote(key, false, reply, engine.nodes.ring.replicasOf(key).length);
+    };
+    const result = await this.#order.after(key, options, INCREMENT_OPTION_NAMES, (given, above) =>
+      incrementer.run(key, by, given, { above, onReply }),
+    );
     // An increment that fell back to compare-and-set reports no ballot for the session to track, so read the key to get
     // one. The increment was applied, so a failed read must not reject the call.
     write.stands ??= await this.#get(key, { level: 'QUORUM', signal: options.signal }).then(
@@ -183,17 +186,13 @@ export class Session {
       this.#checkCapacity(key);
       const { dispatch } = this.#deps;
       const waiter = this.#createWriteWaiter(key, false, resolve, reject);
-      const terms = { ...wanted, above: this.#highestSeenBallot(key) };
-      dispatch.put(key, value, terms, options, dispatch.deadline(options), waiter);
+      const kept = this.#order.mayDelay(key) ? deepCopy(value) : value;
+      this.#order
+        .after(key, options, PUT_OPTION_NAMES, (given, above) =>
+          dispatch.put(key, kept, { ...wanted, above }, given, dispatch.deadline(given), waiter),
+        )
+        .catch(reject);
     });
-  }
-
-  /**
-   * Returns the highest Paxos ballot that this session has seen for the key. The session's next write is ordered after
-   * it.
-   */
-  #highestSeenBallot(key: string): Ballot | undefined {
-    return this.#seenVersions.of(key)?.accepted;
   }
 
   #createWriteWaiter(

@@ -6,7 +6,7 @@
  *   process: name length 1 | name, UTF-8 | incarnation 8
  *   key: hash 8 | time 8 | process index 2 | sub 4 | flags 1 | version 22, if flagged
  */
-import { isWellFormedBallot, sameProcess, type Ballot, type ProcessId } from '../register/ballot.js';
+import { isWellFormedBallot, type Ballot, type ProcessId } from '../register/ballot.js';
 import type { SeenState } from './seen-state.js';
 import { hashText } from '../util/hash.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../register/version.js';
@@ -36,8 +36,8 @@ export function hashOfKey(key: string): KeyHash {
 
 /** Encodes a session token without its MAC. */
 export function encodeSeenStates(seenStates: ReadonlyMap<KeyHash, SeenKeyState>): Uint8Array {
-  const processes: ProcessId[] = [];
-  const indexes = [...seenStates.values()].map(({ accepted }) => findOrAddProcess(accepted, processes));
+  const processes = [...new Map(seenStates.values().map(({ accepted }) => [processName(accepted), accepted])).values()];
+  const indexes = new Map(processes.map((process, index) => [processName(process), index]));
   const names = processes.map(({ node }) => new TextEncoder().encode(node));
   const head = names.reduce((bytes, name) => bytes + 1 + name.length + 8, 1 + 2);
   const apart = [...seenStates.values()].filter((seenState) => (flagsOf(seenState) & EXPLICIT_VERSION) !== 0).length;
@@ -51,11 +51,8 @@ export function encodeSeenStates(seenStates: ReadonlyMap<KeyHash, SeenKeyState>)
     out.incarnation(incarnation);
   }
   out.uint32(seenStates.size);
-  let at = 0;
-  for (const [hash, seenState] of seenStates) {
-    writeSeenState(out, hash, seenState, indexes[at]!);
-    at += 1;
-  }
+  for (const [hash, seenState] of seenStates)
+    writeSeenState(out, hash, seenState, indexes.get(processName(seenState.accepted))!);
   return bytes;
 }
 
@@ -72,7 +69,9 @@ export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState
     const seenStates = new Map<KeyHash, SeenKeyState>();
     for (let left = from.takeUint32(); left > 0; left -= 1) {
       const [hash, seenState] = readSeenState(from, processes);
-      if (!isWellFormedBallot(seenState.accepted)) return undefined;
+      // A node closes the connection if a frame has a malformed ballot or version.
+      const { accepted, version } = seenState;
+      if (!isWellFormedBallot(accepted) || !Number.isSafeInteger(version.time) || version.time < 0) return undefined;
       seenStates.set(hash, seenState);
     }
     return from.isAtEnd ? seenStates : undefined;
@@ -81,10 +80,8 @@ export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState
   }
 }
 
-function findOrAddProcess(accepted: Ballot, processes: ProcessId[]): number {
-  const known = processes.findIndex((process) => sameProcess(process, accepted));
-  if (known >= 0) return known;
-  return processes.push({ node: accepted.node, incarnation: accepted.incarnation }) - 1;
+function processName({ node, incarnation }: ProcessId): string {
+  return incarnation + node;
 }
 
 function flagsOf({ accepted, version, absent }: SeenKeyState): number {
