@@ -95,7 +95,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
   enter(call: Call): void {
     const isContended = call.items !== undefined && this.#contention.started(call.items);
     const name = isContended ? 'contended' : call.payloadBytes > LARGE_VALUE_BYTES ? 'large' : call.kind;
-    call.flow = (this.#flows[call.traffic] ??= createFlows())[name];
+    const flow = (call.flow = (this.#flows[call.traffic] ??= createFlows())[name]);
+    if (flow.limit.activeFlows === 0) flow.limit.forgetServiceTime();
     call.isLaterStep = !isContended && call.steps?.hasStarted === true;
     if (this.#isClosed) this.handler.rejectUnsent(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#admitOrEnqueue(call);
@@ -108,7 +109,9 @@ export class AdmissionQueue implements WorkOwner<Call> {
     if (call.items !== undefined) this.#contention.ended(call.items);
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
-    this.#queue.finish(call, call.flow!, this.#sampleOf(call, hasFailed, nowMs));
+    const sample = this.#sampleOf(call, hasFailed, nowMs);
+    if (sample !== undefined) (call.flow as CallFlow).limit.sampled(call.last!.sentMs, nowMs);
+    this.#queue.finish(call, call.flow!, sample);
   }
 
   /** Takes a call that has ended unsent out of the queue. */
@@ -234,7 +237,26 @@ export class AdmissionQueue implements WorkOwner<Call> {
   }
 }
 
+/**
+ * Property 1: the time in service of earlier work says nothing about the next. It expires when no call is left, or when
+ * a whole call has run since the last sample, as beside a stalled call.
+ */
+class CallLimit extends AdaptiveLimit {
+  #sampledAtMs = -Infinity;
+
+  forgetServiceTime(): void {
+    this.stepMs = this.fixedMs = 0;
+  }
+
+  /** Call this before the sample is recorded. */
+  sampled(sentMs: number, nowMs: number): void {
+    if (this.#sampledAtMs < sentMs) this.forgetServiceTime();
+    this.#sampledAtMs = nowMs;
+  }
+}
+
 class CallFlow extends Flow<Call> {
+  declare readonly limit: CallLimit;
   lastWriteAtMs = -Infinity;
   #longestMs = 0;
   #longestConcurrency = 0;
@@ -250,7 +272,7 @@ class CallFlow extends Flow<Call> {
 
 /** Property 4: writes and commits get equal shares of one limit. With two limits, one kind could take nearly all. */
 function createFlows(): Record<WorkKind | 'large' | 'contended', CallFlow> {
-  const create = (limit = new AdaptiveLimit(LIMIT)): CallFlow => new CallFlow(limit);
+  const create = (limit = new CallLimit(LIMIT)): CallFlow => new CallFlow(limit);
   const write = create();
   return { read: create(), write, commit: create(write.limit), large: create(), contended: create() };
 }
