@@ -109,9 +109,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
     if (call.items !== undefined) this.#contention.ended(call.items);
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
-    const sample = this.#sampleOf(call, hasFailed, nowMs);
-    if (sample !== undefined) (call.flow as CallFlow).limit.sampled(call.last!.sentMs, nowMs);
-    this.#queue.finish(call, call.flow!, sample);
+    if (call.last !== null) (call.flow as CallFlow).limit.ended(call.last.sentMs, nowMs);
+    this.#queue.finish(call, call.flow!, this.#sampleOf(call, hasFailed, nowMs));
   }
 
   /** Takes a call that has ended unsent out of the queue. */
@@ -239,19 +238,19 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
 /**
  * Property 1: the time in service of earlier work says nothing about the next. It expires when no call is left, or when
- * a whole call has run since the last sample, as beside a stalled call.
+ * a whole call has run since the last one ended, as beside a stalled call.
  */
 class CallLimit extends AdaptiveLimit {
-  #sampledAtMs = -Infinity;
+  #lastEndedAtMs = -Infinity;
 
   forgetServiceTime(): void {
     this.stepMs = this.fixedMs = 0;
   }
 
-  /** Call this before the sample is recorded. */
-  sampled(sentMs: number, nowMs: number): void {
-    if (this.#sampledAtMs < sentMs) this.forgetServiceTime();
-    this.#sampledAtMs = nowMs;
+  /** Call this before the call's sample is recorded. */
+  ended(sentMs: number, nowMs: number): void {
+    if (this.#lastEndedAtMs < sentMs) this.forgetServiceTime();
+    this.#lastEndedAtMs = nowMs;
   }
 }
 
