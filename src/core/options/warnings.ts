@@ -1,4 +1,4 @@
-/** The SDK's warnings (docs/sdk/client.md). */
+/** The SDK's warnings (docs/sdk/transactions.md). */
 export type WarningCode = 'FULCRUM_TRANSACTION_POLICY';
 
 /** Called for every occurrence. The implementation suppresses repetitions. */
