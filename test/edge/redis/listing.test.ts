@@ -3,9 +3,9 @@ import test from 'ava';
 import type { RawRedis } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
 
-async function scanned(redis: RawRedis, options: string): Promise<string[]> {
+async function scanned(redis: RawRedis, options: string, first = '0'): Promise<string[]> {
   const found: string[] = [];
-  let cursor = '0';
+  let cursor = first;
   do {
     const [next, keys] = (await redis.say(`SCAN ${cursor} ${options}`)) as [string, string[]];
     found.push(...keys);
@@ -24,6 +24,22 @@ test('listings omit a key that is only locked, and include one that only a minor
   t.deepEqual(await redis.say('KEYS [a-d]'), ['b', 'd']);
   t.is(await redis.say('DBSIZE'), 3);
   for (const count of [1, 2, 3, 100]) t.deepEqual(await scanned(redis, `COUNT ${count}`), ['b', 'd', 'f']);
+});
+
+test("the cursor of another SCAN returns only keys of this one's database and pattern", async (t) => {
+  const { redis } = await startTestEndpoint(t);
+  const cursors: string[] = [];
+  for (const database of [0, 2, 1]) {
+    await redis.say(`SELECT ${database}`);
+    await redis.say(`MSET a${database} 1 b${database} 1 c${database} 1`);
+    for (const pattern of ['a*', 'c*'])
+      cursors.push(((await redis.say(`SCAN 0 MATCH ${pattern} COUNT 1`)) as [string])[0]);
+  }
+  for (const [pattern, own] of Object.entries({ 'b*': ['b1'], '*': ['a1', 'b1', 'c1'] })) {
+    const found = new Set<string>();
+    for (const cursor of cursors) for (const key of await scanned(redis, `MATCH ${pattern}`, cursor)) found.add(key);
+    t.deepEqual([...found].sort(), own);
+  }
 });
 
 test('a listing reads no key that a scan confirms', async (t) => {

@@ -98,6 +98,16 @@ test.serial('a caller takes an expired lock as soon as it wakes', async (t) => {
   t.true(rival.holds);
 });
 
+test.serial('sleeps within the allowed clock skew add up against a lease', async (t) => {
+  const [cluster, holder] = await contenders(1);
+  await cluster.settle(holder.lock(0));
+  const holds = [400, 400, 400, 400, 400].map((sleptMs) => {
+    holder.machine.wallOffsetMs += sleptMs;
+    return holder.holds;
+  });
+  t.deepEqual([holds[0], holds.at(-1)], [true, false]);
+});
+
 test.serial('a holder that wakes too late without a network gets its abort event within a second', async (t) => {
   const [cluster, holder] = await contenders(1);
   await cluster.settle(holder.lock(0, 9_000));
