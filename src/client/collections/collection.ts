@@ -33,7 +33,7 @@ import {
   type ScanItem,
   type ScanOptions,
 } from '../scan/scan-options.js';
-import { tagWithStoredKey } from './prefixed-key-lookup.js';
+import { tagWithOrigin } from './read-origins.js';
 import { SchemaCheck } from './schema-check.js';
 import type { CheckedValue } from './schema-writer.js';
 import { isObject } from './value-diff.js';
@@ -310,7 +310,7 @@ export class Collection<Input = unknown, Output = Input> {
         : { ...copyOptions(options), key: this.#prefixedKey(options.key) };
     return new CollectionWatcher(this.#store.watch(within), async (change) => {
       const value = change.deleted ? undefined : await this.#validator.read(change.key, change.value, change.version);
-      return tagWithStoredKey(change.key, { ...change, key: change.key.slice(this.prefix.length), value });
+      return tagWithOrigin(change, { ...change, key: change.key.slice(this.prefix.length), value });
     });
   }
 
@@ -328,7 +328,7 @@ export class Collection<Input = unknown, Output = Input> {
     const stored = this.#prefixedKey(key);
     const hasValue = result.found && !result.unchanged;
     const value = hasValue ? await this.#validator.read(stored, result.value, result.version) : undefined;
-    return tagWithStoredKey(stored, { ...result, key, value });
+    return tagWithOrigin({ key: stored, value: result.value }, { ...result, key, value });
   }
 
   async #write(
@@ -379,7 +379,7 @@ export class Collection<Input = unknown, Output = Input> {
 
   async #validateScanItem(item: ScanItem): Promise<ScanItem<Output>> {
     const value = await this.#validator.read(item.key, item.value, item.version);
-    return tagWithStoredKey(item.key, { ...item, key: item.key.slice(this.prefix.length), value });
+    return tagWithOrigin(item, { ...item, key: item.key.slice(this.prefix.length), value });
   }
 }
 

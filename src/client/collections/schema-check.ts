@@ -37,11 +37,6 @@ export class SchemaCheck<Output> {
     });
   }
 
-  /** Returns the stored form of an object that `read` returned, and otherwise undefined. */
-  storedFormOf(value: unknown): unknown {
-    return isObject(value) ? this.#storedForms.get(value) : undefined;
-  }
-
   /**
    * Validates a value before a write, and returns the form to store. `previous` is the stored value that the caller read
    * and now changes. Without it, the write replaces the whole value.
@@ -50,7 +45,7 @@ export class SchemaCheck<Output> {
     const schema = this.#schema;
     if (schema === undefined) return { stored: given, value: given as Output };
     const isUpdate = previous !== undefined;
-    const stored = isUpdate ? previous : this.storedFormOf(given);
+    const stored = isUpdate || !isObject(given) ? previous : this.#storedForms.get(given);
     const read: EarlierRead | undefined = stored === undefined ? undefined : { stored, isUpdate };
     if (!this.#isAsync) {
       const runs = this.#writer.prepare<Output>(key, given, read);

@@ -2,7 +2,7 @@ import type { Expectation } from '../../core/register/operation.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { parseExpectOption } from '../calls/writes.js';
 import { Collection } from '../collections/collection.js';
-import { storedKeyOf } from '../collections/prefixed-key-lookup.js';
+import { originOf } from '../collections/read-origins.js';
 import type { SchemaCheck } from '../collections/schema-check.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from '../scan/scan-options.js';
@@ -45,13 +45,11 @@ export class AtomicOperation<Input = unknown> {
     const stored = this.#scope.storedKey(key);
     checkKey(stored);
     this.#builder.check(stored, parseCheckArgument(stored, expect));
-    const isRead = typeof expect === 'object' && 'value' in expect;
-    if (isRead) this.#previousValues.set(stored, this.#scope.check?.storedFormOf(expect.value));
-    const origin =
-      typeof expect === 'object' && 'key' in expect && expect.key === key ? storedKeyOf(expect) : undefined;
-    if (origin !== undefined && origin !== stored) {
+    const origin = typeof expect === 'object' ? originOf(expect) : undefined;
+    if (origin?.key === stored) this.#previousValues.set(stored, origin.value);
+    else if (origin !== undefined && Reflect.get(expect as object, 'key') === key) {
       this.#builder.invalidate(
-        `the check of ${JSON.stringify(stored)} got a collection's read of ${JSON.stringify(origin)}. ` +
+        `the check of ${JSON.stringify(stored)} got a collection's read of ${JSON.stringify(origin.key)}. ` +
           'Nothing was sent; check and write that key through atomic().collection(collection), which adds the prefix',
       );
     }

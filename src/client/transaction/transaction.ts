@@ -1,7 +1,7 @@
 /** The objects through which the function of `client.transaction` reads and writes. */
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
-import { tagWithStoredKey } from '../collections/prefixed-key-lookup.js';
+import { tagWithOrigin } from '../collections/read-origins.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 import { checkDeleteOptions } from './write-arguments.js';
@@ -71,8 +71,8 @@ export class Transaction {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
           this.#previousValues.set(read.key, read.value);
-          if (!read.found) return tagWithStoredKey(read.key, { ...read, key });
-          return tagWithStoredKey(read.key, {
+          if (!read.found) return tagWithOrigin(read, { ...read, key });
+          return tagWithOrigin(read, {
             ...read,
             key,
             value: await check.read(read.key, read.value, read.version),

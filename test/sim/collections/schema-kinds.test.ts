@@ -332,3 +332,11 @@ test('a delete in a transaction refuses a condition that it would not check', si
     refusal,
   );
 });
+
+test('atomic() writes back a converted number that it has checked', simulated, async (t, db) => {
+  const prices = db.collection('c/', Priced.shape.price);
+  await prices.put('k', 1999);
+  const read = await prices.get('k');
+  await db.atomic().collection(prices).check('k', read).put('k', read.value!).commit();
+  t.is(await storedIn(db), 1999);
+});
