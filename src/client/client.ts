@@ -646,7 +646,7 @@ export class Client {
    * await users.put('1', { name: 'Ada' });
    */
   collection<In = unknown, Out = In>(prefix: string, schema?: StandardSchema<In, Out>): Collection<In, Out> {
-    return new Collection(this, prefix, schema, this.#deps.codec, this.dispatch.gate);
+    return new Collection(this, prefix, schema, this.dispatch.codec, this.dispatch.gate);
   }
 
   /**

@@ -81,7 +81,7 @@ export class Dispatch {
   constructor(
     private readonly settings: Pick<Settings, 'level' | 'allowStale' | 'timeoutMs' | 'hasDefaultTimeout'>,
     private readonly engine: Engine,
-    private readonly codec: ValueCodec,
+    readonly codec: ValueCodec,
     readonly warn: Warn = () => undefined,
   ) {}
 

@@ -1,5 +1,5 @@
 /** What a collection's result was made from. The result's own `key` omits the prefix, and its value is converted. */
-export interface ReadOrigin {
+interface ReadOrigin {
   readonly key: string;
   readonly value: unknown;
 }

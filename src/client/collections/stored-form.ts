@@ -88,7 +88,7 @@ export function* harmlessEdits<E extends Edit>(
   return harmless;
 }
 
-export interface RestoredInput {
+interface RestoredInput {
   readonly input: unknown;
   readonly output: unknown;
   /** Whether the schema needs stored fields that its output lacks. */

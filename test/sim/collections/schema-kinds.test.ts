@@ -340,3 +340,11 @@ test('atomic() writes back a converted number that it has checked', simulated, a
   await db.atomic().collection(prices).check('k', read).put('k', read.value!).commit();
   t.is(await storedIn(db), 1999);
 });
+
+test('a collection stores and changes a Temporal value', simulated, async (t, db) => {
+  const { PlainDate } = Temporal;
+  const rows = rowsOf(db, z.object({ id, on: z.instanceof(PlainDate) }));
+  await rows.put('k', { on: new PlainDate(2027, 3, 1) });
+  await rows.update('k', (row) => ({ ...row, on: new PlainDate(2027, 3, 2) }));
+  t.is(JSON.stringify((await rows.get('k')).value!['on']), '"2027-03-02"');
+});
