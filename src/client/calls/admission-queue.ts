@@ -109,7 +109,7 @@ export class AdmissionQueue implements WorkOwner<Call> {
     if (call.items !== undefined) this.#contention.ended(call.items);
     if (this.#throttle !== undefined && call.page?.hasValues === true)
       this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
-    if (call.last !== null) (call.flow as CallFlow).limit.ended(call.last.sentMs, nowMs);
+    if (call.last !== null) (call.flow as CallFlow).limit.ended(call.last.sentMs, call.wasQueued, nowMs);
     this.#queue.finish(call, call.flow!, this.#sampleOf(call, hasFailed, nowMs));
   }
 
@@ -238,7 +238,8 @@ export class AdmissionQueue implements WorkOwner<Call> {
 
 /**
  * Property 1: the time in service of earlier work says nothing about the next. It expires when no call is left, or when
- * a whole call has run since the last one ended, as beside a stalled call.
+ * a whole call has run since the last one ended, as beside a stalled call. Property 2: a call from a backlog is no new
+ * work, and one quick reply must not take away the reserve of those behind it.
  */
 class CallLimit extends AdaptiveLimit {
   #lastEndedAtMs = -Infinity;
@@ -248,8 +249,8 @@ class CallLimit extends AdaptiveLimit {
   }
 
   /** Call this before the call's sample is recorded. */
-  ended(sentMs: number, nowMs: number): void {
-    if (this.#lastEndedAtMs < sentMs) this.forgetServiceTime();
+  ended(sentMs: number, wasQueued: boolean, nowMs: number): void {
+    if (!wasQueued && this.#lastEndedAtMs < sentMs) this.forgetServiceTime();
     this.#lastEndedAtMs = nowMs;
   }
 }
