@@ -24,7 +24,7 @@ export class AsyncStackMarker implements CallStacks {
     const { [run.frameName]: awaitTask } = {
       [run.frameName]: async (): Promise<T> => {
         try {
-          return await task();
+          return await fulcrumTask(task);
         } finally {
           run.mark = undefined;
         }
@@ -39,13 +39,21 @@ export class AsyncStackMarker implements CallStacks {
   }
 }
 
+/** Bun shows no computed names, so there this frame identifies the unnamed one that follows it. */
+async function fulcrumTask<T>(task: () => T | Promise<T>): Promise<T> {
+  return await task();
+}
+
 function isOnStack(frameName: string): boolean {
   const { stackTraceLimit } = Error;
   const prepareStackTrace: unknown = Reflect.get(Error, 'prepareStackTrace');
   // Unlike an assignment, Reflect.set does not throw under --frozen-intrinsics.
   Reflect.set(Error, 'stackTraceLimit', Infinity);
   Reflect.set(Error, 'prepareStackTrace', (_: Error, frames: readonly NodeJS.CallSite[]) =>
-    frames.some((frame) => frame.getFunctionName() === frameName),
+    frames.some((frame, index) => {
+      const name = frame.getFunctionName();
+      return name === frameName || (name === '' && frames[index - 1]?.getFunctionName() === 'fulcrumTask');
+    }),
   );
   try {
     const trace: { stack?: unknown } = {};

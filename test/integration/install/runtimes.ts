@@ -40,6 +40,11 @@ await db.transaction(async (tx) => {
   tx.put(prefix + 'b', (await tx.get(prefix + 'a')).value.name);
   tx.put(prefix + 'c', 3);
 });
+const writeDirectly = async (tx) => {
+  await tx.get(prefix + 'a');
+  await db.put(prefix + 'direct', 1);
+};
+await assert.rejects(db.transaction(writeDirectly), { code: 'INVALID_ARGUMENT' });
 while ((await watch.next()).value.key !== prefix + 'c');
 
 const keys = [];
