@@ -4,7 +4,7 @@
  * Most receipts differ only in version and duration. The other fields form a {@link ReceiptShape}, which is cached,
  * shared between receipts and sent once per frame.
  */
-import { replicasInMask, type Level } from './level.js';
+import { majority, replicasInMask, type Level } from './level.js';
 import { hasLwwWrites, prefersConsistency, servesWithoutMajority, type Policy } from './policy.js';
 
 /** Guarantees, strongest first. `quorum` means overlapping quorums with last-writer-wins ordering. */
@@ -53,6 +53,14 @@ export interface ReceiptShape {
    * most `quorum` until the key's next consensus write.
    */
   readonly afterLatencyWrite: boolean;
+}
+
+/**
+ * Returns the guarantee of a write that is ordered by its time. It follows from the acknowledgements that the write
+ * needed, not from those that had arrived, so that the same call always reports the same guarantee.
+ */
+export function lwwGuarantee(required: number, replicas: number): Guarantee {
+  return required >= majority(replicas) ? 'quorum' : 'eventual';
 }
 
 /** Marks a write as superseded by one that the caller has already seen, and caps its guarantee at `quorum`. */

@@ -165,7 +165,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n3 -60s
       w: put x 1 at ONE via n1              => ok eventual
       a: put x 2 via n2                     => ok linearizable
-      w again via n2                        => ok quorum superseded
+      w again via n2                        => ok eventual replicated superseded
       r: get x via n3                       => 2 linearizable
     `,
   },

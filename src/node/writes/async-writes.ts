@@ -2,6 +2,7 @@
  * Answers a write at ONE under PC/EC once it is on the local disk, while it runs by consensus (docs/protocol.md rule
  * 33). `WriteBacklog` keeps and repeats those that the owner path does not finish.
  */
+import { lwwGuarantee } from '../../core/receipt.js';
 import { ballotBound, prospectOf } from '../../core/register/async-write.js';
 import { compareBallots, NO_BALLOT } from '../../core/register/ballot.js';
 import type { Operation } from '../../core/register/operation.js';
@@ -90,7 +91,7 @@ export class AsyncWrites {
     const attempt = pending.attempt(completionOf(key, request.operation), (reply) => {
       this.#count(-1, -bytes);
       // Consensus can be faster than the local disk.
-      if (backlog.attempted(key, request.operation, reply, pending.isAnswered)) pending.answer(atOne(reply));
+      if (backlog.attempted(key, request.operation, reply, pending.isAnswered)) pending.answer(atOne(pending, reply));
       admission.release(bytes, '');
     });
     attempt.source = INTERNAL_SOURCE;
@@ -120,7 +121,8 @@ function isBelowLimit({ size, bytes }: typeof UNFINISHED_MAX): boolean {
 }
 
 /** The node that a write was forwarded to does not know its level. */
-function atOne(reply: Reply): Reply {
+function atOne({ replicas }: PendingWrite, reply: Reply): Reply {
   if (reply.kind !== 'mutated' || reply.receipt.level === 'ONE') return reply;
-  return { ...reply, receipt: { ...reply.receipt, level: 'ONE', required: 1 } } satisfies MutateReply;
+  const guarantee = lwwGuarantee(1, replicas.length);
+  return { ...reply, receipt: { ...reply.receipt, level: 'ONE', required: 1, guarantee } } satisfies MutateReply;
 }

@@ -2,7 +2,7 @@
 import type { Ballot } from '../../core/register/ballot.js';
 import { countBits, majority, replicasInMask, requiredReplicas } from '../../core/level.js';
 import type { DecidedOutcome } from '../../core/register/mutation.js';
-import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
+import { lwwGuarantee, type Guarantee, type ReceiptShape } from '../../core/receipt.js';
 import { withCounter, type MutateReply, type MutateRequest, type Reply } from '../../core/requests/request.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { conditionFailed, type ObservedKeyState, type ReplicaShortfall } from '../../core/requests/refusals.js';
@@ -30,9 +30,11 @@ export function receiptOf(
   { accepted, acknowledged, rounds, degraded }: ReplicationStatus,
 ): ReceiptShape {
   const { operation, idempotencyKey } = pending.request;
+  const { level, replicas } = pending;
   // A last-writer-wins write, or a write that follows one, is not linearizable even if it went through consensus
-  // (docs/protocol.md rules 11 and 12).
-  const guarantee: Guarantee = afterLww || operation.form === 'lww' ? 'quorum' : 'linearizable';
+  // (docs/protocol.md rules 11, 12 and 33).
+  let guarantee: Guarantee = afterLww ? 'quorum' : 'linearizable';
+  if (operation.form === 'lww') guarantee = lwwGuarantee(requiredReplicas(level, replicas.length), replicas.length);
   return pending.receipt(shapes, {
     guarantee,
     answered: acknowledged,

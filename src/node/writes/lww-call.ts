@@ -4,12 +4,12 @@
  */
 import type { Ballot } from '../../core/register/ballot.js';
 import { CLOCK_BOUND_MS, HINT_WAIT_MS } from '../../core/defaults.js';
-import { countBits, majority, replicasInMask } from '../../core/level.js';
+import { countBits, replicasInMask } from '../../core/level.js';
 import { LwwWrite, type LwwStep } from '../../core/register/lww-write.js';
 import { lwwState } from '../../core/register/mutation.js';
 import type { State } from '../../core/register/state.js';
 import { versionOf } from '../../core/register/version.js';
-import type { ReceiptShape } from '../../core/receipt.js';
+import { lwwGuarantee, type ReceiptShape } from '../../core/receipt.js';
 import type { MutateReply, MutateRequest, Reply } from '../../core/requests/request.js';
 import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
@@ -216,7 +216,7 @@ export function lwwReceipt(
 ): ReceiptShape {
   const { replicas } = pending;
   return pending.receipt(shapes, {
-    guarantee: required >= majority(replicas.length) ? 'quorum' : 'eventual',
+    guarantee: lwwGuarantee(required, replicas.length),
     answered: acknowledged,
     durableCopies: countBits(accepted),
     rounds: acknowledged === 2 ** replicas.indexOf(self.node) ? 0 : 1,

@@ -41,7 +41,7 @@ import { NO_PLACEMENT, type ReplicaPlacement } from '../cluster/replica-placemen
 import type { Floors, Observer } from './observer.js';
 import { Lineage } from './lineage.js';
 import { RangeChecker } from './range-checker.js';
-import { checkReceipt, holdsOwnHint, type Disks } from './receipt-checker.js';
+import { checkGuaranteeAtOne, checkReceipt, holdsOwnHint, type Disks } from './receipt-checker.js';
 import { Violation } from './violation.js';
 import { formatBallot } from './transcript.js';
 import { WriteOrderChecker } from './write-order-checker.js';
@@ -235,6 +235,7 @@ export class InvariantChecker implements Observer {
         this.lineage.attempted(one, request.key, request.operation.id);
     }
     this.#writeOrder.answered(request, reply);
+    checkGuaranteeAtOne(node, request, reply, this.#placement);
     checkReceipt(node, request.key, reply, this.#disks, this.#placement);
   }
 

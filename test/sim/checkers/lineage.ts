@@ -140,7 +140,8 @@ export class Lineage {
     const made = this.#known.get(name) ?? new Set([name]);
     // A retried last-writer-wins write can have several coordinators. Everything that any of them previously stored or
     // acknowledged for the key counts as an ancestor of the write.
-    if (!this.#known.has(name) || receipt.guarantee === 'eventual') {
+    const isDecided = receipt.guarantee !== 'eventual' || (receipt.policy === 'PC/EC' && receipt.acks > 1);
+    if (!this.#known.has(name) || !isDecided) {
       const replaced = this.#replaced.get(`${receipt.coordinator} ${name}`) ?? NO_BALLOT;
       for (const earlier of this.#known.get(ballotName(key, replaced)) ?? []) made.add(earlier);
       for (const earlier of this.#answeredBy(node, key)) made.add(earlier);

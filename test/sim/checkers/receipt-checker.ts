@@ -2,7 +2,7 @@
  * Checks each reply's receipt (its claimed consistency and number of copies) against what the disks hold at that time.
  */
 import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
-import type { Reply } from '../../../src/core/requests/request.js';
+import type { Reply, Request } from '../../../src/core/requests/request.js';
 import { formatVersion, type Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
 import type { MetadataEntry } from '../../../src/ports/store.js';
@@ -67,6 +67,14 @@ export function checkReceipt(node: string, key: string, reply: Answer, disks: Di
         `the receipt claims ${receipt.hinted} hinted copies, but a copy or hint exists only for ${kept.join()}`,
       );
   }
+}
+
+/** Throws if the guarantee of a plain write at ONE depends on how many replicas had it when it was answered. */
+export function checkGuaranteeAtOne(node: string, request: Request, reply: Answer, replicas: ReplicaPlacement): void {
+  if (request.kind !== 'mutate' || request.operation.form !== 'lww' || reply.receipt?.level !== 'ONE') return;
+  const { guarantee } = reply.receipt;
+  if (guarantee !== (replicas.of(request.key).length === 1 ? 'quorum' : 'eventual'))
+    throw new Violation('receipts are accurate', `${node} answers a write of ${request.key} at ONE as ${guarantee}`);
 }
 
 /** Whether the disk records the latest policy change as complete. Until then, no reply may claim to be linearizable. */

@@ -139,7 +139,7 @@ export const ASYNC_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     name: 'wrong clock at ONE',
     title: 'a write at ONE waits for consensus if its TTL cannot count from its ID',
     text: `
-      a: put x 1 ttl 4s at ONE minted -5s via n2 => ok quorum
+      a: put x 1 ttl 4s at ONE minted -5s via n2 => ok eventual replicated
       r: get x via n3                       => 1 linearizable
     `,
   },

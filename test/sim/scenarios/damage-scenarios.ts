@@ -176,7 +176,7 @@ export const DAMAGE_SCENARIOS: readonly DirectedScenario[] = [
       e: get y via n1                       => 0 linearizable
       run 5s
       damaged                               => n1 n2
-      f: put x 3 at ONE via n1              => ok quorum
+      f: put x 3 at ONE via n1              => ok eventual replicated
       run 1s
       damaged                               => none
       r: get x at ALL via n2                => 3 linearizable

@@ -41,7 +41,7 @@ export const MAJORITY_TIME_SCENARIOS: readonly DirectedScenario[] = [
       crash n1 n2 n3
       start n1 n2 n3                                           # the WAL must yield the same expiry
       r: get x via n2                       => 2 linearizable
-      c: put y 3 ttl 4s at ONE minted -5s via n2 => ok quorum
+      c: put y 3 ttl 4s at ONE minted -5s via n2 => ok eventual replicated
       s: get y via n3                       => 3 linearizable
       run 6s
       t: get y via n3                       => absent linearizable

@@ -18,8 +18,10 @@ export function describeOutcome(reply: Reply, request?: Request): string {
     case 'value':
       return describeValue(reply);
     case 'mutated': {
-      const { guarantee, replayed, superseded } = reply.receipt;
-      return `${reply.counter ?? reply.sums?.join(' ') ?? 'ok'} ${guarantee}${replayed ? ' replayed' : ''}${superseded ? ' superseded' : ''}`;
+      const { guarantee, replayed, superseded, level, acks } = reply.receipt;
+      const flags = { replicated: level === 'ONE' && guarantee === 'eventual' && acks > 1, replayed, superseded };
+      const named = Object.entries(flags).flatMap(([name, isSet]) => (isSet ? [name] : []));
+      return [reply.counter ?? reply.sums?.join(' ') ?? 'ok', guarantee, ...named].join(' ');
     }
     case 'error': {
       const refusal = reply.failedItem === undefined || reply.counter === undefined ? '' : ` ${reply.counter}`;
