@@ -21,7 +21,7 @@ import { checkRunHistory } from './checkers/history-checker.js';
 import { checkFastClockRecovery } from './fast-clock-recovery.js';
 import type { Plan } from './plan/plan.js';
 import { staysUnderPcEc } from './plan/mixed-levels.js';
-import { AsyncWriteConditions } from './checkers/async-write-conditions.js';
+import { AsyncWriteConditions, unfinishedWriteTimes } from './checkers/async-write-conditions.js';
 import { conflictsOn } from './checkers/lineage.js';
 import type { RangeCounts } from './checkers/range-checker.js';
 import { Recorder } from './checkers/recorder.js';
@@ -269,7 +269,7 @@ class PlanRun {
   #alignClocks(): void {
     const { scheduler, nodes } = this.#cluster;
     const operated = nodes.flatMap(({ disk }) => this.#plan.keys.map((key) => disk.synced(key)?.maxOpTime ?? 0));
-    const highest = Math.max(this.#watch.highestBallotTime, ...operated);
+    const highest = Math.max(this.#watch.highestBallotTime, ...operated, ...nodes.flatMap(unfinishedWriteTimes));
     const latest = Math.max(highest - EPOCH - scheduler.nowMs * 1_000, ...nodes.map(({ clock }) => clock.offset), 0);
     for (const { clock } of nodes) clock.set(latest + 1_000);
     this.#cluster.run(scheduler.nowMs + 3 * HEARTBEAT_MS);

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { drawClockPlan, drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import { PRODUCTION_SETTINGS, withPinnedSettings, type NodeSettings } from './plan/node-settings.js';
+import { drawZonePlan } from './plan/draw-zone-plan.js';
 import { withMixedLevels } from './plan/mixed-levels.js';
 import type { Plan } from './plan/plan.js';
 import { runPlan, type RunResult } from './run-plan.js';
@@ -169,4 +170,8 @@ test("a write at QUORUM does not get the receipt of a write at ONE in its owner'
 
 test('a superseded write at ONE is in the conflict ledger although its node lacked the winner', (t) => {
   t.is(runPlan(withMixedLevels(drawPlan(3_988))).violation, undefined);
+});
+
+test('a write at ONE that was acknowledged while most clocks were fast is finished once its time has come', (t) => {
+  t.is(runPlan(withMixedLevels(drawZonePlan(9_300_115))).violation, undefined);
 });

@@ -1,8 +1,10 @@
 /** Measures the conditions of a run that limit what a write at ONE guarantees under PC/EC. */
 import type { AsyncWriteLimits } from '../../../chaos/checkers/async-writes.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
+import { metadataCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { CLOCK_BOUND_MS } from '../../../src/core/defaults.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import type { SimNode } from '../cluster/sim-node.js';
 import { staysUnderPcEc } from '../plan/mixed-levels.js';
 import type { Fault, Plan } from '../plan/plan.js';
 
@@ -37,6 +39,12 @@ export class AsyncWriteConditions {
       windowSize: this.plan.windowSize,
     };
   }
+}
+
+/** The times of the writes that the node keeps as hints to itself. No record or ballot may show them yet. */
+export function unfinishedWriteTimes({ name, disk }: SimNode): number[] {
+  const hints = disk.metadata('hint', Infinity).map(({ bytes }) => metadataCodec.unpackHint(bytes));
+  return hints.filter(({ target }) => target === name).map(({ ballot }) => ballot.time);
 }
 
 function nodesFailedBy(fault: Fault): readonly string[] {
