@@ -22,6 +22,8 @@ interface ProxiedLinksOptions {
   readonly upstream?: UpstreamResolver | undefined;
   /** The latency between zones, which is saved in `folder`. */
   readonly zones?: ZoneSettings | undefined;
+  /** Whether to prefer the embedded server, because every account can control toxiproxy-server. */
+  readonly isPrivate?: boolean | undefined;
 }
 
 export class ProxiedLinks {
@@ -34,12 +36,12 @@ export class ProxiedLinks {
     private readonly options: Pick<ProxiedLinksOptions, 'upstream' | 'zones'>,
   ) {}
 
-  static async open({ folder, use, cleanup, upstream, zones = {} }: ProxiedLinksOptions): Promise<ProxiedLinks> {
+  static async open({ folder, use, cleanup, upstream, zones = {}, isPrivate = false }: ProxiedLinksOptions): Promise<ProxiedLinks> {
     await writeZoneSettings(folder, zones);
     const logFile = join(folder, 'toxiproxy.log');
     // Prefer the embedded server if zones have latency, so that a latency fault adds to that delay. On a busy
     // connection, toxiproxy-server lets the two delays overlap instead.
-    const preferEmbedded = (zones.latency ?? '0') !== '0';
+    const preferEmbedded = isPrivate || (zones.latency ?? '0') !== '0';
     const toxiproxy = await chooseToxiproxy({ use, preferEmbedded, withParent: cleanup !== undefined, logFile });
     if (toxiproxy.process !== undefined) cleanup?.watch(toxiproxy.process);
     return new ProxiedLinks(toxiproxy, cleanup, { upstream, zones });

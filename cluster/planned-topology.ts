@@ -35,6 +35,8 @@ export interface ClusterSettings {
   readonly diskReserveBytes?: number | undefined;
   /** TLS certificate files. Default: no TLS. */
   readonly tls?: TlsFiles | undefined;
+  /** Whether every account on this machine has full access until there are users. Earlier starts do not count. */
+  readonly insecure?: boolean | undefined;
 }
 
 /** The gRPC and HTTP ports to assign to a cluster's nodes, one entry per node. */
@@ -95,6 +97,8 @@ export function plannedTopology(
     clientLimit: setting('clientLimit'),
     diskReserveBytes: setting('diskReserveBytes'),
     tls: setting('tls'),
+    // Nodes that other machines can reach have the setting that their owner wrote into the file.
+    insecure: existing && !listensOnLoopback(existing) ? existing.insecure : wanted.insecure || undefined,
     ports,
   });
   if (existing === undefined) return plan;
@@ -106,7 +110,7 @@ export function plannedTopology(
     address: withPortOf(node.address, plan.nodes[i]!.address),
     http: withPortOf(node.http, plan.nodes[i]!.http),
   }));
-  return { ...kept, ...plan, nodes };
+  return { ...kept, ...plan, insecure: plan.insecure, nodes };
 }
 
 function withPortOf(address: string, planned: string): string {
@@ -167,7 +171,14 @@ export function nextId({ nodes }: Topology): string {
   return `n${Math.max(...numbers, nodes.length) + 1}`;
 }
 
-/** Whether every node listens on this machine only. */
+/** Whether no other machine can reach any server of any node. */
+export function listensOnLoopback({ nodes }: Topology): boolean {
+  return nodes.every(({ address, http, redis = http, listen }) =>
+    [address, http, redis].every((one) => isLoopback(listen ?? hostOf(one))),
+  );
+}
+
+/** Whether every node's address is on this machine. */
 export function isLocal(topology: Topology): boolean {
   return topology.nodes.every((node) => [node.address, node.http].every((address) => isLoopback(hostOf(address))));
 }

@@ -28,6 +28,8 @@ export interface StartClusterOptions extends ClusterSettings {
   readonly tls?: TlsFiles | undefined;
   /** Data folder, which is kept after `stop()`. Default: a temporary folder that `stop()` deletes. */
   readonly folder?: string | undefined;
+  /** Whether clients need no credentials until there are users. Default: true, unless `folder` is set. */
+  readonly insecure?: boolean | undefined;
 }
 
 export const START_CLUSTER_OPTION_NAMES: OptionNames<StartClusterOptions> = {
@@ -40,6 +42,7 @@ export const START_CLUSTER_OPTION_NAMES: OptionNames<StartClusterOptions> = {
   diskReserveBytes: true,
   tls: true,
   folder: true,
+  insecure: true,
 };
 
 /**
@@ -92,7 +95,7 @@ export async function launchCluster(options: StartClusterOptions, rewire?: Topol
   try {
     let credentials: Credentials = {};
     const write = async (): Promise<ClusterFile> => {
-      const planned = await planTopology(folder, options);
+      const planned = await planTopology(folder, { ...options, insecure: options.insecure ?? options.folder === undefined });
       const topology = rewire === undefined ? planned : await rewire({ topology: planned, folder, cleanup });
       const cluster = await writeClusterFile(join(folder, CLUSTER_FILE), topology);
       // Read the credentials before spawning any process, to report certificate errors early.

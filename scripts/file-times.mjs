@@ -8,7 +8,8 @@ import { join } from 'node:path';
 const FILES_LISTED = 10;
 
 /**
- * Calls `run` with the environment variable that makes test processes record their time.
+ * Calls `run` with the environment variables that make test processes record their time, and keep the addresses of
+ * their nodes out of the user's home.
  * @template T
  * @param {(env: Record<string, string>) => Promise<T>} run
  * @returns {Promise<T & { times: FileTime[] }>}
@@ -18,7 +19,7 @@ export async function withFileTimes(run) {
   const path = join(folder, 'times.ndjson');
   try {
     writeFileSync(path, '');
-    const result = await run({ FULCRUM_TEST_TIMES: path });
+    const result = await run({ FULCRUM_TEST_TIMES: path, XDG_STATE_HOME: folder });
     const lines = readFileSync(path, 'utf8').split('\n').slice(0, -1);
     return { ...result, times: lines.map((line) => JSON.parse(line)) };
   } finally {

@@ -1,5 +1,6 @@
 /** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
 import { validateTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
+import { credentialsFor } from './adapters/cluster-file/address-credentials.js';
 import { readConnectionString } from './adapters/cluster-file/connection-string.js';
 import { environmentUrl, requireOneCluster } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
@@ -153,9 +154,11 @@ export interface ConnectOptions extends ClientOptions {
   readonly tls?: TlsOptions | undefined;
   /**
    * The user's token, `name:secret`, as printed by `fulcrum user add`. Default: the client is identified by its
-   * certificate, or by the secret next to the cluster file if that is readable.
+   * certificate, or by the cluster's secret if it is next to the cluster file or this account runs the nodes.
    */
   readonly token?: string | undefined;
+  /** Sends `token` to other machines even without TLS, like `?tls=off` in a connection string. Default: false. */
+  readonly allowPlaintext?: boolean | undefined;
   /**
    * How long to wait for a cluster that is still starting, in milliseconds: until its cluster file exists and it serves
    * a read at this client's level. Default: 0, which fails immediately. `Infinity` waits without a limit.
@@ -164,7 +167,7 @@ export interface ConnectOptions extends ClientOptions {
 }
 
 /** The options of {@link connectAdmin} and {@link watchCluster}. */
-export type AdminConnectOptions = Pick<ConnectOptions, 'nodes' | 'cluster' | 'tls' | 'token'>;
+export type AdminConnectOptions = Pick<ConnectOptions, 'nodes' | 'cluster' | 'tls' | 'token' | 'allowPlaintext'>;
 
 export type {
   ChangeMembersOptions,
@@ -184,7 +187,7 @@ export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport
 
 type InternalOptions = CodecOption & AddressMappingOption;
 
-const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true };
+const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true, allowPlaintext: true };
 const CONNECT: OptionNames<ConnectOptions> = {
   ...CLIENT_OPTION_NAMES,
   ...TARGET_OPTIONS,
@@ -336,9 +339,13 @@ interface ClusterTarget {
 
 async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   const url = await urlOf(asked);
-  const { nodes, cluster, tls, token } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
+  const { nodes, cluster, tls, token, allowPlaintext } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
   const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : parseToken(token) };
-  if (nodes !== undefined) return { nodes: givenNodes(nodes, cluster), credentials: given };
+  if (nodes !== undefined) {
+    const addresses = givenAddresses(nodes, cluster);
+    const credentials = await credentialsFor(addresses, { ...given, allowPlaintext });
+    return { nodes: addresses.map((address) => ({ address })), credentials };
+  }
   if (cluster !== undefined && typeof cluster !== 'string') refuse('cluster must be the path of a file or folder');
   const file = clusterPath(cluster ?? (process.env['FULCRUM_CLUSTER'] || CLUSTER_FILE_DEFAULT));
   const found = await readClusterFile(file);
@@ -351,13 +358,13 @@ async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   return { nodes: found.topology.nodes.map(givenNode), credentials };
 }
 
-function givenNodes(nodes: readonly string[], cluster: string | undefined): SeedNode[] {
+function givenAddresses(nodes: readonly string[], cluster: string | undefined): string[] {
   if (cluster !== undefined) refuse('set either the option nodes or the option cluster, not both');
   if (!Array.isArray(nodes)) refuse('nodes must be an array of addresses, host:port each');
   const addresses = nodes.map((address: unknown) => String(address).trim());
   if (addresses.some(mayHoldSecret))
     refuse('an address must be host:port, without credentials. Pass a token as token, and fulcrum://… as url');
-  return addresses.map((address) => ({ address }));
+  return addresses;
 }
 
 function givenNode(node: NodeTopology): SeedNode {

@@ -90,13 +90,13 @@ const ROUTES: readonly Route[] = [
   },
 ];
 
-/** Handles one API request. */
-export async function serve(proxies: Proxies, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  send(response, await routeRequest(proxies, request).catch(toErrorResponse));
+/** Handles one API request. `base` is the start of every valid path. */
+export async function serve(proxies: Proxies, base: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  send(response, await routeRequest(proxies, base, request).catch(toErrorResponse));
 }
 
-async function routeRequest(proxies: Proxies, request: IncomingMessage): Promise<ApiResponse> {
-  const path = (request.url ?? '').replace(/[?#].*$/, '');
+async function routeRequest(proxies: Proxies, base: string, request: IncomingMessage): Promise<ApiResponse> {
+  const path = request.url?.startsWith(base) === true ? request.url.slice(base.length).replace(/[?#].*$/, '') : '';
   const route = ROUTES.find((one) => one.path.test(path));
   if (route === undefined) return { status: 404, body: '404 page not found\n', type: TEXT_TYPE };
   const handler = route.methods[request.method ?? ''];

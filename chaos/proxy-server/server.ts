@@ -8,8 +8,10 @@
  * - Toxic changes apply immediately even if the receiver is not reading. Toxiproxy waits, and drops data after 5 s.
  * - Removing reset_peer closes connections with a pending reset immediately.
  * - A negative bandwidth counts as 0. Slicer delays below 1 ms accumulate until they reach 1 ms.
+ * - The API's paths start with a secret, because whoever redirects a proxy receives the tokens of its clients.
  * - The Host header must be an IP address or a name of this machine, to prevent DNS rebinding.
  */
+import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import { close, listen } from '../../src/edge/http-server.js';
 import { serve } from './http-api.js';
@@ -25,10 +27,11 @@ interface ProxyServer {
 /** Starts the server; port 0 selects a free port. Rejects if the address cannot be bound. */
 export async function startProxyServer({ host = '127.0.0.1', port = 0 } = {}): Promise<ProxyServer> {
   const proxies = new Proxies();
-  const server = createServer((request, response) => void serve(proxies, request, response));
+  const base = `/${randomBytes(18).toString('base64url')}`;
+  const server = createServer((request, response) => void serve(proxies, base, request, response));
   const own = await listen(server, port, host);
   return {
-    url: `http://${host}:${own}`,
+    url: `http://${host}:${own}${base}`,
     close: async () => {
       await proxies.close();
       await close(server);

@@ -54,7 +54,7 @@ export class ClusterProxies {
   readonly #toxiproxy: Toxiproxy;
 
   constructor(
-    /** http://host:port of the Toxiproxy API. */
+    /** The URL of the Toxiproxy API. Its path may be a secret. */
     readonly url: string,
     private readonly cluster: string,
   ) {
@@ -96,7 +96,7 @@ export class ClusterProxies {
 
   /** Returns the error for a server that is unreachable or has lost its proxies. */
   failure(why: string, cause?: unknown): FulcrumError {
-    const message = `A request to the Toxiproxy server at ${this.url} failed: ${why}. Is it still running?`;
+    const message = `A request to the Toxiproxy server at ${new URL(this.url).origin} failed: ${why}. Is it still running?`;
     return new FulcrumError({ code: 'UNAVAILABLE', message, definite: false, retryable: true }, { cause });
   }
 

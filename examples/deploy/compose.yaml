@@ -1,4 +1,4 @@
-# Three nodes and the console, for development: there is no TLS and there are no users.
+# Three nodes and the console, for development: clients need a token, and there is no TLS.
 # docs/operations/containers.md shows how to build the image and connect.
 name: fulcrum
 
@@ -25,17 +25,17 @@ x-healthcheck: &healthcheck
 services:
   n1:
     <<: *fulcrum
-    command: [node, --id, n1, --insecure]
+    command: [node, --id, n1, --insecure, --require-auth]
     ports: ['127.0.0.1:7401:7401']
     healthcheck: *healthcheck
   n2:
     <<: *fulcrum
-    command: [node, --id, n2, --insecure]
+    command: [node, --id, n2, --insecure, --require-auth]
     ports: ['127.0.0.1:7402:7401']
     healthcheck: *healthcheck
   n3:
     <<: *fulcrum
-    command: [node, --id, n3, --insecure]
+    command: [node, --id, n3, --insecure, --require-auth]
     ports: ['127.0.0.1:7403:7401']
     healthcheck: *healthcheck
   console:

@@ -1,10 +1,14 @@
-# The image's entry point. It passes its arguments to the fulcrum command, and runs a node if there are none.
+# The image's entry point. It passes its arguments to the fulcrum command, and runs a node if there are none
+# or only --insecure.
 set -eu
-if [ $# -gt 0 ]; then exec fulcrum "$@"; fi
+case ${1:---insecure} in
+  --insecure) ;;
+  *) exec fulcrum "$@" ;;
+esac
 
-# A deployed node must not become an open development node, even if its cluster file is missing.
+# A deployed node must not become a development node, even if its cluster file is missing.
 for file in cluster.json cluster.secret n1; do
-  if [ -e $file ] || [ -L $file ]; then exec fulcrum node --config cluster.json --id n1; fi
+  if [ -e $file ] || [ -L $file ]; then exec fulcrum node --config cluster.json --id n1 "$@"; fi
 done
 
 if [ ! -s .fulcrum/cluster.json ]; then
@@ -22,6 +26,9 @@ if [ ! -s .fulcrum/cluster.json ]; then
 }
 END
 fi
-echo 'fulcrum: This is a single development node without TLS. It has no users until you add one, so anyone who' \
-  'reaches it has full access. Publish it only on loopback: --publish 127.0.0.1:7401:7401' >&2
-exec fulcrum node --config .fulcrum/cluster.json --id n1
+if [ $# -gt 0 ]; then exec fulcrum node --config .fulcrum/cluster.json --id n1 "$@"; fi
+
+# The node would create the secret, but the URL needs it first.
+[ -s .fulcrum/cluster.secret ] || (umask 077 && head -c 32 /dev/urandom | base64 > .fulcrum/cluster.secret)
+echo "fulcrum: This is a single development node without TLS. Connect with $(fulcrum url --cluster .fulcrum)" >&2
+exec fulcrum node --config .fulcrum/cluster.json --id n1 --require-auth

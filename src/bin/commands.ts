@@ -86,6 +86,7 @@ export const COMMANDS: readonly CommandEntry[] = [
     ['node [options]', 'run one node in the foreground', () => import('./commands/node.js')],
     ['certs', 'create and renew TLS certificates', () => import('./commands/access/certs.js')],
     ['user', 'manage users, permissions and tokens', () => import('./commands/access/user.js')],
+    ['url [options]', 'print a connection string for another program', () => import('./commands/access/url.js')],
     ['cassandra', 'set up and maintain a Cassandra keyspace', () => import('./commands/cassandra.js')],
   ]),
   ...group('Test with faults:', [

@@ -10,6 +10,8 @@ export function connectForServer(options: ConnectOptions): Promise<Client> {
   const bounded: ConnectOptions & CodecOption = {
     allowStale: false,
     ...options,
+    // The server's own credentials have been checked, and it sends its users' tokens only after the nodes have answered.
+    allowPlaintext: true,
     [VALUE_CODEC]: new ServerValueCodec(),
   };
   return connect(bounded);

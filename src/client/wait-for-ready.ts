@@ -16,9 +16,16 @@ export async function waitForReady(open: () => Promise<Client>, waitMs: number, 
     throw invalidArgument('waitForReadyMs must be a number of milliseconds, 0 or more');
   if (waitMs === 0) return;
   const deadlineMs = clock.monotonicMs() + waitMs;
+  let wasRejected = false;
   for (;;) {
     const failure = await probe(open);
     if (failure === undefined) return;
+    // The first rejection may come from a local node that started after the probe had looked for its token.
+    if (failure.code === 'UNAUTHENTICATED') {
+      if (wasRejected) throw failure;
+      wasRejected = true;
+      continue;
+    }
     const remainingMs = deadlineMs - clock.monotonicMs();
     if (remainingMs <= 0) {
       const code = failure.code === 'NOT_FOUND' ? 'NOT_FOUND' : 'UNAVAILABLE';
@@ -39,7 +46,7 @@ async function probe(open: () => Promise<Client>): Promise<FulcrumError | undefi
   } catch (error) {
     if (!(error instanceof FulcrumError)) throw error;
     if (error.code === 'PERMISSION_DENIED') return undefined;
-    if (error.retryable || error.code === 'NOT_FOUND') return error;
+    if (error.retryable || error.code === 'NOT_FOUND' || error.code === 'UNAUTHENTICATED') return error;
     throw error;
   } finally {
     await client?.close();

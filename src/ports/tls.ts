@@ -5,6 +5,8 @@ export interface Credentials {
   readonly tls?: Tls | undefined;
   /** A user token in the form `name:secret`. Without one, the certificate identifies the user. */
   readonly token?: string | undefined;
+  /** Whether the user has chosen to send the token to other machines without TLS. */
+  readonly allowPlaintext?: boolean | undefined;
 }
 
 /** Validated PEM data for mutual TLS. Each side presents `cert` and trusts certificates signed by `ca`. */

@@ -1,7 +1,7 @@
 /**
  * Parses a connection string such as `fulcrum://ada:SECRET@db1:7401,db2:7401/?tls=certs`. `tls` is the folder created
- * by `fulcrum certs`, `cert` selects a client certificate other than the user's, and `name` is the expected server
- * name.
+ * by `fulcrum certs` or `off`, `cert` selects a client certificate other than the user's, and `name` is the expected
+ * server name.
  */
 import { join, resolve } from 'node:path';
 import { parseAddress } from '../../core/cluster-file/address.js';
@@ -46,6 +46,7 @@ export async function readConnectionString(text: string): Promise<Connection> {
   const token = user === undefined ? undefined : parseToken(decodeCredential(`${user}:${secret}`));
   const folder = parameters.get('tls');
   if (folder === null) return { nodes, token };
+  if (folder === 'off') return { nodes, token, allowPlaintext: true };
   const named = parameters.get('cert') ?? token?.split(':', 1)[0] ?? ROOT;
   const at = (file: string): string => join(resolve(folder), file);
   const files = { ca: at('ca.pem'), cert: at(`${named}.pem`), key: at(`${named}.key`) };

@@ -139,7 +139,8 @@ export async function clientCredentials(cluster: ClusterFile): Promise<Credentia
   // Authenticate with the root user's client certificate if there is one. A token derived from the local cluster secret
   // may be rejected, because TLS clusters need not share one secret.
   if (shown !== undefined && new X509Certificate(shown.cert).subject === `CN=${ROOT}`) return { tls: shown };
-  return { tls: shown, token: secret && rootToken(secret) };
+  // A cluster file without TLS is the user's choice of plain text.
+  return { tls: shown, token: secret && rootToken(secret), allowPlaintext: tls === undefined };
 }
 
 /** Loads TLS files relative to `folder`. Throws INVALID_ARGUMENT with the unusable file and the reason. */

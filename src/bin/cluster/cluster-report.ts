@@ -17,7 +17,7 @@ export async function buildClusterReport(
   wanted: Policy | undefined,
   output: Output,
 ) {
-  const { name, replicas, nodes } = cluster.topology;
+  const { name, replicas, nodes, insecure = false } = cluster.topology;
   const said = await Promise.all(nodes.map(({ http }) => readinessAt<NodeReadiness>(http)));
   const { policy } =
     latestPolicyStatus(said.map((one) => (one?.cluster === name ? one.stand : undefined))) ?? cluster.topology;
@@ -33,7 +33,7 @@ export async function buildClusterReport(
     pid: pids.get(node.id) ?? 0,
     folder: folderOf(cluster, node),
   }));
-  return { name, policy, replicas, file: cluster.file, nodes: rows };
+  return { name, policy, replicas, insecure, file: cluster.file, nodes: rows };
 }
 
 /**

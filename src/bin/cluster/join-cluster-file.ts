@@ -12,12 +12,12 @@ import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-sec
 import { clientCredentials, loadNodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { ownerOf } from '../../adapters/disk/data-folder.js';
 import { latestReport } from '../../client/admin/members.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
 import { formatAddress, hostOf, type HostPort } from '../../core/cluster-file/address.js';
 import {
   parseTopology,
   zonesIn,
   type NodeTopology,
-  type TlsFiles,
   type Topology,
 } from '../../core/cluster-file/topology.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
@@ -35,6 +35,7 @@ interface JoinOptions {
   readonly host?: string | undefined;
   readonly zone?: string | undefined;
   readonly file: string;
+  readonly insecure?: boolean | undefined;
 }
 
 /**
@@ -42,16 +43,16 @@ interface JoinOptions {
  * have not been copied to this machine, or if the node already runs elsewhere.
  */
 export async function clusterFileForJoin(options: JoinOptions): Promise<ClusterFile> {
-  const { at, id, host } = options;
+  const { id, host } = options;
   const path = resolve(options.file);
   const before = await readClusterFile(path);
   const listed = before?.topology.nodes.find((node) => node.id === id);
   if (listed !== undefined) {
-    if (host === undefined || host === hostOf(listed.address)) return refreshedIfEmpty(before!, listed, at);
+    if (host === undefined || host === hostOf(listed.address)) return refreshedIfEmpty(before!, listed, options);
     const moved = await movedEntry(listed, host, await loadNodeTls(before!, id));
-    return refreshedIfEmpty(await writeClusterFile(path, withNode(before!.topology, moved)), moved, at);
+    return refreshedIfEmpty(await writeClusterFile(path, withNode(before!.topology, moved)), moved, options);
   }
-  const running = await runningTopology(path, before?.topology.tls, at, id);
+  const running = await runningTopology(path, before?.topology, options);
   const zones = zonesIn(running);
   const zone = zoneOf(zones, id) ?? options.zone;
   const problem = newNodeZoneProblem(zones, id, zone);
@@ -63,11 +64,11 @@ export async function clusterFileForJoin(options: JoinOptions): Promise<ClusterF
 }
 
 /** A node with an empty data folder knows only its cluster file, which must therefore list a current member. */
-async function refreshedIfEmpty(before: ClusterFile, self: NodeTopology, at: HostPort): Promise<ClusterFile> {
+async function refreshedIfEmpty(before: ClusterFile, self: NodeTopology, options: JoinOptions): Promise<ClusterFile> {
   const { file, topology } = before;
-  const listsSeed = topology.nodes.some((node) => [node.address, node.advertise].includes(formatAddress(at)));
+  const listsSeed = topology.nodes.some((node) => [node.address, node.advertise].includes(formatAddress(options.at)));
   if (listsSeed || (await ownerOf(folderOf(before, self))) !== undefined) return before;
-  const running = await runningTopology(file, topology.tls, at, self.id);
+  const running = await runningTopology(file, topology, options);
   const isListed = ({ id, address }: NodeTopology): boolean =>
     topology.nodes.some((node) => node.id === id && node.address === address);
   if (running.nodes.some((node) => node.id !== self.id && isListed(node))) return before;
@@ -78,14 +79,15 @@ async function refreshedIfEmpty(before: ClusterFile, self: NodeTopology, at: Hos
 /** Describes the running cluster, using the credentials that lie beside `file`. */
 async function runningTopology(
   file: string,
-  configured: TlsFiles | undefined,
-  at: HostPort,
-  id: string,
+  configured: Topology | undefined,
+  { at, id, insecure = configured?.insecure }: JoinOptions,
 ): Promise<Topology> {
   const isPresent = (path: string): boolean => existsSync(resolve(dirname(file), path));
-  const tls = configured ?? (isPresent(CERTIFICATE_FILES.ca) ? CERTIFICATE_FILES : undefined);
+  const tls = configured?.tls ?? (isPresent(CERTIFICATE_FILES.ca) ? CERTIFICATE_FILES : undefined);
   const hasClientKey = tls !== undefined && isPresent(tls.client.key);
   if (!hasClientKey && (await readSecret(file)) === undefined) throw missingSecretError(file);
+  if (tls === undefined && insecure !== true && !isLoopback(at.host))
+    throw cannotJoin(`${CERTIFICATE_FILES.ca} is missing. Copy the certificates, or pass --insecure if the cluster has none`);
   const draft = { file, topology: { tls, nodes: [{ id }] } as unknown as Topology };
   // Report a missing node certificate by its own name.
   await loadNodeTls(draft, id);

@@ -18,6 +18,7 @@ import {
   trimmed,
 } from '../arguments.js';
 import { followBackends } from '../cluster/balancer-backends.js';
+import { registerAddresses } from '../../adapters/cluster-file/local-addresses.js';
 import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { locateCluster } from '../cluster/locate-cluster.js';
 import { pollMembership } from '../cluster/membership-poll.js';
@@ -92,6 +93,7 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   });
   const balancer = await wrapListenErrors('balancer', formatAddress({ host, port }), starting);
   const address = formatAddress({ host, port: balancer.port });
+  const unregister = cluster && registerAddresses(cluster, [address]);
   const { nodes } = balancer.stats();
   const started = { address, strategy, nodes };
   output.event({ event: 'listening', ...started }, ...startedLines({ ...started, backends }, output.style));
@@ -99,6 +101,7 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   const stopFollowing = askBackends && pollMembership(async () => balancer.use(await askBackends()));
   const signal = await waitForStopSignal(() => balancer.cut());
   await stopFollowing?.();
+  await unregister?.();
   const draining = `Draining for up to ${drain / 1_000} s; press Ctrl-C again to close all connections.`;
   output.event({ event: 'stopping', signal, drainMs: drain }, draining);
   await balancer.stop(drain);

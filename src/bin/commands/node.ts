@@ -31,6 +31,7 @@ interface NodeOptions {
   readonly zone?: string | undefined;
   readonly id: string;
   readonly insecure?: boolean;
+  readonly requireAuth?: boolean;
   readonly logLevel: (typeof LOG_LEVELS)[number];
 }
 
@@ -46,10 +47,8 @@ export function setup(command: Command): void {
     )
     .option('--zone <zone>', 'with --join: the zone of this node, required if the cluster has zones')
     .addOption(new Option('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info'))
-    .option(
-      '--insecure',
-      'accept connections from other machines without TLS; they have full access unless the cluster has users',
-    )
+    .option('--insecure', 'accept other machines without TLS, and give every client full access until there are users')
+    .option('--require-auth', 'require authentication even with --insecure')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('node --config cluster.json --id n2', 'node --join 10.0.0.1:7401 --id n4'))
     .action(async (options: NodeOptions) => {
@@ -63,11 +62,11 @@ async function node(options: NodeOptions, output: Output): Promise<ExitCode> {
   runAsServer();
   exitOnStopSignal();
   requireNodePlatform();
-  const { config: configFile, join: at, host, zone, id, logLevel, insecure } = options;
+  const { config: configFile, join: at, host, zone, id, logLevel, insecure, requireAuth } = options;
   if (at === undefined && zone !== undefined)
     throw invalidArgument('--zone applies only with --join. Nothing was started. Set "zone" in the cluster file.');
-  if (at !== undefined) await clusterFileForJoin({ at, host, zone, id, file: configFile });
-  const running = await runNode({ configFile, id, logLevel, insecure });
+  if (at !== undefined) await clusterFileForJoin({ at, host, zone, id, insecure, file: configFile });
+  const running = await runNode({ configFile, id, logLevel, insecure, requireAuth });
   output.event({ node: running.id, pid: process.pid, address: running.address, http: running.http });
   let exitCode: ExitCode = EXIT.done;
   const onJoinFailure = async (error: unknown): Promise<void> => {

@@ -110,7 +110,7 @@ export function setup(command: Command): void {
     .option('--no-console', 'do not serve the web console (implied by --detach)')
     .option('--console-port <port>', 'port of the console (default: the first free port from 7600)', parsePort)
     .option('--console-host <host>', 'host name or address on which the console listens (default: 127.0.0.1)', trimmed)
-    .option('--insecure', 'let other machines use the console without TLS')
+    .option('--insecure', 'turn authentication off, and let other machines use the console without TLS')
     .option('--chaos', 'route all connections through proxies for fault injection (set by npm start)')
     .option('--direct', 'override --chaos and use no proxies, as in: npm start -- --direct')
     .option('--detach', 'run the nodes in the background and exit once they are ready')
@@ -230,6 +230,11 @@ async function handleAlreadyRunning(cluster: ClusterFile, options: UpOptions, ou
       `Cluster ${cluster.topology.name} is already running without proxies. Stop it first: npx fulcrum down${flag}`,
     );
   }
+  if (options.insecure === true && cluster.topology.insecure !== true) {
+    throw startupError(
+      `Cluster ${cluster.topology.name} is already running with authentication. Stop it first: npx fulcrum down${flag}`,
+    );
+  }
   if (options.detach !== true) {
     const ids = [...runningPids(cluster)].map(([id, pid]) => `${id} (pid ${pid})`).join(', ');
     throw startupError(
@@ -245,6 +250,7 @@ async function handleAlreadyRunning(cluster: ClusterFile, options: UpOptions, ou
     report,
     `Cluster ${cluster.topology.name} is already running. Stop it with: npx fulcrum down${flag}`,
     nodeTable(report, output),
+    accessLine(report),
   );
 }
 
@@ -298,7 +304,7 @@ async function startProxiesIfChaos(
   const folder = resolve(dirname(file));
   const zones = plannedZoneSettings(folder, topology, options);
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  return ProxiedLinks.open({ folder, cleanup: parent?.cleanup, zones });
+  return ProxiedLinks.open({ folder, cleanup: parent?.cleanup, zones, isPrivate: topology.insecure !== true });
 }
 
 function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | undefined }, output: Output): string[] {
@@ -310,6 +316,8 @@ function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | und
     nodeTable(report, output),
     '',
     ...(report.nodes[0]?.zone === undefined ? [] : [...zoneLatencyLines(report.zoneLatency), '']),
+    accessLine(report),
+    '',
     dim('  Try next'),
     `  npx fulcrum put greeting hello --level QUORUM${flag}`,
     `  npx fulcrum get greeting --level ONE${flag}`,
@@ -323,6 +331,12 @@ function describe(report: ClusterReport & { zoneLatency: ZoneLatencyReport | und
           '',
         ]),
   ];
+}
+
+function accessLine(report: ClusterReport): string {
+  return report.insecure
+    ? '  Every account on this machine has full access until you add a user.'
+    : `  Your commands and connect() need no token. Give other programs the URL from: npx fulcrum url${clusterFlagFor(report)}`;
 }
 
 function describePortChange(topology: Topology, { index, server, taken, used }: MovedPort): string {

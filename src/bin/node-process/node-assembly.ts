@@ -42,7 +42,6 @@ import type { UserRegistry } from '../../node/users/user-registry.js';
 import { Node } from '../../node/node.js';
 import { InProcessTransport } from '../../node/in-process-transport.js';
 import { ChangeLog } from '../../node/watch/change-log.js';
-import { isNodeExposed } from './exposure.js';
 import { publishHealth } from './grpc-health.js';
 import { openStoreOrAwaitPeers } from './damaged-store-guard.js';
 import { loadUsers } from './node-users.js';
@@ -57,6 +56,7 @@ import { createFrameReplay } from '../../node/replica/owner-path.js';
 import { localNodeVersion } from './node-version.js';
 import { MemberDirectory } from './member-directory.js';
 import { NodeDisk } from './node-disk.js';
+import { registerAddresses } from '../../adapters/cluster-file/local-addresses.js';
 import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import type { SecondClusterGuard } from './second-cluster-guard.js';
 import { StartupReporter } from './startup-reporter.js';
@@ -66,6 +66,8 @@ import { packageVersion } from '../package-version.js';
 
 interface AssemblyOptions {
   readonly self: ProcessId;
+  /** Absolute path of the cluster file. */
+  readonly file: string;
   readonly topology: Topology;
   /** Returns the current contents of the cluster file, which may list nodes added since startup. */
   readonly present: () => Topology;
@@ -201,6 +203,8 @@ export class NodeAssembly {
     const hello = (): Hello =>
       buildClientHello(node, this.#directory.withCurrentAddresses(node.layout), self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
+    const { address, advertise = address } = nodeNamed(topology, self.node);
+    this.#cleanupSteps.push(registerAddresses(this.#options, [address, advertise]));
     const pipes = (this.pipes = new InProcessTransport({
       kv,
       access: users,
@@ -418,9 +422,9 @@ export class NodeAssembly {
   }
 
   #loadUserRegistry({ own, mint }: Node, changed: () => void): Promise<UserRegistry> {
-    const { self, topology, folder, secret, log } = this.#options;
-    const isExposed = isNodeExposed(topology, self.node);
-    return loadUsers(folder, secret, { own, mint, isExposed, changed, clock: this.#platform.clock, log });
+    const { topology, folder, secret, log } = this.#options;
+    const isInsecure = topology.insecure === true;
+    return loadUsers(folder, secret, { own, mint, isInsecure, changed, clock: this.#platform.clock, log });
   }
 
   async #startHttp(): Promise<StatusServer> {

@@ -38,8 +38,10 @@ interface RunNodeOptions {
   readonly id: string;
   /** Minimum severity to log. Default: `info`. */
   readonly logLevel?: 'debug' | 'info' | 'warn' | 'error' | undefined;
-  /** Accept connections from other machines without TLS. */
+  /** Accept connections from other machines without TLS, and without authentication until there are users. */
   readonly insecure?: boolean | undefined;
+  /** Require authentication even if the node is insecure. */
+  readonly requireAuth?: boolean | undefined;
   /** Stop when standard input closes, which means that the parent process has exited. */
   readonly withParent?: boolean | undefined;
 }
@@ -79,7 +81,8 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const assemble = (knownDamage?: DamagedStore): NodeAssembly =>
     new NodeAssembly({
       self: { node: internString(node.id), incarnation: systemRandom.hex64() },
-      topology: { ...cluster.topology, insecure: isInsecure },
+      file: cluster.file,
+      topology: { ...cluster.topology, insecure: isInsecure && options.requireAuth !== true },
       present: () => reloadTopology(cluster),
       folder,
       membersCopy: membersCopyOf(cluster.file, node.id),
@@ -98,7 +101,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const running = new RestartingNode(assemble);
   const stopRequest = waitForStopRequest(log, options).finally(() => running.cancelStarts());
   const { address, http } = await running.start();
-  for (const warning of exposureWarnings(node, tls !== undefined)) log.warn({}, warning);
+  if (tls === undefined) for (const warning of exposureWarnings(node, options)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => running.assembly.pipes, tls, log);
   tuneHeapForMemory(log);
   const run = async (): Promise<number> => {
@@ -177,18 +180,13 @@ async function checkSecureBind({ id, address, http, redis = http, listen }: Node
 }
 
 /** Returns a warning for each server that other machines can reach without TLS. */
-function exposureWarnings({ address, http, redis, listen }: NodeTopology, isSecured: boolean): string[] {
-  const grpc = isSecured
-    ? undefined
-    : exposureWarning('gRPC', listen ?? hostOf(address), 'read, change and administer everything');
-  const status = isSecured
-    ? undefined
-    : exposureWarning('HTTP', listen ?? hostOf(http), "read the node's status and metrics");
-  const endpoint =
-    isSecured || redis === undefined
-      ? undefined
-      : exposureWarning('The Redis endpoint', listen ?? hostOf(redis), 'read and change every key');
-  return [grpc, status, endpoint].filter((one) => one !== undefined);
+function exposureWarnings({ address, http, redis, listen }: NodeTopology, { requireAuth }: RunNodeOptions): string[] {
+  const how = requireAuth === true ? ' with an intercepted token' : '';
+  return [
+    exposureWarning('gRPC', listen ?? hostOf(address), `read, change and administer everything${how}`),
+    exposureWarning('HTTP', listen ?? hostOf(http), "read the node's status and metrics"),
+    redis && exposureWarning('The Redis endpoint', listen ?? hostOf(redis), `read and change every key${how}`),
+  ].filter((one) => one !== undefined);
 }
 
 async function findNode({ configFile, id }: RunNodeOptions): Promise<{ cluster: ClusterFile; node: NodeTopology }> {

@@ -14,7 +14,7 @@ export function exposureWarning(what: string, host: string, risk: string): strin
 export function exposureProblem(what: string, host: string, remedy: string): string | undefined {
   if (isLoopback(host)) return undefined;
   return (
-    `${what} would listen beyond this machine (${host}), unencrypted and with full access for anyone who reaches it. ` +
+    `${what} would listen beyond this machine (${host}), and its traffic would not be protected. ` +
     `${remedy}. Or pass --insecure on a trusted network`
   );
 }

@@ -62,7 +62,7 @@ export interface Topology {
   readonly clientLimit?: ClientLimit | undefined;
   /** Enables mutual TLS on all gRPC connections. They are plaintext by default. */
   readonly tls?: TlsFiles | undefined;
-  /** Allows nodes to listen on non-loopback addresses without TLS or authentication. */
+  /** Turns authentication off until there are users, and allows non-loopback addresses without TLS. */
   readonly insecure?: boolean | undefined;
   /** Enables clock and disk fault injection (proto/chaos.proto). For tests only. */
   readonly chaos?: boolean | undefined;

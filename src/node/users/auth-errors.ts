@@ -13,7 +13,7 @@ export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
     explain(
       what,
       'Nothing was done',
-      "Use the token that `fulcrum user add` printed, or a certificate with the user's name.",
+      "Use the token that `fulcrum url` or `fulcrum user add` printed, or a certificate with the user's name.",
     ),
     false,
   );

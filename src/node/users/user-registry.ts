@@ -56,8 +56,8 @@ export interface UserRegistryDeps {
   readonly tokens: Tokens;
   /** Hash of the built-in root user's token. */
   readonly root: string;
-  /** Whether other hosts can reach this node. If so, a cluster without users allows only root. */
-  readonly isExposed: boolean;
+  /** Whether every client has full access until the first user is added. Otherwise only root has. */
+  readonly isInsecure: boolean;
   /** The serialized user list saved before the last restart, if any. */
   readonly known: string | undefined;
   /** Saves the serialized user list for the next start. */
@@ -111,7 +111,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   }
 
   get isOpen(): boolean {
-    return this.#snapshot !== undefined && this.#snapshot.users === undefined && !this.#deps.isExposed;
+    return this.#snapshot !== undefined && this.#snapshot.users === undefined && this.#deps.isInsecure;
   }
 
   get isKnown(): boolean {
@@ -153,6 +153,8 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   }
 
   changeUser(change: UserChange, done: ChangeCallback): void {
+    if (change.action === 'open' && !this.#deps.isInsecure)
+      return done(refusals.invalidUserChange('only nodes that were started with --insecure can turn authentication off'));
     this.#change(change, done, TRIES_MAX);
   }
 

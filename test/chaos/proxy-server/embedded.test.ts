@@ -32,9 +32,9 @@ test('the API needs --insecure to listen beyond loopback, and rejects unknown Ho
   const { status, stderr, stdout } = spawnSync(process.execPath, [main, '--host', '0.0.0.0'], { encoding: 'utf8' });
   t.deepEqual([status, stdout], [2, '']);
   t.regex(stderr, /would listen beyond this machine \(0\.0\.0\.0\).*--insecure/);
-  const { port } = new URL(await started(t));
+  const { port, pathname } = new URL(await started(t));
   const socket = connect(Number(port), '127.0.0.1');
-  socket.end('GET /proxies HTTP/1.1\r\nhost: evil.example\r\nconnection: close\r\n\r\n');
+  socket.end(`GET ${pathname}/proxies HTTP/1.1\r\nhost: evil.example\r\nconnection: close\r\n\r\n`);
   t.regex(await text(socket), /^HTTP\/1\.1 421 /);
 });
 

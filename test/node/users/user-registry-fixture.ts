@@ -21,7 +21,7 @@ export function createRegistry(given: Partial<UserRegistryDeps> = {}): UserRegis
     mint: () => ({ time: (minted += 1), node: 'n1', incarnation: '0123456789abcdef', sub: 0 }),
     tokens: { make: () => 'made', hash },
     root: hash('root:secret'),
-    isExposed: false,
+    isInsecure: true,
     known: NEVER_ANY,
     keep: () => undefined,
     changed: () => undefined,

@@ -25,9 +25,9 @@ function isServed(users: UserRegistry, token?: string): boolean {
 
 test('a cluster without users allows all access, unless other hosts can reach the node', (t) => {
   t.true(isServed(createRegistry()));
-  t.like(createRegistry({ isExposed: true }).identify(NOBODY), { code: 'UNAUTHENTICATED' });
-  for (const isExposed of [true, false]) {
-    const users = createRegistry({ isExposed, known: known() });
+  t.like(createRegistry({ isInsecure: false }).identify(NOBODY), { code: 'UNAUTHENTICATED' });
+  for (const isInsecure of [true, false]) {
+    const users = createRegistry({ isInsecure, known: known() });
     t.true(isServed(users, 'root:secret'));
     t.false('code' in users.identify({ token: undefined, certificate: 'root' }));
     for (const token of ['root:other', 'root:', 'secret', ':', ''])
@@ -92,17 +92,15 @@ test('until the user list is loaded, a node serves only root and returns retryab
 });
 
 test('removing the last user keeps authentication on until it is explicitly disabled', (t) => {
-  const own = new FakeKv();
-  for (const isExposed of [false, true]) {
-    const users = createRegistry({ own, isExposed });
-    changed(users, ADA);
-    t.regex(changed(users, { action: 'open' })!, /still has users \(1\): remove them first/);
-    changed(users, { action: 'remove', name: 'ada' });
-    t.false(isServed(users));
-    t.true(isServed(users, 'root:secret'));
-    t.is(changed(users, { action: 'open' }), undefined);
-    t.is(isServed(users), !isExposed, 'an exposed node still requires authentication');
-  }
+  const users = createRegistry();
+  changed(users, ADA);
+  t.regex(changed(users, { action: 'open' })!, /still has users \(1\): remove them first/);
+  changed(users, { action: 'remove', name: 'ada' });
+  t.false(isServed(users));
+  t.true(isServed(users, 'root:secret'));
+  t.is(changed(users, { action: 'open' }), undefined);
+  t.true(isServed(users));
+  t.regex(changed(createRegistry({ isInsecure: false }), { action: 'open' })!, /--insecure/);
 });
 
 /** Holds each reply until the test releases it. */

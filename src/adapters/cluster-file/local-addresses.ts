@@ -1,0 +1,63 @@
+/**
+ * Lets the account that runs a node connect to it by address alone. Each loopback address has a symbolic link to its
+ * cluster file, in a private folder of that account.
+ */
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { readlink, rm } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { isLoopback } from '../../core/access/insecure-bind.js';
+import { hostOf } from '../../core/cluster-file/address.js';
+import { PRIVATE_FOLDER } from '../disk/private-files.js';
+import type { ClusterFile } from './cluster-file.js';
+import { readSecret, rootToken } from './cluster-secret.js';
+
+/**
+ * Records that a server of the cluster has bound these addresses, and returns a function that removes the record. Does
+ * nothing for a cluster with TLS, whose clients present a certificate, or for one that is insecure. It is synchronous,
+ * so that the record exists before the server answers a client.
+ */
+export function registerAddresses(
+  { file, topology }: ClusterFile,
+  addresses: readonly string[],
+): () => Promise<void> {
+  const needsToken = topology.tls === undefined && topology.insecure !== true;
+  const links = needsToken ? addresses.filter(isLocalAddress).map(linkOf) : [];
+  for (const link of links) {
+    try {
+      mkdirSync(linksFolder(), { recursive: true, mode: PRIVATE_FOLDER });
+      rmSync(link, { force: true });
+      symlinkSync(file, link);
+    } catch {
+      // A service account may have no writable home. Its clients then need the cluster file or a token.
+    }
+  }
+  return async () => void (await Promise.allSettled(links.map((link) => rm(link))));
+}
+
+/** Returns the root token of this account's cluster at one of the addresses, if there is one. */
+export async function localToken(addresses: readonly string[]): Promise<string | undefined> {
+  for (const address of addresses) {
+    const secret = await readLinkedSecret(address).catch(() => undefined);
+    if (secret !== undefined) return rootToken(secret);
+  }
+  return undefined;
+}
+
+export function isLocalAddress(address: string): boolean {
+  return isLoopback(hostOf(address));
+}
+
+async function readLinkedSecret(address: string): Promise<Uint8Array | undefined> {
+  return readSecret(await readlink(linkOf(address)));
+}
+
+function linkOf(address: string): string {
+  return join(linksFolder(), address.replace(/^localhost:/, '127.0.0.1:'));
+}
+
+function linksFolder(): string {
+  // Deno needs a further permission for homedir().
+  const { XDG_STATE_HOME, HOME } = process.env;
+  return join(XDG_STATE_HOME || join(HOME || homedir(), '.local/state'), 'fulcrum/addresses');
+}
