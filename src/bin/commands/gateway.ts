@@ -84,7 +84,7 @@ export function setup(command: Command): void {
         .argParser(parseTimeout)
         .default(TOTAL_TIMEOUT_MS, `${TOTAL_TIMEOUT_MS / 1_000}s`),
     )
-    .addOption(durationOption('--max-age', 'how long a cached value is served as fresh').default(1_000, '1s'))
+    .addOption(durationOption('--max-age', 'how long a cached value is served without revalidation').default(0))
     .addOption(
       durationOption(
         '--stale-while-revalidate',
@@ -97,7 +97,7 @@ export function setup(command: Command): void {
         'how long after --max-age a value is served if the cluster is unavailable',
       ).default(0),
     )
-    .option('--watch', 'watch the cluster and invalidate cached values as soon as they change')
+    .option('--watch', 'with --max-age, watch the cluster and evict a cached value as soon as it changes')
     .option('--cache-size <mebibytes>', 'maximum cache size in MiB', integerParser(1, MAX_CACHE_MEBIBYTES), 64)
     .addHelpText(
       'after',

@@ -4,11 +4,12 @@ import { fact, quoted, timeText } from '../../console/tour/measurements.js';
 import type { TourFact } from '../../console/tour/step-types.js';
 import { retryableRefusal } from '../../core/errors.js';
 import type { Client } from '../../index.js';
-import { MAX_AGE_MS, startLocalGateway } from './local-gateway.js';
+import { startLocalGateway } from './local-gateway.js';
 import { medianMs, timed, TIMEOUT_MS, type Pattern } from './pattern.js';
 
 const DISTANCE_MS = 80;
 const REQUESTS = 30;
+const MAX_AGE_MS = 60_000;
 
 export const edgeCaching: Pattern = {
   name: 'edge-caching',
@@ -17,28 +18,24 @@ export const edgeCaching: Pattern = {
   manual: 'docs/interfaces/gateway.md#caching',
   async *run() {
     await using cluster = await startChaosCluster({ nodes: 1 });
-    await using gateway = await startLocalGateway(cluster);
+    await using revalidating = await startLocalGateway(cluster);
+    await using caching = await startLocalGateway(cluster, MAX_AGE_MS);
     const writer = await cluster.connect({ timeoutMs: TIMEOUT_MS });
     await cluster.latency('n1', 'clients', DISTANCE_MS);
     yield {
-      title: 'Without the cache (Cache-Control: no-store)',
-      facts: await readPrice(gateway.port, writer, 'price/pen', { 'cache-control': 'no-store' }),
+      title: 'By default, the gateway checks its copy with the cluster on every request',
+      facts: await readPrice(revalidating.port, writer, 'price/pen'),
     };
     yield {
-      title: `With the cache, which keeps a value for ${MAX_AGE_MS / 1_000} s (--max-age)`,
-      facts: await readPrice(gateway.port, writer, 'price/book', {}),
+      title: `With --max-age ${MAX_AGE_MS / 1_000}s, it serves its copy for that long without a check`,
+      facts: await readPrice(caching.port, writer, 'price/book'),
     };
   },
 };
 
-async function readPrice(
-  port: number,
-  writer: Client,
-  key: string,
-  headers: Readonly<Record<string, string>>,
-): Promise<TourFact[]> {
+async function readPrice(port: number, writer: Client, key: string): Promise<TourFact[]> {
   const get = async (): Promise<{ readonly isHit: boolean; readonly price: unknown }> => {
-    const response = await fetch(`http://127.0.0.1:${port}/kv/${key}`, { headers });
+    const response = await fetch(`http://127.0.0.1:${port}/kv/${key}`);
     if (!response.ok) throw retryableRefusal('UNAVAILABLE', `The gateway answered: ${await response.text()}`);
     return { isHit: /; hit\b/.test(response.headers.get('cache-status') ?? ''), price: await response.json() };
   };

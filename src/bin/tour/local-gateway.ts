@@ -8,16 +8,14 @@ import { UploadBudget } from '../../core/limits/upload-budget.js';
 import { startGateway } from '../../edge/gateway/gateway.js';
 import { TIMEOUT_MS } from './pattern.js';
 
-export const MAX_AGE_MS = 60_000;
-
 interface LocalGateway extends AsyncDisposable {
   readonly port: number;
 }
 
-export async function startLocalGateway(cluster: LocalCluster): Promise<LocalGateway> {
+export async function startLocalGateway(cluster: LocalCluster, maxAgeMs = 0): Promise<LocalGateway> {
   const gateway = await startGateway({
-    client: await cluster.connect({ timeoutMs: TIMEOUT_MS, nearCache: { maxAgeMs: MAX_AGE_MS } }),
-    freshMs: MAX_AGE_MS,
+    client: await cluster.connect({ timeoutMs: TIMEOUT_MS, nearCache: { maxAgeMs } }),
+    freshMs: maxAgeMs,
     refreshMs: 0,
     fallbackMs: 0,
     host: '127.0.0.1',

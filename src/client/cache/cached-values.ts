@@ -113,6 +113,11 @@ export class CachedValues {
   }
 }
 
+/** With a `maxAgeMs` of 0 no value is fresh, not even one of age 0. */
+export function isFresh(ageMs: number, maxAgeMs: number): boolean {
+  return maxAgeMs > 0 && ageMs <= maxAgeMs;
+}
+
 function bytesOf(key: string, { value }: CachedValue): number {
   return ENTRY_OVERHEAD_BYTES + key.length + (value?.length ?? 0);
 }

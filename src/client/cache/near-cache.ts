@@ -17,7 +17,7 @@ import type { ClusterClock } from '../cluster-clock.js';
 import { RecentWrites } from '../nodes/recent-writes.js';
 import { cacheHitReceipt, type GetResult, type MutateResult, type OrPlain } from '../results.js';
 import { CacheCounters, type CacheStats } from './cache-counters.js';
-import { CachedValues, type CachedValue } from './cached-values.js';
+import { CachedValues, isFresh, type CachedValue } from './cached-values.js';
 import * as failures from '../failures.js';
 
 /**
@@ -458,11 +458,6 @@ function readCallSummary(key: string): failures.CallSummary {
 function valueOfMutation(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> {
   if (mutation.kind !== 'put') return { value: null, encoding: 'bytes' };
   return { value: Uint8Array.from(mutation.value), encoding: mutation.encoding };
-}
-
-/** With a `maxAgeMs` of 0 no value is fresh, not even one of age 0. */
-function isFresh(ageMs: number, maxAgeMs: number): boolean {
-  return maxAgeMs > 0 && ageMs <= maxAgeMs;
 }
 
 /** Builds a cache entry from a read's reply. `known` is the cached entry that the read was revalidating, if any. */

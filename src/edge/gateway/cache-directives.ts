@@ -61,6 +61,8 @@ export interface FreshnessOptions {
 }
 
 export interface Freshness extends FreshnessOptions {
+  /** Whether any lifetime is set. If not, no cache may serve a response without revalidation. */
+  readonly allowsReuse: boolean;
   /** The matching Cache-Control directives, without `public` or `private`. */
   readonly cacheControl: string;
 }
@@ -71,7 +73,9 @@ export function freshnessOf({ freshMs, refreshMs, fallbackMs }: FreshnessOptions
   if (refreshMs >= 1_000) parts.push(`stale-while-revalidate=${seconds(refreshMs)}`);
   const beyondMs = fallbackMs - freshMs;
   if (beyondMs >= 1_000) parts.push(`stale-if-error=${seconds(beyondMs)}`);
-  return { freshMs, refreshMs, fallbackMs, cacheControl: parts.join(', ') };
+  const allowsReuse = freshMs + refreshMs + fallbackMs > 0;
+  // With max-age=0 alone, a cache may still serve a stale response (RFC 9111, 4.2.4).
+  return { freshMs, refreshMs, fallbackMs, allowsReuse, cacheControl: allowsReuse ? parts.join(', ') : 'no-cache' };
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Client } from '../../client/client.js';
 import type { CachedResult, NearCache } from '../../client/cache/near-cache.js';
+import { isFresh } from '../../client/cache/cached-values.js';
 import type { GetResult } from '../../client/results.js';
 import type { Level } from '../../core/level.js';
 import type { Clock } from '../../ports/clock.js';
@@ -48,16 +49,16 @@ export async function readKey(deps: ReadDeps, key: string, exchange: GatewayRequ
     const nowMs = clock.monotonicMs();
     analytics.record({ key, outcome, heldAgeMs, bytes, tookMs: nowMs - startedMs }, nowMs);
   };
-  // A read that specifies a consistency level must query the cluster (maximum age 0), because cached values are only
-  // eventually consistent.
-  // The same goes for If-Match and If-Unmodified-Since, which a cache must not evaluate (RFC 9111, 4.3.2).
+  // A response that comes from a cache is only eventually consistent, so a read that specifies a level gets none.
+  const isReusable = freshness.allowsReuse && level === undefined;
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
-  const needsCluster = (level ?? conditions?.match ?? conditions?.unmodifiedSinceMs) !== undefined;
+  // A cache must not evaluate If-Match and If-Unmodified-Since (RFC 9111, 4.3.2).
+  const needsCluster = !isReusable || (conditions?.match ?? conditions?.unmodifiedSinceMs) !== undefined;
   const asked = needsCluster ? 0 : ageAllowedMs(directives, freshness.freshMs);
   // An only-if-cached request must not contact the cluster. Always pass it a maximum age, because the cache then skips
   // its background refresh.
   const allowedMs = directives.onlyIfCached ? (asked ?? freshness.freshMs + freshness.refreshMs) : asked;
-  if (directives.onlyIfCached && !(heldAgeMs !== undefined && heldAgeMs <= allowedMs!)) {
+  if (directives.onlyIfCached && (heldAgeMs === undefined || !isFresh(heldAgeMs, allowedMs!))) {
     record('failed', 0);
     return problem(
       504,
@@ -66,7 +67,7 @@ export async function readKey(deps: ReadDeps, key: string, exchange: GatewayRequ
   }
   try {
     const looked = await lookUp(deps, key, { level, directives, allowedMs, heldAgeMs, exchange });
-    const answer = buildReadResponse(deps, exchange, level, conditions, looked);
+    const answer = buildReadResponse(deps, exchange, isReusable, conditions, looked);
     record(looked.outcome, Buffer.byteLength(answer.body));
     return answer;
   } catch (error) {
@@ -96,7 +97,7 @@ async function lookUp({ client, cache }: ReadDeps, key: string, asked: LookupReq
 function buildReadResponse(
   deps: ReadDeps,
   exchange: GatewayRequest,
-  level: Level | undefined,
+  isReusable: boolean,
   conditions: Preconditions | undefined,
   looked: LookupResult,
 ): GatewayResponse {
@@ -107,7 +108,7 @@ function buildReadResponse(
   const modifiedMs = lastModifiedMs(version, nowMs);
   const ttlMs = deps.cache.remainingTtlMs(result);
   const headers: Record<string, string> = {
-    'cache-control': cacheControlOf(exchange.headers, level, cacheControlWithin(deps.freshness, ttlMs)),
+    'cache-control': cacheControlOf(exchange.headers, isReusable, cacheControlWithin(deps.freshness, ttlMs)),
     'cache-status': cacheStatus(outcome, deps.freshness.freshMs, { ageMs, heldAgeMs, ttlMs }),
     age: String(Math.floor(ageMs / 1_000)),
     ...receiptHeaders(receipt),
@@ -127,10 +128,10 @@ function buildReadResponse(
 /** Marks the response as private if the request had credentials, so that shared caches skip it (RFC 9111, 3.5). */
 function cacheControlOf(
   { authorization, cookie }: IncomingHttpHeaders,
-  level: Level | undefined,
+  isReusable: boolean,
   cacheControl: string,
 ): string {
   const isPersonal = authorization !== undefined || cookie !== undefined;
-  if (level !== undefined) return isPersonal ? 'private, no-cache' : 'no-cache';
+  if (!isReusable) return isPersonal ? 'private, no-cache' : 'no-cache';
   return `${isPersonal ? 'private' : 'public'}, ${cacheControl}`;
 }

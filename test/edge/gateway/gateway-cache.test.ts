@@ -32,6 +32,24 @@ test('a value is fetched once, served from the cache while fresh, then revalidat
   t.not(changed.headers.get('etag'), first.headers.get('etag'));
 });
 
+test('without a lifetime, every read is revalidated, and no other cache may reuse the response', async (t) => {
+  const { ask, registers, gets, clock } = await served(t, { freshMs: 0 });
+  registers.store('k', Buffer.from('v'));
+  const tag = (await ask('/kv/k')).headers.get('etag')!;
+  const requests: Record<string, string>[] = [{}, { 'cache-control': 'max-stale' }, { 'if-none-match': tag }];
+  for (const headers of requests) {
+    const answer = await ask('/kv/k', { headers });
+    t.is(status(answer), 'fulcrum; fwd=stale; fwd-status=304; stored; ttl=0');
+    t.is(answer.headers.get('cache-control'), 'no-cache');
+  }
+  for (const cacheControl of ['only-if-cached', 'only-if-cached, max-stale']) {
+    t.is((await ask('/kv/k', { headers: { 'cache-control': cacheControl } })).status, 504);
+    await clock.pass(1);
+  }
+  t.is(gets(), 4);
+  t.is((await ask('/kv/absent', { headers: { cookie: 'a=b' } })).headers.get('cache-control'), 'private, no-cache');
+});
+
 test('a conditional GET returns 304 if the value is unchanged', async (t) => {
   const { ask, registers, clock } = await served(t);
   registers.store('k', Buffer.from('v'));

@@ -1,9 +1,11 @@
-/** Conditional writes through `fulcrum gateway` against a real cluster. */
+/** Conditional writes and read consistency through `fulcrum gateway` against a real cluster. */
+import assert from 'node:assert/strict';
 import test from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
+import { fc } from '../../property-testing.js';
 import { until } from '../../until.js';
 import { startGatewayProcess } from './gateway-process.js';
-import { sharedCluster } from '../shared-cluster.js';
+import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { AFTER_FILE } from './file-teardown.js';
 
 type Headers = Record<string, string>;
@@ -24,7 +26,7 @@ function send(method: string, key: string, headers: Headers = {}, body = 'v'): P
 }
 
 const status = async (...request: Parameters<typeof send>): Promise<number> => (await send(...request)).status;
-const read = (key: string): Promise<Response> => send('GET', `${key}?level=QUORUM`);
+const read = (key: string): Promise<Response> => send('GET', key);
 
 test.serial('PUT and DELETE honour every precondition, and a refused write changes nothing', async (t) => {
   /** Headers, in which TAG stands for the ETag, and whether they hold with and without a value. */
@@ -71,7 +73,7 @@ test.serial(
     t.is(await status('GET', 'dated', { 'if-modified-since': date }), 304);
     const writes = Array.from({ length: 8 }, () => status('PUT', 'dated', { 'if-unmodified-since': date }));
     t.deepEqual((await Promise.all(writes)).sort(), [200, 412, 412, 412, 412, 412, 412, 412]);
-    t.is(await status('GET', 'dated?level=QUORUM', { 'if-modified-since': date }), 200);
+    t.is(await status('GET', 'dated', { 'if-modified-since': date }), 200);
   },
 );
 
@@ -114,6 +116,52 @@ test.serial('listings, streams and POST targets exist and match no ETag', async 
   }
   t.is(await status('POST', 'list/', { 'if-match': '"other"' }), 412);
   t.is(await status('POST', 'list/', { 'if-match': '*', origin: APP }), 201);
+});
+
+test.serial('a read sees every acknowledged write, by any user and through any gateway or the SDK', async (t) => {
+  const [other, db] = await Promise.all([startGatewayProcess(t, cluster), clientOf(t, cluster)]);
+  // A cluster without users accepts any token, and the gateway still keeps a cache for each.
+  const users: Headers[] = [{}, { authorization: 'Bearer ada:secret' }];
+  const callers = [url, other.url].flatMap((origin) =>
+    users.map(
+      (user) =>
+        (method: string, path: string, headers: Headers = {}, body: string | null = null) =>
+          fetch(`${origin}/kv/${path}`, { method, headers: { ...user, ...headers }, body }),
+    ),
+  );
+  const step = fc.record({
+    writer: fc.option(fc.constantFrom(...callers), { freq: 4 }),
+    value: fc.option(fc.constantFrom('a', 'b'), { freq: 4 }),
+    method: fc.constantFrom('GET', 'HEAD'),
+    cacheControl: fc.constantFrom('', 'max-stale', 'max-age=60'),
+    isConditional: fc.boolean(),
+  });
+  /** Writes through a gateway, or through the SDK if `writer` is null. A null value deletes the key. */
+  const write = async (writer: (typeof callers)[0] | null, key: string, value: string | null) => {
+    if (writer === null) return value === null ? db.delete(key) : db.put(key, value);
+    return (await (await writer(value === null ? 'DELETE' : 'PUT', key, {}, value)).json()) as { version: string };
+  };
+  let run = 0;
+  const property = fc.property(fc.array(step, { minLength: 3, maxLength: 5 }), async (steps) => {
+    const prefix = `acknowledged/${(run += 1)}/`;
+    const key = `${prefix}key`;
+    let previousTag = '"none"';
+    for (const { writer, value, method, cacheControl, isConditional } of steps) {
+      const { version } = await write(writer, key, value);
+      const headers = { 'cache-control': cacheControl, ...(isConditional && { 'if-none-match': previousTag }) };
+      previousTag = `"${version}"`;
+      const body = method === 'GET' ? `"${value}"\n` : '';
+      for (const answer of await Promise.all(callers.map((ask) => ask(method, key, headers)))) {
+        const seen = [answer.status, answer.headers.get('etag'), await answer.text()];
+        assert.partialDeepStrictEqual(seen, value === null ? [404] : [200, previousTag, body]);
+        assert.equal(answer.headers.get('fulcrum-guarantee'), 'linearizable');
+      }
+      const { items } = (await (await callers[run % callers.length]!('GET', prefix)).json()) as { items: unknown };
+      assert.deepEqual(items, value === null ? [] : [{ key, value, version }]);
+    }
+  });
+  await fc.assert(property, { numRuns: 8 });
+  t.pass();
 });
 
 test.serial('without a majority, a conditional PUT fails and its error does not mention a delete', async (t) => {

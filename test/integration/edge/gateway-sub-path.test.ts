@@ -34,7 +34,7 @@ withNginx('awkward keys reach the gateway unchanged', async (t) => {
   for (const key of AWKWARD_KEYS) {
     const url = `${base}kv/${encodeURIComponent(key)}`;
     t.like(await (await fetch(url, { method: 'PUT', body: key })).json(), { key });
-    t.is(await (await fetch(`${url}?level=QUORUM`)).json(), key);
+    t.is(await (await fetch(url)).json(), key);
     t.true((await fetch(url, { method: 'DELETE' })).ok);
     t.false((await db.get(key)).found);
   }
@@ -71,7 +71,7 @@ withNginx('If-Match works through the documented block, and explains an ETag tha
   const base = await proxied(t);
   const put = (url: string, headers = {}): Promise<Response> =>
     fetch(url, { method: 'PUT', body: 'x'.repeat(500), headers });
-  const tagOf = async (url: string): Promise<string> => (await fetch(`${url}?level=QUORUM`)).headers.get('etag')!;
+  const tagOf = async (url: string): Promise<string> => (await fetch(url)).headers.get('etag')!;
   const [documented, compressed] = [`${base}kv/tagged`, new URL('/kv/tagged', base).href];
   await put(documented);
   t.is((await put(documented, { 'if-match': await tagOf(documented) })).status, 200);
@@ -88,6 +88,23 @@ withNginx('If-Match works through the documented block, and explains an ETag tha
   }
   t.is((await put(compressed, { 'if-match': weak.slice(2) })).status, 200, 'the remedy works');
   t.notRegex(await (await put(compressed, { 'if-match': weak.slice(2) })).text(), /weak/, 'an outdated strong ETag');
+});
+
+withNginx('a caching proxy serves an outdated value only if the gateway has --max-age', async (t) => {
+  const db = await clientOf(t, cluster);
+  const readsAround = async (upstream: string, key: string): Promise<unknown[]> => {
+    const proxy = await startHttpProxy(t, upstream, 'proxy_cache cache; proxy_cache_valid any 1h;');
+    const reads = [];
+    for (const value of ['old', 'new']) {
+      await db.put(key, value);
+      reads.push(await (await fetch(`${proxy}/kv/${key}`)).json());
+    }
+    return reads;
+  };
+  t.deepEqual(await readsAround(gateway, 'revalidated'), ['old', 'new']);
+  const { url } = await startGatewayProcess(t, cluster, '--max-age', '1h');
+  t.deepEqual(await readsAround(url, 'cached'), ['old', 'old']);
+  t.like(await (await fetch(`${url}/cache`)).json(), { lookups: { miss: 1, hit: 0 } }, 'the proxy served the second');
 });
 
 withNginx('an event stream passes through the sub-path', async (t) => {

@@ -74,7 +74,7 @@ test.serial('duplicate POSTs through two gateways apply once while a node is kil
 
 test.serial('the gateway handles preconditions and paging, and serves stale values in an outage', async (t) => {
   const cluster = await sharedCluster();
-  const { url } = await startGatewayProcess(t, cluster, '--max-age', '1ms', '--stale-if-error', '1h');
+  const { url } = await startGatewayProcess(t, cluster, '--stale-if-error', '1h');
   const created = await send('PUT', `${url}/kv/stock/1`, 10, { 'if-none-match': '*' });
   t.is(created.status, 201);
   t.is((await send('PUT', `${url}/kv/stock/1`, 10, { 'if-none-match': '*' })).status, 412);
@@ -82,7 +82,7 @@ test.serial('the gateway handles preconditions and paging, and serves stale valu
   t.is((await send('PUT', `${url}/kv/stock/1`, 9, { 'if-match': tag })).status, 200);
   const lost = await send('PUT', `${url}/kv/stock/1`, 8, { 'if-match': tag });
   t.like([lost.status, await lost.json()], [412, { code: 'CONDITION_FAILED', definite: true }]);
-  t.is(await (await fetch(`${url}/kv/stock/1?level=QUORUM`)).json(), 9);
+  t.is(await (await fetch(`${url}/kv/stock/1`)).json(), 9);
 
   const keys = Array.from({ length: 25 }, (_, index) => `item/${String(index).padStart(2, '0')}`);
   await Promise.all(keys.map((key) => send('PUT', `${url}/kv/${key}`, key)));
@@ -93,7 +93,7 @@ test.serial('the gateway handles preconditions and paging, and serves stale valu
   // The next cache revalidation must detect a write that bypasses the gateway.
   const client = await cluster.connect();
   await client.put('stock/1', 7);
-  await until(async () => (await (await fetch(`${url}/kv/stock/1`)).json()) === 7);
+  t.is(await (await fetch(`${url}/kv/stock/1`)).json(), 7);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
   const kept = await fetch(`${url}/kv/stock/1`);
   t.is(kept.status, 200);

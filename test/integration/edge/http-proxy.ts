@@ -8,7 +8,7 @@ import type { ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { NGINX } from '../connections/nginx.js';
 
-/** Runs nginx with a plain `proxy_pass` at `/` and any further locations. Resolves with its URL. */
+/** Runs nginx with a plain `proxy_pass` at `/`, any further locations and an unused zone `cache`. Resolves with its URL. */
 export async function startHttpProxy(t: ExecutionContext, upstream: string, locations = ''): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-nginx-'));
   const probe = createServer().listen(0, '127.0.0.1');
@@ -19,7 +19,8 @@ export async function startHttpProxy(t: ExecutionContext, upstream: string, loca
   await writeFile(
     join(folder, 'nginx.conf'),
     `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-     http { access_log off; ${paths.join(' ')} server { listen ${address}; ${locations} location / { proxy_pass ${upstream}; } } }`,
+     http { access_log off; ${paths.join(' ')} proxy_cache_path cache keys_zone=cache:1m;
+       server { listen ${address}; ${locations} location / { proxy_pass ${upstream}; } } }`,
   );
   const nginx = spawn(NGINX!, ['-p', folder, '-c', 'nginx.conf'], { stdio: 'ignore' });
   t.teardown(async () => {

@@ -25,7 +25,7 @@ test('get, gateway and redis read from the zone given by --zone', async (t) => {
     await cli.waitForOutput(/\}\n$/);
     return (JSON.parse(cli.out) as { url: string }).url;
   };
-  const gateway = await serve('gateway', '--max-age', '0');
+  const gateway = await serve('gateway');
   const redis = await createClient({ url: await serve('redis') }).connect();
   t.teardown(() => redis.destroy());
   const readsInZone = async () => {

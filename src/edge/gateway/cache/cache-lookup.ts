@@ -1,4 +1,5 @@
 /** Outcomes of edge cache lookups and their Cache-Status headers (RFC 9211). */
+import { isFresh } from '../../../client/cache/cached-values.js';
 import type { CacheSource } from '../../../client/cache/near-cache.js';
 
 /**
@@ -68,7 +69,7 @@ export function cacheStatus(
   const isAsked = outcome === 'revalidated' || outcome === 'changed';
   // Report why the read was forwarded to the cluster: the cached entry was stale, or the request demanded revalidation
   // of a fresh one.
-  const why = isAsked ? `fwd=${heldAgeMs !== undefined && heldAgeMs <= freshMs ? 'request' : 'stale'}; ` : '';
+  const why = isAsked ? `fwd=${heldAgeMs !== undefined && isFresh(heldAgeMs, freshMs) ? 'request' : 'stale'}; ` : '';
   const ttl = outcome === 'bypass' ? '' : `; ttl=${Math.floor(Math.min(freshMs - ageMs, ttlMs) / 1_000)}`;
   return `fulcrum; ${why}${CACHE_STATUS_BY_OUTCOME[outcome]}${ttl}`;
 }
