@@ -31,6 +31,12 @@ spec:
   replicas: 3
   # Start the pods together: a node is not ready until a second one runs.
   podManagementPolicy: Parallel
+  # A RollingUpdate of parallel pods can delete one while another is down, which loses the majority.
+  # After you change the template, replace the pods as docs/operations/upgrade.md shows.
+  updateStrategy:
+    type: OnDelete
+    # Clears the default of an existing StatefulSet, which would otherwise refuse OnDelete.
+    rollingUpdate: null
   selector:
     matchLabels: { app: fulcrum }
   template:
