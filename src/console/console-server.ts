@@ -1,6 +1,7 @@
 /** The console's HTTP server: static files, cluster state, the event stream, and the control and key endpoints. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Tls } from '../ports/tls.js';
+import { bodyTooLarge, mediaTypeOf, readBody, RefusedBodyError, textOf } from '../edge/body-decoding.js';
 import { buildHostAllowlist } from '../edge/host-allowlist.js';
 import { startHttpListener, connectionSecurityOf } from '../edge/http-listener.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
@@ -170,14 +171,15 @@ async function answerPost(
   run: (body: unknown) => Promise<unknown>,
 ): Promise<void> {
   try {
-    const declaredBytes = Number(response.req.headers['content-length']);
-    const body = declaredBytes > bytesMax ? undefined : await buffer.read(response.req, bytesMax, declaredBytes);
-    if (body === undefined) {
-      const message = `The body may have at most ${bytesMax} bytes. Nothing was done.`;
-      return sendJson(response, 413, { error: { code: 'too_large', message } });
-    }
-    sendJson(response, 200, await run(parseBody(body.toString('utf8'))));
+    const { headers } = response.req;
+    if (Number(headers['content-length']) > bytesMax) throw bodyTooLarge(bytesMax);
+    const body = await readBody(buffer, response.req, headers, bytesMax);
+    sendJson(response, 200, await run(parseBody(textOf(body, mediaTypeOf(headers)))));
   } catch (error) {
+    if (error instanceof RefusedBodyError) {
+      const { status, message } = error;
+      return sendJson(response, status, { error: { code: status === 413 ? 'too_large' : 'not_json', message } });
+    }
     const { code, message } = failureOf(error);
     sendJson(response, HTTP_STATUS_BY_ERROR_CODE[code] ?? 503, { error: { code, message } });
   } finally {

@@ -44,7 +44,7 @@ const layers: Readonly<Record<string, Layer>> = {
   'src/edge': {
     layers: [...foundation, 'src/client'],
     types: ['src/node'],
-    packages: ['lua-redis-wasm'],
+    packages: ['lua-redis-wasm', '@exodus'],
     builtins: true,
   },
   'src/console': { layers: [...foundation, 'src/edge'], packages: ['uplot'], builtins: true },

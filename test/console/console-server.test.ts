@@ -1,4 +1,5 @@
 import { request } from 'node:http';
+import { gzipSync } from 'node:zlib';
 import test, { type ExecutionContext } from 'ava';
 import { AdminPool } from '../../src/adapters/grpc/admin/admin-pool.js';
 import { keyStoreOf } from '../../src/bin/console/key-store.js';
@@ -30,7 +31,7 @@ async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
   const server = await startConsoleServer({ console, keys, uploads, nodes: NODES, token: TOKEN, port: 0 });
   t.teardown(() => server.close());
   const { port } = server;
-  const ask = (path: string, headers: Readonly<Record<string, string>> = {}, method = 'GET', body?: string) =>
+  const ask = (path: string, headers: Readonly<Record<string, string>> = {}, method = 'GET', body?: string | Buffer) =>
     send(port, path, { host: `127.0.0.1:${port}`, ...headers }, method, body);
   const control = (body: unknown, headers: Readonly<Record<string, string>> = {}) =>
     ask(
@@ -39,7 +40,7 @@ async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
       'POST',
       JSON.stringify(body),
     );
-  return { server, port, cluster, ask, control, clock, uploads };
+  return { server, port, keys, cluster, ask, control, clock, uploads };
 }
 
 /** Sends a request with arbitrary headers. `fetch` does not allow setting Host. */
@@ -48,7 +49,7 @@ function send(
   path: string,
   headers: Readonly<Record<string, string>>,
   method: string,
-  body?: string,
+  body?: string | Buffer,
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const call = request({ host: '127.0.0.1', port, path, method, headers, agent: false }, (response) => {
@@ -254,6 +255,27 @@ test('key requests need the token and a valid body', async (t) => {
     { ttlMs: -1 },
   ];
   for (const mistake of mistakes) t.is(await status({ ...save, ...mistake }), 400, JSON.stringify(mistake));
+});
+
+test('a body is decoded by its charset and content coding, or refused', async (t) => {
+  const { ask, keys } = await serve(t);
+  const stored: unknown[] = [];
+  keys.compareAndSet = async (_, value) => String(stored.push(value));
+  const save = JSON.stringify({ do: 'save', key: 'k', expect: 'absent', format: 'text', text: 'é' });
+  const [utf8, latin1] = [Buffer.from(save), Buffer.from(save, 'latin1')];
+  for (const [headers, body, status] of [
+    [{}, utf8, 200],
+    [{ 'content-type': 'application/json; charset=iso-8859-1' }, latin1, 200],
+    [{ 'content-encoding': 'gzip' }, gzipSync(utf8), 200],
+    [{}, latin1, 400],
+    [{ 'content-encoding': 'gzip' }, utf8, 400],
+    [{ 'content-type': 'application/json; charset=utf-7' }, utf8, 415],
+    [{ 'content-encoding': 'br' }, utf8, 415],
+  ] as const) {
+    const all = { 'content-type': 'application/json', [TOKEN_HEADER]: TOKEN, ...headers };
+    t.is((await ask('/api/keys', all, 'POST', body)).status, status, JSON.stringify(headers));
+  }
+  t.deepEqual(stored, ['é', 'é', 'é']);
 });
 
 test('a body is buffered only with the token, and within the upload budget', async (t) => {

@@ -2,9 +2,11 @@
  * Converts between stored values and HTTP bodies. Bytes use application/octet-stream. Other values use JSON, with tags
  * for types that JSON lacks (json-value.ts), so the SDK and the gateway can read each other's values.
  */
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Receipt } from '../../core/receipt.js';
 import { DecodeBudget } from '../../core/values/decode-budget.js';
 import { invalidArgument } from '../../core/errors.js';
+import { mediaTypeOf, textOf } from '../body-decoding.js';
 import { JSON_TYPE } from '../http-server.js';
 import { toJson, valueFromJsonText } from '../../core/values/json-value.js';
 
@@ -18,31 +20,20 @@ export function representationOf(value: unknown): Representation {
   return { type: JSON_TYPE, body: `${JSON.stringify(toJson(value))}\n` };
 }
 
-/** Decodes a body as JSON, text or bytes, depending on its content type. Throws INVALID_ARGUMENT. */
-export function decodeBody(body: Buffer, contentType: string | undefined): unknown {
-  const type = contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
-  if (type === 'application/json' || type.endsWith('+json')) return parseJsonBody(textOf(body));
-  return type.startsWith('text/') ? textOf(body) : body;
+/** Decodes a body as JSON, text or bytes, depending on its content type. Throws INVALID_ARGUMENT or a `RefusedBodyError`. */
+export function decodeBody(body: Buffer, headers: IncomingHttpHeaders): unknown {
+  const media = mediaTypeOf(headers);
+  if (media.essence === 'application/json' || media.subtype.endsWith('+json'))
+    return parseJsonBody(textOf(body, media));
+  return media.type === 'text' ? textOf(body, media) : body;
 }
 
 function parseJsonBody(text: string): unknown {
   try {
     return valueFromJsonText(text, new DecodeBudget(process));
   } catch (cause) {
-    return refuse(`Invalid JSON body: ${(cause as Error).message}.`, cause);
+    throw invalidArgument(`Invalid JSON body: ${(cause as Error).message}. Nothing was stored.`, cause);
   }
-}
-
-function textOf(body: Buffer): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body);
-  } catch (cause) {
-    return refuse('The body has a text content type but is not UTF-8. Send it as application/octet-stream.', cause);
-  }
-}
-
-function refuse(message: string, cause: unknown): never {
-  throw invalidArgument(`${message} Nothing was stored.`, cause);
 }
 
 /**

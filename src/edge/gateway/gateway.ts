@@ -10,7 +10,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../client/client.js';
 import type { NearCache } from '../../client/cache/near-cache.js';
-import { PIPE_RECONNECT_MAX_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import { PIPE_RECONNECT_MAX_MS, TOTAL_TIMEOUT_MS, VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Clock } from '../../ports/clock.js';
@@ -20,12 +20,7 @@ import type { MetricFamily, MetricsPage } from '../../ports/metrics.js';
 import { CacheAnalytics } from './cache/cache-analytics.js';
 import { cachePage, PAGE_HEADERS } from './cache/cache-page.js';
 import { Cors } from './cors.js';
-import {
-  BodyTooLargeError,
-  UnsupportedEncodingError,
-  type GatewayResponse,
-  type GatewayRequest,
-} from './http-messages.js';
+import type { GatewayResponse, GatewayRequest } from './http-messages.js';
 import { freshnessOf, type Freshness, type FreshnessOptions } from './cache-directives.js';
 import { accessRefusal } from './gateway-access.js';
 import { gatewayMetrics } from './gateway-metrics.js';
@@ -33,6 +28,7 @@ import { tokenIn } from '../http-authorization.js';
 import { buildHostAllowlist, type HostAllowlist } from '../host-allowlist.js';
 import { startHttpListener, connectionSecurityOf } from '../http-listener.js';
 import { JSON_TYPE, send, sendStream } from '../http-server.js';
+import { readBody, RefusedBodyError } from '../body-decoding.js';
 import { RequestBody } from '../request-body.js';
 import { listPrefix } from './kv-listing.js';
 import { readKey } from './kv-read.js';
@@ -41,7 +37,6 @@ import { deleteKey, createUnderPrefix, putKey } from './kv-write.js';
 import { conditionalRead, preconditionsOf } from './preconditions.js';
 import { AUTH_CHALLENGE, problem, errorToResponse } from './problem-details.js';
 import type { UserClients } from './user-clients.js';
-import { readBody } from './request-bodies.js';
 
 interface GatewayOptions extends FreshnessOptions {
   /**
@@ -84,6 +79,8 @@ export interface Gateway {
 
 /** Time limit for receiving a request. The SDK's timeout limits its processing. */
 const REQUEST_TIMEOUT_MS = 30_000;
+/** A value's JSON can be larger than its stored form. */
+const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const KV_PATH_PREFIX = '/kv/';
 /** A running node rejects a client again within this time: the longest backoff plus one connection attempt. */
 const REJECTION_INTERVAL_MAX_MS = 2 * PIPE_RECONNECT_MAX_MS;
@@ -205,9 +202,7 @@ class GatewayHandler {
       if (!exchange.path.startsWith(KV_PATH_PREFIX)) return await this.#handleStatusRequest(exchange);
       return this.#cors.preflight(exchange) ?? (await this.#handleAsUser(exchange));
     } catch (error) {
-      const isExpected =
-        [FulcrumError, BodyTooLargeError, UnsupportedEncodingError].some((type) => error instanceof type) ||
-        exchange.signal.aborted;
+      const isExpected = error instanceof FulcrumError || error instanceof RefusedBodyError || exchange.signal.aborted;
       if (!isExpected) {
         this.#options.log.error({ error, path: exchange.path }, 'Failed to handle a request');
       }
@@ -306,7 +301,7 @@ function toGatewayRequest(request: IncomingMessage, body: RequestBody, signal: A
     path: queryAt < 0 ? url : url.slice(0, queryAt),
     query: new URLSearchParams(queryAt < 0 ? '' : url.slice(queryAt)),
     headers,
-    body: (user) => readBody(Object.assign(body, { user }), request, headers),
+    body: (user) => readBody(Object.assign(body, { user }), request, headers, BODY_BYTES_MAX),
     signal,
   };
 }

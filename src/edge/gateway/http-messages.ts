@@ -9,7 +9,7 @@ export interface GatewayRequest {
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
   /**
-   * Reads and decompresses the body; call it only once. Rejects with {@link BodyTooLargeError} beyond the size limit.
+   * Reads and decompresses the body; call it only once. Rejects with a `RefusedBodyError` beyond the size limit.
    * The body counts against the upload share of `user`.
    */
   body(user?: string): Promise<Buffer>;
@@ -23,28 +23,4 @@ export interface GatewayResponse {
   readonly body: string | Uint8Array;
   /** Chunks to stream after `body`, until they end or the client disconnects. */
   readonly pieces?: AsyncIterable<string> | undefined;
-}
-
-/** The request body exceeded `limit` bytes. */
-export class BodyTooLargeError extends Error {
-  constructor(
-    readonly limit: number,
-    isDecompressed = false,
-  ) {
-    super(
-      `The ${isDecompressed ? 'decompressed ' : ''}request body exceeds the limit of ${limit} bytes. Nothing was done. Split it over several keys.`,
-    );
-  }
-}
-
-/** The request body has a coding that the gateway cannot decode. */
-export class UnsupportedEncodingError extends Error {
-  constructor(
-    readonly header: 'Content-Encoding' | 'Transfer-Encoding',
-    coding: string,
-  ) {
-    super(
-      `${header}: ${coding} is not supported. Nothing was done. Send the body uncompressed, or with Content-Encoding: gzip.`,
-    );
-  }
 }

@@ -17,14 +17,13 @@ import { entityTag } from './validators.js';
 
 export async function putKey(deps: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const { client, clock } = deps;
-  const { 'content-type': type, 'content-range': range } = exchange.headers;
-  if (range !== undefined) {
+  if (exchange.headers['content-range'] !== undefined) {
     throw invalidArgument('A PUT with Content-Range is not supported. Nothing was changed. Send the whole value.');
   }
   const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
   const options = putOptionsOf(exchange);
   const body = await exchange.body(deps.user);
-  const value = decodeBody(body, type);
+  const value = decodeBody(body, exchange.headers);
   const result = await writeAsUser(deps, key, options.opId, (firstId) =>
     conditions === undefined
       ? client.put(key, value, { ...options, opId: firstId })
@@ -73,7 +72,7 @@ export async function createUnderPrefix(
   // Preconditions refer to the listing at this path, which always exists and has no validators.
   const failed = conditions && failedHeader(conditions, { exists: true }, nowMs);
   if (failed !== undefined) return preconditionFailed(conditions, failed);
-  const value = decodeBody(await exchange.body(deps.user), exchange.headers['content-type']);
+  const value = decodeBody(await exchange.body(deps.user), exchange.headers);
   const keyOf = (opId: string | undefined): string =>
     prefix + (opId === undefined ? randomUUID() : deriveKeyName(prefix, opId));
   return writeAsUser(deps, keyOf(options.opId), options.opId, async (opId) => {

@@ -1,7 +1,8 @@
 /** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
 import { isDiskFullError } from '../../core/storage/disk-space.js';
 import { FulcrumError, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
-import { BodyTooLargeError, UnsupportedEncodingError, type GatewayResponse } from './http-messages.js';
+import { RefusedBodyError } from '../body-decoding.js';
+import type { GatewayResponse } from './http-messages.js';
 
 /**
  * HTTP status for each error code. A 5xx does not imply that a write had no effect: after LEVEL_NOT_MET (503) it was
@@ -37,13 +38,8 @@ const RETRY_AFTER_SECONDS = 1;
 export const AUTH_CHALLENGE = { 'www-authenticate': 'Basic realm="fulcrum", Bearer' };
 
 export function errorToResponse(error: unknown): GatewayResponse {
-  if (error instanceof BodyTooLargeError)
-    return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
-  if (error instanceof UnsupportedEncodingError) {
-    const more = { code: 'INVALID_ARGUMENT', definite: true } as const;
-    if (error.header === 'Transfer-Encoding') return problem(501, error.message, more);
-    return problem(415, error.message, more, { 'accept-encoding': 'gzip, deflate' });
-  }
+  if (error instanceof RefusedBodyError)
+    return problem(error.status, error.message, { code: 'INVALID_ARGUMENT', definite: true }, error.headers);
   if (!(error instanceof FulcrumError)) {
     return problem(500, 'Internal gateway error. See the gateway log.', { code: 'FAILED', definite: false });
   }

@@ -29,7 +29,7 @@ test('every server refuses costly JSON input', (t) => {
   for (const json of [{ $regexp: COSTLY_PATTERN }, { $set: toJson(COLLIDING_KEYS) }]) {
     const [text, message] = [JSON.stringify(json), /Unicode classes|hash collisions/];
     t.throws(() => storedFromJson(Buffer.from(text)), { message });
-    t.throws(() => decodeBody(Buffer.from(text), 'application/json'), { message });
+    t.throws(() => decodeBody(Buffer.from(text), { 'content-type': 'application/json' }), { message });
     t.throws(() => fromValueText({ format: 'json', text }), { message });
   }
 });

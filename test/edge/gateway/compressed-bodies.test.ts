@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { deflateSync, gzipSync } from 'node:zlib';
 import test from 'ava';
-import { readBody } from '../../../src/edge/gateway/request-bodies.js';
+import { readBody } from '../../../src/edge/body-decoding.js';
 import { RequestBody } from '../../../src/edge/request-body.js';
 import { served } from './gateway-rig.js';
 
@@ -33,7 +33,7 @@ test('damaged, oversized and unknown codings are refused by name and store nothi
   t.deepEqual([unknown.status, unknown.headers.get('accept-encoding')], [415, 'gzip, deflate']);
   t.deepEqual(registers.of('k'), []);
   await t.throwsAsync(
-    readBody(new RequestBody(uploads, {}), Readable.from([good]), { 'transfer-encoding': 'gzip, chunked' }),
+    readBody(new RequestBody(uploads, {}), Readable.from([good]), { 'transfer-encoding': 'gzip, chunked' }, 100),
     {
       message: /Transfer-Encoding: gzip, chunked is not supported/,
     },

@@ -2,8 +2,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import test from 'ava';
 import { UploadBudget } from '../../../src/core/limits/upload-budget.js';
-import { BodyTooLargeError } from '../../../src/edge/gateway/http-messages.js';
-import { readBody } from '../../../src/edge/gateway/request-bodies.js';
+import { readBody } from '../../../src/edge/body-decoding.js';
 import { RequestBody } from '../../../src/edge/request-body.js';
 import { FakeClock } from '../../client/fake-clock.js';
 import { until } from '../../until.js';
@@ -13,13 +12,13 @@ import { pumped, served } from './gateway-rig.js';
 const MEBIBYTE = 1024 * 1024;
 
 function read(source: Readable, headers = {}, uploads = new UploadBudget(new FakeClock())): Promise<Buffer> {
-  return readBody(new RequestBody(uploads, {}), source, headers);
+  return readBody(new RequestBody(uploads, {}), source, headers, 2 * MEBIBYTE);
 }
 
 test('a body is read completely, and an oversized or broken body is rejected', async (t) => {
   const parts = [Buffer.from('ab'), Buffer.alloc(50_000, 'c'), Buffer.from('d')];
   t.deepEqual(await read(Readable.from(parts)), Buffer.concat(parts));
-  await t.throwsAsync(read(Readable.from([Buffer.alloc(2 * MEBIBYTE + 1)])), { instanceOf: BodyTooLargeError });
+  await t.throwsAsync(read(Readable.from([Buffer.alloc(2 * MEBIBYTE + 1)])), { message: /exceeds the limit/ });
   const broken = new PassThrough();
   const breaking = read(broken);
   broken.destroy(new Error('gone'));
