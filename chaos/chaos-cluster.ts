@@ -59,7 +59,13 @@ export async function startChaosCluster(options: StartChaosClusterOptions = {}):
   try {
     const launched = await launchCluster(options, async ({ topology, folder, cleanup }) => {
       const zones = plannedZoneSettings(folder, topology, options);
-      links ??= await ProxiedLinks.open({ folder, use: options.toxiproxy, cleanup, zones, isPrivate: topology.insecure !== true });
+      links ??= await ProxiedLinks.open({
+        folder,
+        use: options.toxiproxy,
+        cleanup,
+        zones,
+        isPrivate: topology.insecure !== true,
+      });
       return links.rewire(topology);
     });
     return new ChaosCluster(launched, links!);

@@ -36,7 +36,14 @@ export class ProxiedLinks {
     private readonly options: Pick<ProxiedLinksOptions, 'upstream' | 'zones'>,
   ) {}
 
-  static async open({ folder, use, cleanup, upstream, zones = {}, isPrivate = false }: ProxiedLinksOptions): Promise<ProxiedLinks> {
+  static async open({
+    folder,
+    use,
+    cleanup,
+    upstream,
+    zones = {},
+    isPrivate = false,
+  }: ProxiedLinksOptions): Promise<ProxiedLinks> {
     await writeZoneSettings(folder, zones);
     const logFile = join(folder, 'toxiproxy.log');
     // Prefer the embedded server if zones have latency, so that a latency fault adds to that delay. On a busy

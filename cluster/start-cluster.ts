@@ -95,7 +95,10 @@ export async function launchCluster(options: StartClusterOptions, rewire?: Topol
   try {
     let credentials: Credentials = {};
     const write = async (): Promise<ClusterFile> => {
-      const planned = await planTopology(folder, { ...options, insecure: options.insecure ?? options.folder === undefined });
+      const planned = await planTopology(folder, {
+        ...options,
+        insecure: options.insecure ?? options.folder === undefined,
+      });
       const topology = rewire === undefined ? planned : await rewire({ topology: planned, folder, cleanup });
       const cluster = await writeClusterFile(join(folder, CLUSTER_FILE), topology);
       // Read the credentials before spawning any process, to report certificate errors early.

@@ -187,7 +187,13 @@ export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport
 
 type InternalOptions = CodecOption & AddressMappingOption;
 
-const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true, allowPlaintext: true };
+const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = {
+  nodes: true,
+  cluster: true,
+  tls: true,
+  token: true,
+  allowPlaintext: true,
+};
 const CONNECT: OptionNames<ConnectOptions> = {
   ...CLIENT_OPTION_NAMES,
   ...TARGET_OPTIONS,
@@ -339,7 +345,8 @@ interface ClusterTarget {
 
 async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   const url = await urlOf(asked);
-  const { nodes, cluster, tls, token, allowPlaintext } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
+  const { nodes, cluster, tls, token, allowPlaintext } =
+    url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
   const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : parseToken(token) };
   if (nodes !== undefined) {
     const addresses = givenAddresses(nodes, cluster);

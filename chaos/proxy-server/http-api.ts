@@ -91,7 +91,12 @@ const ROUTES: readonly Route[] = [
 ];
 
 /** Handles one API request. `base` is the start of every valid path. */
-export async function serve(proxies: Proxies, base: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+export async function serve(
+  proxies: Proxies,
+  base: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   send(response, await routeRequest(proxies, base, request).catch(toErrorResponse));
 }
 

@@ -14,3 +14,8 @@ test('the manual and CI name the Node.js version of package.json', (t) => {
   ])
     t.is(`>=${/(?:Node\.js |node:)(\d+(?:\.\d+)?)/.exec(read(path))?.[1]}`, engines.node, path);
 });
+
+test("the image is built from this release's tarball, whatever else is in the folder", (t) => {
+  const { name, version } = JSON.parse(read('package.json')) as { readonly name: string; readonly version: string };
+  t.is(/^COPY (\S+)/m.exec(read('examples/deploy/Containerfile'))?.[1], `${name}-${version}.tgz`);
+});

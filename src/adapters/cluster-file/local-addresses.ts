@@ -17,10 +17,7 @@ import { readSecret, rootToken } from './cluster-secret.js';
  * nothing for a cluster with TLS, whose clients present a certificate, or for one that is insecure. It is synchronous,
  * so that the record exists before the server answers a client.
  */
-export function registerAddresses(
-  { file, topology }: ClusterFile,
-  addresses: readonly string[],
-): () => Promise<void> {
+export function registerAddresses({ file, topology }: ClusterFile, addresses: readonly string[]): () => Promise<void> {
   const needsToken = topology.tls === undefined && topology.insecure !== true;
   const links = needsToken ? addresses.filter(isLocalAddress).map(linkOf) : [];
   for (const link of links) {

@@ -1,4 +1,4 @@
-/** Prevents an unprotected server from listening on a non-loopback address. */
+/** Checks and describes who can use a server that a command starts. */
 import { invalidArgument } from '../../core/errors.js';
 import { exposureProblem } from '../../core/access/insecure-bind.js';
 
@@ -25,4 +25,15 @@ export function checkSecureBind(
     : 'Create certificates first: npx fulcrum certs create';
   const problem = exposureProblem(server, host, remedy);
   if (problem !== undefined) throw invalidArgument(`${problem}. Nothing was started.`);
+}
+
+/** Says what anyone can do who reaches an endpoint without TLS. */
+export function endpointRisk(needsToken: boolean): string {
+  return `read and change every key${needsToken ? ' with an intercepted token' : ''}`;
+}
+
+/** Returns the shell expression that gives a client the token of the cluster that `--cluster` selected. */
+export function tokenCommand(cluster: string | undefined): string {
+  const flag = cluster === undefined ? '' : ` --cluster '${cluster.replaceAll("'", String.raw`'\''`)}'`;
+  return `$(npx fulcrum url --token${flag})`;
 }

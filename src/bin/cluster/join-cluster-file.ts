@@ -14,12 +14,7 @@ import { ownerOf } from '../../adapters/disk/data-folder.js';
 import { latestReport } from '../../client/admin/members.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
 import { formatAddress, hostOf, type HostPort } from '../../core/cluster-file/address.js';
-import {
-  parseTopology,
-  zonesIn,
-  type NodeTopology,
-  type Topology,
-} from '../../core/cluster-file/topology.js';
+import { parseTopology, zonesIn, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
 import { zoneOf } from '../../core/placement/zones.js';
 import { connectAdmin } from '../../index.js';
@@ -87,7 +82,9 @@ async function runningTopology(
   const hasClientKey = tls !== undefined && isPresent(tls.client.key);
   if (!hasClientKey && (await readSecret(file)) === undefined) throw missingSecretError(file);
   if (tls === undefined && insecure !== true && !isLoopback(at.host))
-    throw cannotJoin(`${CERTIFICATE_FILES.ca} is missing. Copy the certificates, or pass --insecure if the cluster has none`);
+    throw cannotJoin(
+      `${CERTIFICATE_FILES.ca} is missing. Copy the certificates, or pass --insecure if the cluster has none`,
+    );
   const draft = { file, topology: { tls, nodes: [{ id }] } as unknown as Topology };
   // Report a missing node certificate by its own name.
   await loadNodeTls(draft, id);

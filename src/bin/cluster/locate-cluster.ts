@@ -63,7 +63,9 @@ export function preferLocalCluster(options: NodesOptions, output: Output): Nodes
 export async function locateNodes(options: NodesOptions): Promise<ConnectionTarget> {
   const given = await credentialsFromFlags(options);
   if (!usesClusterFile(options)) {
-    const { nodes, ...named } = options.nodes ? { nodes: options.nodes } : await readConnectionString(environmentUrl()!);
+    const { nodes, ...named } = options.nodes
+      ? { nodes: options.nodes }
+      : await readConnectionString(environmentUrl()!);
     return { nodes, ...(await credentialsFor(nodes, { ...named, ...given })) };
   }
   const cluster = await locateCluster(options);

@@ -13,10 +13,10 @@ import {
   OPERATION_LIFETIME_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
-import { formatAddress } from '../../core/cluster-file/address.js';
+import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
 import { parseOrigin } from '../../edge/gateway/cors.js';
-import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
+import { startGateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
 import type { Client, ConnectOptions } from '../../index.js';
 import { connectForServer } from '../server-client.js';
@@ -30,7 +30,7 @@ import {
 } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, loadServerTls } from '../cluster/locate-cluster.js';
-import { checkSecureBind } from '../cluster/insecure-bind-check.js';
+import { checkSecureBind, endpointRisk, tokenCommand } from '../cluster/insecure-bind-check.js';
 import { wrapListenErrors } from '../cluster/start-failure.js';
 import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
@@ -68,7 +68,7 @@ export function setup(command: Command): void {
       integerParser(0, PORT_MAX),
     )
     .option('--host <address>', 'host name or address to listen on', trimmed, '127.0.0.1')
-    .option('--insecure', 'accept connections from other machines without TLS or authentication')
+    .option('--insecure', 'accept connections from other machines without TLS, or to a cluster without authentication')
     .option(
       '--allow-host <name>',
       "additional Host header to accept, such as a reverse proxy's name (repeatable)",
@@ -199,8 +199,9 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
       }),
     );
     warnOfUnknownZone(client, options, output);
-    printBanner(running, client, options, tls !== undefined && !isLoopback(options.host), output);
-    if (options.insecure === true) output.exposed('The gateway', options.host, 'read and change every key');
+    const scheme = tls !== undefined && !isLoopback(options.host) ? 'https' : 'http';
+    printBanner(scheme, { ...options, port: running.port }, client, nobody === undefined, output);
+    if (options.insecure === true) output.exposed('The gateway', options.host, endpointRisk(nobody === undefined));
     await waitForStopSignal();
     await running.close();
   } finally {
@@ -209,22 +210,24 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
 }
 
 function printBanner(
-  { port }: Gateway,
+  scheme: string,
+  { host, port, cluster }: GatewayOptions & HostPort,
   client: Client,
-  { host }: GatewayOptions,
-  isSecured: boolean,
+  needsToken: boolean,
   output: Output,
 ): void {
-  const url = `${isSecured ? 'https' : 'http'}://${formatAddress({ host, port })}`;
+  const url = `${scheme}://${formatAddress({ host, port })}`;
   const nodes = client.cluster.nodes.map(({ id }) => id);
   const { bold, dim } = output.style;
+  const curl = needsToken ? 'curl -u $token' : 'curl';
   output.result(
     { url, port, nodes, pid: process.pid },
     `${bold('fulcrum')}  gateway at ${bold(url)} for ${nodes.join(', ')}`,
     '',
     dim('  Try next'),
-    `  curl -X PUT ${url}/kv/greeting -H content-type:application/json -d '{"hello":"world"}'`,
-    `  curl -i ${url}/kv/greeting`,
+    ...(needsToken ? [`  token=${tokenCommand(cluster)}   ${dim(`or a user's NAME:SECRET`)}`] : []),
+    `  ${curl} -X PUT ${url}/kv/greeting -H content-type:application/json -d '{"hello":"world"}'`,
+    `  ${curl} -i ${url}/kv/greeting`,
     `  ${url}/  ${dim('cache statistics')}`,
     '',
   );

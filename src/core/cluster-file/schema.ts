@@ -166,7 +166,8 @@ export const CLUSTER_SCHEMA: Schema = {
     insecure: {
       type: 'boolean',
       default: false,
-      description: 'true to give every client full access until there are users, and to accept other machines without TLS, otherwise false',
+      description:
+        'true to give every client full access until there are users, and to accept other machines without TLS, otherwise false',
     },
     rebalanceBytesPerSecond: {
       type: 'integer',

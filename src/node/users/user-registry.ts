@@ -154,7 +154,9 @@ export class UserRegistry implements Access, UserService, UserListVersion {
 
   changeUser(change: UserChange, done: ChangeCallback): void {
     if (change.action === 'open' && !this.#deps.isInsecure)
-      return done(refusals.invalidUserChange('only nodes that were started with --insecure can turn authentication off'));
+      return done(
+        refusals.invalidUserChange('only nodes that were started with --insecure can turn authentication off'),
+      );
     this.#change(change, done, TRIES_MAX);
   }
 

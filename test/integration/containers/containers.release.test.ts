@@ -38,8 +38,8 @@ function blocksOf(heading: string): string[] {
   return Array.from(section.matchAll(/^```sh\n(.*?)\n```$/gms), ([, script]) => script!);
 }
 
-function urlFor(place: string): string {
-  return new RegExp(`^\\| ${place} +\\| \`(.*)\``, 'm').exec(PAGE)![1]!;
+function urlFor(place: string, token: string): string {
+  return new RegExp(`^\\| ${place} +\\| \`(.*)\``, 'm').exec(PAGE)![1]!.replace('$token', token);
 }
 
 function applicationOnHost(url: string, nodes: number): Load {
@@ -69,7 +69,8 @@ if (typeof created !== 'string') {
 
 containerTest('the image runs a development node on loopback, whose data outlasts the container', async (t) => {
   t.regex(await host.run(blocksOf('One node')[0]!), /stored greeting/);
-  t.regex(await host.run('podman logs fulcrum 2>&1'), /has no users/);
+  t.regex(await host.run('podman logs fulcrum 2>&1'), /Connect with fulcrum:\/\/root:\S+@127\.0\.0\.1:7401\/\?tls=off/);
+  await t.throwsAsync(host.run('npx fulcrum get greeting --nodes 127.0.0.1:7401'), { message: /UNAUTHENTICATED/ });
   t.is(await host.run('podman port fulcrum'), '7401/tcp -> 127.0.0.1:7401');
   t.is(await host.run('podman stop --time 200 fulcrum >&2; podman inspect -f {{.State.ExitCode}} fulcrum'), '0');
   t.regex(await host.run('podman logs fulcrum 2>&1'), /The node has stopped/);
@@ -77,12 +78,13 @@ containerTest('the image runs a development node on loopback, whose data outlast
   // The address that the node advertises now leads to another cluster.
   await host.run(`podman rm fulcrum
     podman run --detach --name fulcrum --publish 127.0.0.1:17401:7401 --volume fulcrum:/data ${IMAGE}
-    podman run --detach --name other --publish 127.0.0.1:7401:7401 ${IMAGE}
+    podman run --detach --name other --publish 127.0.0.1:7401:7401 ${IMAGE} --insecure
     for name in fulcrum other; do until podman exec $name fulcrum status; do sleep 1; done; done`);
-  const application = applicationOnHost('fulcrum://127.0.0.1:17401', 1);
+  const url = (await host.run('podman exec fulcrum fulcrum url')).replace(':7401', ':17401');
+  const application = applicationOnHost(url, 1);
   await application.progress();
   await application.stop();
-  t.is(await host.run('npx fulcrum get greeting --nodes 127.0.0.1:17401'), 'hello');
+  t.is(await host.run(`FULCRUM_URL=${url} npx fulcrum get greeting`), 'hello');
   t.is(await host.run('npx fulcrum scan --nodes 127.0.0.1:7401'), '');
 });
 
@@ -103,13 +105,14 @@ containerTest('the image runs a mounted cluster file, and never opens a deployed
 });
 
 containerTest('Compose runs three nodes and the console, for the host and for other services', async (t) => {
-  await host.run(blocksOf('Compose')[0]!);
+  const rootToken = (await host.run(`${blocksOf('Compose')[0]}\necho; echo $token`)).split('\n').at(-1)!;
+  await t.throwsAsync(host.run('npx fulcrum get greeting --nodes 127.0.0.1:7402'), { message: /UNAUTHENTICATED/ });
   const container = (service: string): string =>
     `$(podman ps --all --quiet --filter label=com.docker.compose.service=${service})`;
   const network = await host.run('podman network ls --quiet | grep _default');
   const applications = [
-    applicationOnHost(urlFor('On the host'), 3),
-    applicationInContainer(`--network ${network} --env FULCRUM_URL=${urlFor('In another service')}`, 3),
+    applicationOnHost(urlFor('On the host', rootToken), 3),
+    applicationInContainer(`--network ${network} --env FULCRUM_URL=${urlFor('In another service', rootToken)}`, 3),
   ];
   await Promise.all(applications.map((application) => application.progress()));
   await host.run(`podman restart ${container('n2')}`);

@@ -4,9 +4,9 @@ import { writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import * as fc from 'fast-check';
 import { startCluster } from '../../../cluster/index.js';
 import { connect, connectAdmin, watchCluster, type ConnectOptions } from '../../../src/index.js';
+import { fc } from '../../property-testing.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
 
 /** Resolves to 127.0.0.1, but counts as another machine. */
@@ -56,7 +56,7 @@ test('a URL or an option can ask for plain text', async (t) => {
   const address = cluster.addresses[0]!.replace('127.0.0.1', REMOTE);
   const targets: (string | ConnectOptions)[] = [
     `fulcrum://${token}@${address}/?tls=off`,
-    { nodes: [address], token, allowPlaintext: true } as ConnectOptions,
+    { nodes: [address], token, allowPlaintext: true },
   ];
   for (const target of targets) {
     await using client = await connect(target);

@@ -40,6 +40,8 @@ function queryOf({ file, topology }: ClusterFile): string {
   const [folder, cert] = [resolve(dirname(file), dirname(tls.ca)), basename(tls.client.cert, '.pem')];
   const expected = { 'ca.pem': tls.ca, [`${cert}.pem`]: tls.client.cert, [`${cert}.key`]: tls.client.key };
   if (Object.entries(expected).some(([name, path]) => resolve(folder, name) !== resolve(dirname(file), path)))
-    throw invalidArgument('A connection string needs ca.pem, NAME.pem and NAME.key in one folder. Use --token instead.');
+    throw invalidArgument(
+      'A connection string needs ca.pem, NAME.pem and NAME.key in one folder. Use --token instead.',
+    );
   return `/?${new URLSearchParams({ tls: folder, cert, ...(tls.name === undefined ? {} : { name: tls.name }) }).toString()}`;
 }
