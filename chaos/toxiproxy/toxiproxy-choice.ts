@@ -45,6 +45,7 @@ export async function chooseToxiproxy(options: ChoiceOptions): Promise<ChosenTox
 /** Throws unless the URL is on loopback, because the proxies must reach the nodes' loopback addresses. */
 function loopbackUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url?.protocol === 'http:' && ['127.0.0.1', 'localhost', '[::1]'].includes(url.hostname)) return url.origin;
+  if (url?.protocol === 'http:' && ['127.0.0.1', 'localhost', '[::1]'].includes(url.hostname))
+    return url.origin + url.pathname.replace(/\/$/, '');
   throw invalidArgument(`TOXIPROXY_URL must be http://127.0.0.1:PORT or another loopback address, not ${text}`);
 }

@@ -32,6 +32,7 @@ export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
   ['npx fulcrum put greeting hello', matchesTranscript],
   ['npx fulcrum policy PC/EC', prints(/changed from PA\/EC to PC\/EC/)],
   ['npx fulcrum status', showsHealthyCluster],
+  ['npx fulcrum url', prints(/^fulcrum:\/\/root:[\w-]+@127\.0\.0\.1:\d+,/)],
   ['npx fulcrum console', serves('--port 0', /Console for \S+: (http\S+)\n/, '', /<title>/)],
   ['npx fulcrum inspect greeting', prints(/n1 .*"hi".*\n.*n2 .*"hi".*\n.*n3 .*"hi"/)],
   ['node hello.mjs', withFile('hello.mjs', prints(HELLO_OUTPUT))],
