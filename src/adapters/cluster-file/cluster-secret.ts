@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import type { FulcrumError } from '../../core/errors.js';
 import { invalidArgument } from '../../core/errors.js';
 import { ROOT } from '../../core/access/permissions.js';
+import { ignoreInGit } from '../disk/git-ignore.js';
 import { restrictToOwner, PRIVATE_FILE } from '../disk/private-files.js';
 
 export const SECRET_FILE = 'cluster.secret';
@@ -16,7 +17,10 @@ const SECRET_BYTES = 32;
 /** Returns the cluster secret, creating it if necessary. Throws INVALID_ARGUMENT if it cannot be read. */
 export async function clusterSecret(clusterFile: string): Promise<Uint8Array> {
   const file = join(dirname(clusterFile), SECRET_FILE);
-  const secret = (await readSecretFile(file)) ?? (await createSecretFile(file));
+  const secret = await readSecretFile(file);
+  if (secret === undefined) return createSecretFile(file);
+  // The secret may have been copied here. A node must also start if its folder is read-only or full.
+  await ignoreSecretInGit(file).catch(() => undefined);
   await restrictToOwner(file);
   return secret;
 }
@@ -46,6 +50,7 @@ async function readSecretFile(file: string): Promise<Uint8Array | undefined> {
 async function createSecretFile(file: string): Promise<Uint8Array> {
   const beside = `${file}.${randomBytes(6).toString('hex')}.tmp`;
   try {
+    await ignoreSecretInGit(file);
     await writeFile(beside, `${randomBytes(SECRET_BYTES).toString('base64url')}\n`, {
       mode: PRIVATE_FILE,
       flush: true,
@@ -58,6 +63,10 @@ async function createSecretFile(file: string): Promise<Uint8Array> {
     await rm(beside, { force: true });
   }
   return (await readSecretFile(file))!;
+}
+
+function ignoreSecretInGit(file: string): Promise<void> {
+  return ignoreInGit(dirname(file), SECRET_FILE);
 }
 
 function unusableSecretError(file: string, why: string, cause?: unknown): FulcrumError {

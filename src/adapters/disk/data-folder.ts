@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import { requireNodePlatform } from '../system/platform.js';
 import { isDiskError } from './disk-errors.js';
+import { ignoreInGit } from './git-ignore.js';
 import {
   exists,
   makePrivate,
@@ -101,6 +102,8 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     }
     let known = await readIdentity(file);
     if (known !== undefined) checkFolderOwner(folder, known.text, options);
+    // A node must also start on a full disk.
+    await ignoreInGit(folder, '*').catch(() => undefined);
     const stamp = async (): Promise<void> => {
       // A changed identity file may mean that a copy replaced the folder while the node was running. Never mark that
       // copy as the original.
@@ -161,6 +164,7 @@ export async function ownerOf(folder: string): Promise<Pick<Identity, 'cluster' 
 /** Writes the marker as the folder's identity file. The folder must hold no node's data. */
 export async function writeRestoreMarker(folder: string, node: string, restore: RestoreMarker): Promise<void> {
   const text = JSON.stringify({ cluster: RESTORE_OWNER, node, restore }, null, 2);
+  await ignoreInGit(folder, '*');
   await writeFileAtomic(join(folder, IDENTITY_FILE), `${text}\n`);
   await syncFolder(folder);
 }

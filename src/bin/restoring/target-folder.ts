@@ -20,7 +20,7 @@ import { openFailure } from '../../adapters/disk/store-failures.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 
 /** Entries that hold no data: those of a new volume, of a refused start, and of an interrupted write of the marker. */
-const NO_DATA = /^(lost\+found|node\.log(\.\d+)?|identity\.json\.\d+\.tmp|identity\.\d+\.stamp)$/;
+const NO_DATA = /^(lost\+found|\.gitignore|node\.log(\.\d+)?|identity\.json\.\d+\.tmp|identity\.\d+\.stamp)$/;
 const DRAFT = /^restoring-[0-9a-f]{12}$/;
 const RESTORED_PARTS = new Set(['store', 'log', 'users.json', CREATION_TIME_FILE]);
 

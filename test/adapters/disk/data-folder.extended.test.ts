@@ -22,7 +22,7 @@ test('a new data folder is created and is not mistaken for a copy when reopened'
   const options = { folder, cluster: 'c', node: 'n1' };
   t.true((await openDataFolder(options)).isOriginal);
   t.true((await openDataFolder(options)).isOriginal);
-  t.deepEqual(await readdir(folder), ['identity.json']);
+  t.deepEqual(await readdir(folder), ['.gitignore', 'identity.json']);
 });
 
 test('a copied data folder is detected as a copy until stamp() rewrites its identity file', async (t) => {

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
@@ -44,7 +45,7 @@ test('init points $schema at the installed schema, also from a subfolder', async
   }
 });
 
-test('up starts a local cluster from a file written by init', async (t) => {
+test('up starts a local cluster from a file written by init, and Git stages no secret or data', async (t) => {
   t.timeout(120_000);
   const folder = await workFolder(t);
   const run = cliIn(folder);
@@ -54,6 +55,21 @@ test('up starts a local cluster from a file written by init', async (t) => {
   t.is(up.code, 0, up.err);
   t.is((JSON.parse(up.out) as { name: string }).name, cluster.name);
   t.is((await run('put', 'greeting', 'hello')).code, 0);
+
+  await writeFile(join(folder, '.gitignore'), '*.bak');
+  await writeFile(join(folder, 'notes.bak'), '');
+  t.is((await run('init', 'localhost')).code, 0);
+  t.is((await run('certs', 'create', '--cluster', 'cluster.json')).code, 0);
+  await writeFile(join(folder, 'certs/ada.token'), '');
+  const git = (...args: string[]): string =>
+    execFileSync('git', ['-c', 'core.excludesFile=', ...args], { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+  git('init');
+  git('add', '.');
+  const staged = git('ls-files').trim().split('\n');
+  t.deepEqual(
+    staged.filter((file) => !/(\.gitignore|\.pem|\.members\.json)$/.test(file)),
+    ['.fulcrum/cluster.json', 'cluster.json'],
+  );
 });
 
 test('a node binds to its listen address instead of its public address', async (t) => {

@@ -60,7 +60,7 @@ test('after a kill at any step, incomplete nodes cannot start, and the same comm
     await t.notThrowsAsync(refuseUnfinishedRestore(cluster, topology.nodes));
     t.deepEqual(
       (await readdir(join(folder, 'n2'))).filter((name) => !name.startsWith('identity.')),
-      ['created.txt', 'log', 'store'],
+      ['.gitignore', 'created.txt', 'log', 'store'],
     );
     if (!isHalfDone) continue;
 
@@ -78,7 +78,7 @@ test('up creates no cluster over an interrupted restore, and names a command tha
   t.is(code, 2);
   const repeated = await cliIn(backups)(.../`npx fulcrum (.*)`/.exec(err)![1]!.split(' '));
   t.regex(repeated.out, /restored 1 .* into n1 of/);
-  t.deepEqual(await readdir(join(folder, '.fulcrum')), ['cluster.json', 'cluster.secret', 'n1']);
+  t.deepEqual(await readdir(join(folder, '.fulcrum')), ['.gitignore', 'cluster.json', 'cluster.secret', 'n1']);
 });
 
 test('a failed restore blocks its node, and needs neither certificates nor a folder that it can replace', async (t) => {
@@ -89,7 +89,7 @@ test('a failed restore blocks its node, and needs neither certificates nor a fol
   await writeFile(join(volume, 'node.log'), '');
   const { ino } = await stat(volume);
   t.regex((await run('restore', '-', ...HERE, '--id', 'n1')).err, /n1 cannot start/);
-  t.deepEqual(await readdir(volume), ['identity.json', 'lost+found', 'node.log']);
+  t.deepEqual(await readdir(volume), ['.gitignore', 'identity.json', 'lost+found', 'node.log']);
   const { code, err } = await run('node', '--id', 'n1');
   t.is(code, 2);
   t.regex(err, /restore of node n1 has not finished.*--id n1`.*delete everything in \S+n1\./);

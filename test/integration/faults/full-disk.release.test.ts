@@ -144,5 +144,10 @@ withMounts('a full cluster can be backed up, and a restore that does not fit lea
   const restored = await cliIn('.')('restore', backup, '--cluster', file);
   t.not(restored.code, 0);
   t.regex(restored.err, /the disk is full|no space left on device/i);
-  t.deepEqual((await readdir(target.root, { recursive: true })).sort(), ['cluster.json', 'n1', 'n1/identity.json']);
+  t.deepEqual((await readdir(target.root, { recursive: true })).sort(), [
+    'cluster.json',
+    'n1',
+    'n1/.gitignore',
+    'n1/identity.json',
+  ]);
 });
