@@ -11,6 +11,8 @@ const EXIT_USAGE = 2;
 const EXIT_FAILED = 3;
 const ECHO_MS = 250;
 
+// Loading or building the program takes a while, and only then can it mask a URL's credentials in the process list.
+if (process.argv.slice(2).some((text) => text.includes('@'))) process.title = 'fulcrum';
 checkNodeVersion();
 const isQuick = quick.isQuick(process.argv.slice(2));
 if (existsSync(preparation) && !(isQuick && quick.isCurrent())) await prepareCheckout();

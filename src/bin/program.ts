@@ -1,8 +1,8 @@
 /** Builds the CLI from a list of commands: argument parsing, help, usage errors and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { requireOneCluster } from '../adapters/cluster-file/environment-url.js';
-import { mayHoldSecret } from '../core/cluster-file/connection-string-parsing.js';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
+import { maskSecrets } from '../core/secret-masking.js';
 import { packageVersion } from './package-version.js';
 import { EXIT, EXIT_CODES_HELP, exitCodeOf, type ExitCode } from './terminal/exit-codes.js';
 import { Output } from './terminal/output.js';
@@ -20,9 +20,10 @@ const ALIASES = new Map([['set', 'put']]);
 
 /** Loads and runs only the requested command, and sets the exit code. Prints the help if `argv` is empty. */
 export async function runProgram(commands: readonly CommandEntry[], argv: readonly string[]): Promise<void> {
-  // A reader such as `head` may close the pipe early, which is not an error.
+  hideSecretsFromProcessList(argv);
+  // A reader such as `head` may close the pipe early. That is not an error, and does not undo one.
   process.stdout.on('error', (error: NodeJS.ErrnoException) =>
-    process.exit(error.code === 'EPIPE' ? EXIT.done : EXIT.failed),
+    process.exit(error.code === 'EPIPE' ? process.exitCode : EXIT.failed),
   );
   const program = createProgram(commands);
   const [name = '--help', ...rest] = argv;
@@ -39,6 +40,12 @@ export async function runProgram(commands: readonly CommandEntry[], argv: readon
     if (error.exitCode !== 0 && !isHelp) new Output(argv.includes('--json')).failure(usageError(error));
     process.exitCode = error.exitCode === 0 ? EXIT.done : EXIT.usage;
   }
+}
+
+/** Every account on the machine can read a process's arguments. Setting the title overwrites them. */
+function hideSecretsFromProcessList(argv: readonly string[]): void {
+  const masked = argv.map(maskSecrets);
+  if (masked.some((text, index) => text !== argv[index])) process.title = ['fulcrum', ...masked].join(' ');
 }
 
 /** Builds the CLI with every command's module loaded, for shell completion and tests. */
@@ -108,10 +115,7 @@ export function example(...lines: readonly string[]): string {
 }
 
 function usageError(error: CommanderError): FulcrumError {
-  // Commander quotes the arguments that it refuses.
-  const message = error.message
-    .replace(/^error: /, '')
-    .replaceAll(/'[^']*'/g, (text) => (mayHoldSecret(text) ? "'…'" : text));
+  const message = error.message.replace(/^error: /, '');
   const sentence = message.charAt(0).toUpperCase() + message.slice(1);
   return invalidArgument(`${sentence} (see fulcrum --help)`);
 }

@@ -3,6 +3,7 @@
 import './runtime-features.js';
 import type { Receipt } from './receipt.js';
 import type { CounterFailure } from './register/counter.js';
+import { maskSecrets } from './secret-masking.js';
 
 export const ERROR_CODES = [
   'INVALID_ARGUMENT',
@@ -201,7 +202,7 @@ export class FulcrumError extends Error implements ErrorDetails {
   declare readonly entries?: readonly Entry<unknown>[] | undefined;
 
   constructor(details: ErrorDetails & Pick<FulcrumError, 'entries'>, options?: { cause?: unknown }) {
-    super(details.message, options);
+    super(maskSecrets(details.message), withMaskedCause(options));
     this.code = details.code;
     this.definite = details.definite;
     this.required = details.required;
@@ -262,6 +263,13 @@ export class FulcrumError extends Error implements ErrorDetails {
  */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Error.isError(value);
+}
+
+/** Replaces a cause that quotes a secret, because a logged error also shows the cause's stack and fields. */
+function withMaskedCause(options: { cause?: unknown } | undefined): { cause?: unknown } | undefined {
+  if (!isError(options?.cause)) return options;
+  const masked = maskSecrets(options.cause.message);
+  return masked === options.cause.message ? options : { cause: new Error(masked) };
 }
 
 /** Returns the message of any thrown value. */

@@ -6,7 +6,8 @@ import type { SweepResult } from '../../adapters/cassandra/index-sweep.js';
 import type { MaintenanceProgress } from '../../adapters/cassandra/maintenance-session.js';
 import { migrateKeyspace, sweepKeyspace } from '../../adapters/cassandra/maintenance.js';
 import { BUCKETS_MAX } from '../../adapters/cassandra/schema.js';
-import { FulcrumError } from '../../core/errors.js';
+import { environmentUrl } from '../../adapters/cluster-file/environment-url.js';
+import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import { addJsonOption, integerParser } from '../arguments.js';
 import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
@@ -21,7 +22,7 @@ interface MigrateOptions {
   readonly rebuild?: boolean;
 }
 
-const EXAMPLE_URL = 'cassandra://NAME:PASSWORD@HOST,HOST/KEYSPACE';
+const EXAMPLE_URL = 'cassandra://HOST,HOST/KEYSPACE';
 const MAX_SWEEP_INTERVAL_SECONDS = 7 * 24 * 3_600;
 /** The interval between progress lines if standard error is not a terminal. */
 const LOG_PERIOD_MS = 10_000;
@@ -33,9 +34,7 @@ export function setup(command: Command): void {
     migrate: `cassandra migrate ${EXAMPLE_URL}`,
   };
   const buckets = integerParser(1, BUCKETS_MAX);
-  addJsonOption(
-    command.command('init <address>').description('create the keyspace and its tables if they do not exist'),
-  )
+  subcommand(command, 'init', 'create the keyspace and its tables if they do not exist')
     .option(
       '--copies <number>',
       'replication factor, or one per datacenter: eu=3,us=3 (default: 3)',
@@ -46,9 +45,7 @@ export function setup(command: Command): void {
     .option('--tables-only', 'create the tables in an existing keyspace')
     .addHelpText('after', example(examples.init))
     .action(commandAction(init));
-  addJsonOption(
-    command.command('sweep <address>').description('split, merge and clean the key index; every replica must be up'),
-  )
+  subcommand(command, 'sweep', 'split, merge and clean the key index; every replica must be up')
     .option(
       '--every <seconds>',
       'keep running, and pause this long between sweeps',
@@ -57,9 +54,7 @@ export function setup(command: Command): void {
     .option('--buckets <number>', 'change the number of partitions per segment', buckets)
     .addHelpText('after', example(`cassandra sweep ${EXAMPLE_URL}`, examples.sweep))
     .action(commandAction(sweep));
-  addJsonOption(
-    command.command('migrate <address>').description('move a keyspace to schema 2 while it is in use; resumable'),
-  )
+  subcommand(command, 'migrate', 'move a keyspace to schema 2 while it is in use; resumable')
     // Has no effect. The manual of 0.6.0 tells users to pass it.
     .addOption(new Option('--clients-upgraded').hideHelp())
     .option('--rebuild', 'build the key index of a schema 2 keyspace again, or add one')
@@ -68,8 +63,19 @@ export function setup(command: Command): void {
   command.addHelpText('after', example(`cassandra init ${EXAMPLE_URL}`, ...Object.values(examples)));
 }
 
-async function init(address: string, options: InitOptions, output: Output): Promise<void> {
-  const made = await initKeyspace(address, options);
+function subcommand(command: Command, name: string, about: string): Command {
+  const help = 'connection string (default: FULCRUM_URL, which keeps a password out of the process list)';
+  return addJsonOption(command.command(name).description(about).argument('[address]', help));
+}
+
+function urlOf(address: string | undefined): string {
+  const url = address ?? environmentUrl();
+  if (url !== undefined) return url;
+  throw invalidArgument(`Name the keyspace as ${EXAMPLE_URL}, in an argument or in FULCRUM_URL. Nothing was done`);
+}
+
+async function init(address: string | undefined, options: InitOptions, output: Output): Promise<void> {
+  const made = await initKeyspace(urlOf(address), options);
   const { statements, schema, buckets, copies } = made;
   const index = made.index
     ? `a key index with ${buckets} buckets${schema === 1 ? '' : ' per segment'}`
@@ -88,9 +94,9 @@ async function init(address: string, options: InitOptions, output: Output): Prom
   );
 }
 
-async function sweep(address: string, { buckets, every }: SweepOptions, output: Output): Promise<void> {
+async function sweep(address: string | undefined, { buckets, every }: SweepOptions, output: Output): Promise<void> {
   const once = (): Promise<SweepResult> =>
-    withProgress(output, (onProgress) => sweepKeyspace(address, { buckets, onProgress }));
+    withProgress(output, (onProgress) => sweepKeyspace(urlOf(address), { buckets, onProgress }));
   if (every === undefined) {
     const swept = await once();
     return output.result(swept, ...describeSwept(swept));
@@ -116,8 +122,8 @@ function describeSwept({ removed, examined, rewritten, segments }: SweepResult):
   ];
 }
 
-async function migrate(address: string, { rebuild }: MigrateOptions, output: Output): Promise<void> {
-  const built = await withProgress(output, (onProgress) => migrateKeyspace(address, { rebuild, onProgress }));
+async function migrate(address: string | undefined, { rebuild }: MigrateOptions, output: Output): Promise<void> {
+  const built = await withProgress(output, (onProgress) => migrateKeyspace(urlOf(address), { rebuild, onProgress }));
   output.result(
     { schema: 2, ...built },
     `The keyspace has schema 2. Keys indexed by this run: ${built.indexed}. Segments: ${built.segments}.`,

@@ -77,8 +77,8 @@ function topologyOf(hosts: readonly string[], options: InitOptions, $schema: str
   if (zones !== undefined) checkZones([...new Set(zones)], hosts.length);
   const nodes: Omit<NodeTopology, 'folder'>[] = [];
   for (const argument of hosts) {
-    const [text = '', zone = zoneAt(zones, nodes.length)] = argument.split(/=(.*)/s);
-    const { host, port } = addressOf(text, (free) => nodes.every(({ address }) => address !== free));
+    const [, zone = zoneAt(zones, nodes.length)] = argument.split(/=(.*)/s);
+    const { host, port } = addressOf(argument, (free) => nodes.every(({ address }) => address !== free));
     nodes.push({
       id: `n${nodes.length + 1}`,
       zone,
@@ -90,14 +90,14 @@ function topologyOf(hosts: readonly string[], options: InitOptions, $schema: str
   return parseTopology({ $schema, name, policy, replicas, nodes });
 }
 
-/** Parses a host or host:port. A bare host gets the first gRPC port that no other node on that host uses. */
+/** Parses the host or host:port before any =ZONE. A bare host gets the first gRPC port that no other node on that host uses. */
 function addressOf(argument: string, isFree: (address: string) => boolean): HostPort {
-  const text = argument.trim();
+  const text = argument.split('=', 1)[0]!.trim();
   const given = parseAddress(text);
   if (given !== undefined) return given;
   const host = parseAddress(formatAddress({ host: text.replace(/^\[|\]$/g, ''), port: GRPC_PORT_FIRST }))?.host;
   if (host === undefined) {
-    const message = `${JSON.stringify(text)} is not a valid host. Use a form such as db1, 10.0.0.1 or db1:7401.`;
+    const message = `${JSON.stringify(argument)} is not a valid host. Use a form such as db1, 10.0.0.1 or db1:7401.`;
     throw invalidArgument(message);
   }
   let port = GRPC_PORT_FIRST;

@@ -1,5 +1,6 @@
 import { FulcrumError, messageOf, type ErrorDetails } from '../../core/errors.js';
 import { exposureWarning } from '../../core/access/insecure-bind.js';
+import { maskSecrets } from '../../core/secret-masking.js';
 import { print, styled } from './printable.js';
 
 export type TextStyler = (text: string) => string;
@@ -43,7 +44,7 @@ export class Output {
 
   /** Prints a warning on standard error. */
   warning(line: string): void {
-    this.note(`${this.noteStyle.warning('warning')} ${line}`);
+    this.note(`${this.noteStyle.warning('warning')} ${maskSecrets(line)}`);
   }
 
   /** Warns if a server without TLS is reachable from other machines. */
@@ -53,8 +54,10 @@ export class Output {
   }
 
   failure(error: unknown): void {
-    if (this.json) this.result({ error: detailsOf(error) });
-    else this.note(`${this.noteStyle.bad('error')} ${describe(error)}`);
+    const details = detailsOf(error);
+    const code = error instanceof FulcrumError ? `${error.code}: ` : '';
+    if (this.json) this.result({ error: details });
+    else this.note(`${this.noteStyle.bad('error')} ${code}${details.message}`);
   }
 }
 
@@ -67,9 +70,9 @@ function styleFor(stream: NodeJS.WriteStream): Style {
 
 function detailsOf(error: unknown): ErrorDetails | { code: string; message: string; definite: boolean } {
   if (error instanceof FulcrumError) return error.toJSON();
-  return { code: (error as NodeJS.ErrnoException).code ?? 'FAILED', message: messageOf(error), definite: true };
-}
-
-function describe(error: unknown): string {
-  return error instanceof FulcrumError ? `${error.code}: ${error.message}` : messageOf(error);
+  return {
+    code: (error as NodeJS.ErrnoException).code ?? 'FAILED',
+    message: maskSecrets(messageOf(error)),
+    definite: true,
+  };
 }

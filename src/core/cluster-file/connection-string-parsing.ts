@@ -19,7 +19,7 @@ export function decodeCredential(part: string): string {
   }
 }
 
-/** Whether an error must not quote the text, because it has the credentials of a URL or looks like a token. */
+/** Whether an address has the credentials of a URL or looks like a token, and so must not be looked up as a host. */
 export function mayHoldSecret(text: string): boolean {
   return /@|:[\w-]{16}/.test(text);
 }

@@ -272,10 +272,11 @@ function splitHosts(text: string): string[] {
 }
 
 function checkHosts(given: readonly string[] | undefined): void {
-  const invalid = given?.find((host) => isIP(host) === 0 && !DNS_NAME.test(host));
-  if (invalid === undefined) return;
+  if (given === undefined || given.every((host) => isIP(host) !== 0 || DNS_NAME.test(host))) return;
   const remedy = 'List IP addresses or ASCII host names, without ports.';
-  throw invalidArgument(`${JSON.stringify(invalid)} in --for is not a host. Nothing was changed. ${remedy}`);
+  throw invalidArgument(
+    `--for ${JSON.stringify(given.join(','))} has an entry that is not a host. Nothing was changed. ${remedy}`,
+  );
 }
 
 /** Returns `tls.name`, if set. Peers and clients then check that name instead of a node's host. */
