@@ -52,11 +52,17 @@ async function compareBatch(from: Client, to: Client, keys: readonly string[]): 
 function compareReads(here: GetResult, there: GetResult): KeyComparison {
   if (here.found !== there.found) return here.found ? 'missing' : 'extra';
   if (!here.found) return 'absent';
+  return isSameContent(here, there) ? 'same' : 'different';
+}
+
+type Content = Pick<GetResult, 'value' | 'expiresAtMs'>;
+
+export function isSameContent(here: Content, there: Content): boolean {
   const [expiry, copied] = [here.expiresAtMs ?? Infinity, there.expiresAtMs ?? Infinity];
   const isAsLong = expiry === copied || Math.abs(expiry - copied) <= EXPIRY_TOLERANCE_MS;
   // isDeepStrictEqual takes any two Temporal objects of one type for equal.
   const [one, other] = [here, there].map(({ value }) => toExactJson(value, new JsonSizeBudget(Infinity)));
-  return isAsLong && isDeepStrictEqual(one, other) ? 'same' : 'different';
+  return isAsLong && isDeepStrictEqual(one, other);
 }
 
 /** Yields the sorted union of both stores' keys. */

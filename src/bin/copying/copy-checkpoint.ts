@@ -1,4 +1,4 @@
-/** The checkpoint file that lets `fulcrum copy` resume after an interruption or a crash. */
+/** The file from which a repeated `fulcrum copy` learns which keys the source has deleted since the last run. */
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';

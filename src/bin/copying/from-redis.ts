@@ -4,15 +4,21 @@ import { DATABASE_COUNT, withDatabasePrefix } from '../../edge/redis/rules/datab
 import type { Client } from '../../index.js';
 import type { Output } from '../terminal/output.js';
 import { describeRate, rateOf, startProgress, type Progress } from '../terminal/progress.js';
+import { CopyDestination } from './copy-destination.js';
 import { RedisCopy } from './redis-copy.js';
 import { RedisSource } from './redis-source.js';
+
+export interface RedisCopyOptions {
+  readonly toDatabase?: number;
+  readonly skipInvalid?: boolean;
+}
 
 /**
  * Copies a Redis database and prints a summary. `withDestination` runs its callback with a client of the destination.
  */
 export async function copyFromRedis(
   address: string,
-  toDatabase: number | undefined,
+  { toDatabase, skipInvalid = false }: RedisCopyOptions,
   withDestination: (run: (to: Client) => Promise<void>) => Promise<void>,
   output: Output,
 ): Promise<void> {
@@ -32,13 +38,14 @@ export async function copyFromRedis(
       warnings = source.warnings;
       for (const warning of warnings) output.warning(warning);
       progress = startProgress('copy', source.total, 'keys');
-      await work.run(to, (keys) => progress?.update(keys));
+      await work.run(new CopyDestination(to), (keys) => progress?.update(keys));
     } catch (error) {
       throw withCopyProgress(error, work.stored.count);
     } finally {
       progress?.stop();
       redis.close();
     }
+    if (work.skipped.size > 0 && !skipInvalid) throw incompleteCopyError(work);
     report(work, warnings, since, output);
   });
 }
@@ -47,20 +54,28 @@ function report(work: RedisCopy, warnings: readonly string[], since: number, out
   const { read, stored, vanished, skipped, database } = work;
   const { count: copied, replaced } = stored;
   const skippedKeys = [...skipped.values()].reduce((sum, { count }) => sum + count, 0);
-  const reasons = [...skipped].map(
-    ([reason, { count, examples }]) => `${reason}: ${count} (${examples.map((key) => JSON.stringify(key)).join(', ')})`,
-  );
-  if (copied === 0 && skipped.size > 0)
-    throw invalidArgument(`Nothing was copied, because only readable strings can be. Skipped ${reasons.join('; ')}`);
   const rate = rateOf(copied, since);
   output.result(
     { database, read, copied, replaced, vanished, skipped: Object.fromEntries(skipped), warnings, ...rate },
     `copied ${describeRate(copied, rate)}`,
     `  read ${read}, ${stored.describe()}, skipped ${skippedKeys}${vanished === 0 ? '' : `; ${vanished} expired or were deleted meanwhile`}`,
-    ...reasons.map((reason) => `  skipped ${reason}`),
+    ...describeSkipped(skipped).map((reason) => `  skipped ${reason}`),
     ...(database === 0
       ? []
       : [`  The keys are in database ${database}. For the SDK, they start with ${withDatabasePrefix(database, '')}`]),
+  );
+}
+
+function incompleteCopyError({ read, stored, skipped }: RedisCopy): FulcrumError {
+  return invalidArgument(
+    `The copy is incomplete: ${stored.count} of ${read} keys were copied. Skipped ${describeSkipped(skipped).join('; ')}. ` +
+      'To accept the loss of these keys, add --skip-invalid',
+  );
+}
+
+function describeSkipped(skipped: RedisCopy['skipped']): string[] {
+  return [...skipped].map(
+    ([reason, { count, examples }]) => `${reason}: ${count} (${examples.map((key) => JSON.stringify(key)).join(', ')})`,
   );
 }
 

@@ -4,7 +4,7 @@ import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
 import { CommandArgs } from '../../edge/redis/resp/command-args.js';
 import { withDatabasePrefix } from '../../edge/redis/rules/databases.js';
 import { keyFromArgument } from '../../edge/redis/rules/key-names.js';
-import type { Client } from '../../index.js';
+import type { CopyDestination } from './copy-destination.js';
 import { keyRefusalReason, type RedisSource } from './redis-source.js';
 import { StoredKeyCounter } from './stored-key-counter.js';
 
@@ -33,7 +33,7 @@ export class RedisCopy {
   ) {}
 
   /** Copies every key, and calls `onProgress` with the number of keys handled so far. */
-  async run(to: Pick<Client, 'put'>, onProgress: (keys: number) => void): Promise<void> {
+  async run(to: CopyDestination, onProgress: (keys: number) => void): Promise<void> {
     let cursor = '0';
     do {
       const [next, keys] = await this.source.send<[Buffer, Buffer[]]>(['SCAN', cursor, 'COUNT', String(KEYS_PER_SCAN)]);
@@ -44,7 +44,7 @@ export class RedisCopy {
     } while (cursor !== '0');
   }
 
-  async #copy(name: Buffer, to: Pick<Client, 'put'>): Promise<void> {
+  async #copy(name: Buffer, to: CopyDestination): Promise<void> {
     const key = keyFromArgument(CommandArgs.of([name]), 0);
     try {
       await this.#copyString(name, key, to);
@@ -56,7 +56,7 @@ export class RedisCopy {
     }
   }
 
-  async #copyString(name: Buffer, key: string, to: Pick<Client, 'put'>): Promise<void> {
+  async #copyString(name: Buffer, key: string, to: CopyDestination): Promise<void> {
     const storedKey = withDatabasePrefix(this.database, key);
     const type = await this.source.send<string>(['TYPE', name]);
     if (type !== 'string' && type !== 'none') return this.#skip(type, key);
@@ -64,6 +64,7 @@ export class RedisCopy {
     // Redis strings can be 512 MiB, so the size is checked before the value is read.
     if ((await this.source.send<number>(['STRLEN', name])) > VALUE_BYTES_MAX)
       return this.#skip('value over 1 MiB', key);
+    const current = await to.read(storedKey);
     const [value, leftMs] = await Promise.all([
       this.source.send<Buffer | null>(['GET', name]),
       this.source.send<number>(['PTTL', name]),
@@ -75,7 +76,9 @@ export class RedisCopy {
     }
     const ttlMs = leftMs === -1 ? undefined : leftMs;
     if (ttlMs !== undefined && !isTtl(ttlMs)) return this.#skip('TTL over 100 years', key);
-    this.stored.add(await to.put(storedKey, value, { level: 'QUORUM', ttlMs }));
+    const result = await to.replace(current, { value, ttlMs });
+    if (result === undefined) return this.#skip('held lock in the destination', key);
+    this.stored.add(result);
   }
 
   #skip(reason: string, key: string): void {

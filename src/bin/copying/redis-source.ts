@@ -25,7 +25,7 @@ const REMEDIES: readonly (readonly [reply: RegExp, remedy: string])[] = [
 
 export class RedisSource {
   readonly database: number;
-  readonly #hasQuery: boolean;
+  readonly #namesDatabase: boolean;
   readonly #redis;
   /** The server's address without credentials, for messages. */
   readonly #host: string;
@@ -38,8 +38,10 @@ export class RedisSource {
     }
     if (/%(?![0-9a-f]{2})/i.test(url.username + url.password))
       throw invalidArgument('The credentials in --from must be percent-encoded: write % as %25. Nothing was done');
+    if (url.search !== '')
+      throw invalidArgument('--from takes no parameters after "?". Nothing was done. Name a database as in /1');
     this.#host = url.host;
-    this.#hasQuery = url.search !== '';
+    this.#namesDatabase = url.pathname.length > 1;
     this.database = Number(url.pathname.slice(1));
     this.#redis = createClient({
       url: address,
@@ -56,15 +58,23 @@ export class RedisSource {
     this.#redis.on('error', () => undefined);
   }
 
-  /** Connects. Returns the number of keys, if the server tells it, and warnings about keys that the copy cannot see. */
+  /**
+   * Connects. Returns the number of keys, if the server tells it, and warnings about keys that the copy cannot see.
+   * Throws INVALID_ARGUMENT if other databases have keys and the URL names none.
+   */
   async open(): Promise<{ total: number | undefined; warnings: string[] }> {
     await this.#redis.connect().catch((error: unknown) => Promise.reject(this.#toFulcrumError(error)));
     // Managed services and ACLs may forbid DBSIZE and INFO. HELLO needs no permission, but Redis 5 lacks it.
     const optional = (...command: string[]): Promise<unknown> => this.send(command).catch(() => undefined);
     const [size, info, hello] = await Promise.all([optional('DBSIZE'), optional('INFO'), optional('HELLO', '2')]);
-    const warnings = coverageWarnings(this.database, info, hello);
-    if (this.#hasQuery)
-      warnings.push('The parameters after "?" in --from are ignored. Name a database in the path, such as /1.');
+    const infoText = Buffer.isBuffer(info) ? info.toString() : '';
+    const others = otherDatabases(this.database, infoText).map(([database]) => database);
+    if (!this.#namesDatabase && others.length > 0)
+      throw invalidArgument(
+        `Redis has keys outside database 0, in ${others.join(', ')}, and one run copies one database. ` +
+          `Run the copy for each, with a URL that ends in /0, /${others[0]} and so on`,
+      );
+    const warnings = coverageWarnings(this.database, infoText, hello);
     return { total: typeof size === 'number' ? size : undefined, warnings };
   }
 
@@ -102,8 +112,7 @@ function serverNameOf({ protocol, hostname }: URL): { tls: true; servername: str
 }
 
 /** Describes the shards and databases that a copy leaves out, given the replies to INFO and HELLO if they succeeded. */
-function coverageWarnings(selected: number, infoReply: unknown, helloReply: unknown): string[] {
-  const info = Buffer.isBuffer(infoReply) ? infoReply.toString() : '';
+function coverageWarnings(selected: number, info: string, helloReply: unknown): string[] {
   const hello = Array.isArray(helloReply) ? helloReply.map(String) : [];
   const mode = hello.find((_, index) => hello[index - 1] === 'mode');
   if (mode === 'cluster' || /^cluster_enabled:1/m.test(info))
@@ -114,17 +123,21 @@ function coverageWarnings(selected: number, infoReply: unknown, helloReply: unkn
       `Only database ${selected} is copied. Redis refused INFO, so other ${others} may have keys too; allow +info to check.`,
     ];
   }
+  return otherDatabases(selected, info).map(
+    ([database, keys]) =>
+      `Database ${database} (${keys} keys) is not copied; copy it with a URL that ends in /${database}.`,
+  );
+}
+
+function otherDatabases(selected: number, info: string): (readonly [database: number, keys: number])[] {
   return [...info.matchAll(/^db(\d+):keys=(\d+)/gm)]
-    .filter(([, database]) => Number(database) !== selected)
-    .map(
-      ([, database, keys]) =>
-        `Database ${database} (${keys} keys) is not copied; copy it with a URL that ends in /${database}.`,
-    );
+    .map(([, database, keys]) => [Number(database), Number(keys)] as const)
+    .filter(([database]) => database !== selected);
 }
 
 /** Returns why Redis refused to read one key, or undefined if the error of `send` concerns more than that key. */
 export function keyRefusalReason(error: unknown): string | undefined {
-  const reply = error instanceof Error && error.cause instanceof ErrorReply ? error.cause.message : '';
+  const reply = error instanceof Error ? messageOf(error.cause) : '';
   // NOPERM also reports a forbidden command, with "permissions to run".
   if (/^NOPERM .*permissions to access/.test(reply)) return 'not readable by the Redis user';
   return reply.startsWith('WRONGTYPE') ? 'type changed during the copy' : undefined;

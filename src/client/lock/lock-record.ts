@@ -29,14 +29,15 @@ export interface LockRecord {
 /** The record of a lock that this client has claimed. */
 export type OwnLockRecord = Required<LockRecord>;
 
+export function isLock(value: unknown): value is LockRecord {
+  const { holder, token, ttlMs } = (value ?? {}) as Partial<LockRecord>;
+  return (holder === null || typeof holder === 'string') && Number.isSafeInteger(token) && ttlMs! > 0;
+}
+
 /** Returns undefined if the key has no value. Throws INVALID_ARGUMENT if the value is not a lock. */
 export function parseLockRecord({ key, found, value }: GetResult): LockRecord | undefined {
   if (!found) return undefined;
-  const { holder, token, ttlMs } = (value ?? {}) as Partial<LockRecord>;
-  const isRecord = (holder === null || typeof holder === 'string') && Number.isSafeInteger(token) && ttlMs! > 0;
-  return isRecord
-    ? (value as LockRecord)
-    : refuse(`${JSON.stringify(key)} holds a value that is not a lock: use another key`);
+  return isLock(value) ? value : refuse(`${JSON.stringify(key)} holds a value that is not a lock: use another key`);
 }
 
 /** Returns when a held lock expires. Release 0.1.0 stored no expiry, so its TTL counts from the record's version. */

@@ -53,7 +53,7 @@ async function startRedis(t: ExecutionContext, ...settings: string[]) {
 }
 
 whereInstalled('copy --from copies strings with their TTLs, and reports what it skips', async (t) => {
-  const { url, redis, copy, stop } = await startRedis(t);
+  const { url, redis, copy, run, stop } = await startRedis(t);
   await redis.mSet(Array.from({ length: 600 }, (_, i): [string, string] => [`k${i}`, `v${i}`]));
   await redis.set(Buffer.from([0xff]), Buffer.from([0, 0xfe]));
   const startedMs = Date.now();
@@ -64,7 +64,8 @@ whereInstalled('copy --from copies strings with their TTLs, and reports what it 
   await redis.lPush('queue', 'job');
   redis.destroy();
 
-  const copied = await copy(url);
+  t.regex((await copy(url)).out, /keys outside database 0, in 1.*0 keys were copied/);
+  const copied = await copy(`${url}/0`, '--skip-invalid');
   t.is(copied.code, 0, copied.out);
   t.like(JSON.parse(copied.out), {
     read: 604,
@@ -78,7 +79,13 @@ whereInstalled('copy --from copies strings with their TTLs, and reports what it 
   t.deepEqual((await db.get('$bytes:\xff')).value, Buffer.from([0, 0xfe]));
   t.true(matchesTtl((await db.get('session')).expiresAtMs, 3_600_000, startedMs));
 
-  t.regex((await copy(`${url}/1`)).out, /Nothing was copied.*list: 1/);
+  await db.delete('k0');
+  const lease = await db.lock('k0', { ttlMs: 600_000 });
+  const incomplete = await run(['copy', '--cluster', cluster.file], { FULCRUM_COPY_FROM: `${url}/0` });
+  t.is(incomplete.code, 2);
+  t.regex(incomplete.err, /601 of 604 keys were copied.*held lock in the destination: 1.*--skip-invalid/);
+  t.like((await db.get('k0')).value, { token: lease.token });
+  await lease.release();
   const refused = await copy(url.replace('SECRET', 'WRONG_SECRET'));
   t.regex(refused.out, /Check the user and password/);
   t.notRegex(refused.out + refused.err, /SECRET/);
@@ -99,9 +106,9 @@ whereInstalled('copy --from keeps the databases apart, unless --to-database merg
   t.deepEqual((await db.get('café')).value, Buffer.from('of 0'));
   t.deepEqual((await db.get('$bytes:db1:caf\xc3\xa9')).value, Buffer.from('of 1'));
 
-  const merged = await run(['copy', '--from', `${url}/16?db=1`, '--to-database', '0', '--cluster', cluster.file]);
+  t.regex((await copy(`${url}?db=1`)).out, /takes no parameters/);
+  const merged = await run(['copy', '--from', `${url}/16`, '--to-database', '0', '--cluster', cluster.file]);
   t.regex(merged.out, /read 1, stored 1 \(1 replaced\), skipped 0/);
-  t.regex(merged.err, /parameters .* are ignored/);
   t.deepEqual((await db.get('café')).value, Buffer.from('of 16'));
 });
 
@@ -110,7 +117,7 @@ whereInstalled(
   async (t) => {
     const { redis, copy, user } = await startRedis(t);
     await redis.mSet(Array.from({ length: 600 }, (_, i): [string, string] => [`${i % 2 ? 'app' : 'other'}:${i}`, 'v']));
-    const { out, err } = await copy(await user('~app:*', '+@read'));
+    const { out, err } = await copy(await user('~app:*', '+@read'), '--skip-invalid');
     t.like(JSON.parse(out), { read: 600, copied: 300, skipped: { 'not readable by the Redis user': { count: 300 } } });
     t.regex(err, /refused INFO, so other databases may have keys/);
     t.regex((await copy(await user('~*', '+@read', '-get'))).out, /NOPERM.*needs \+@read/);

@@ -56,12 +56,25 @@ export async function assertLiveCopy(t: ExecutionContext, url: string): Promise<
   t.true(((await there.get('k00002', QUORUM)).expiresAtMs ?? 0) > Date.now());
 
   const following = begin('--follow');
+  await following.waitForOutput(/has caught up/);
   await here.put('later', 1, QUORUM);
   t.true(await waitUntil(async () => (await there.get('later', QUORUM)).found, WAIT_MS), following.err);
   await here.delete('later', QUORUM);
   t.true(await waitUntil(async () => !(await there.get('later', QUORUM)).found, WAIT_MS));
+  await here.put('last', 1, QUORUM);
   following.child.kill('SIGINT');
   t.is((await following.finished).code, 0, following.err);
+  t.true((await there.get('last', QUORUM)).found);
+
+  // The checkpoint remains, but the destination loses keys, and one of its clients acquires a lock.
+  await there.deleteMany(['last', keys[3]!], QUORUM);
+  const lease = await there.lock('last', { ttlMs: 600_000 });
+  const again = await begin().finished;
+  t.is(again.code, 1, again.out);
+  t.regex(again.out, /held locks in the destination were not copied: 1 \(last\)/);
+  t.like((await there.get('last', QUORUM)).value, { token: lease.token });
+  await lease.release();
+  await there.put('last', 1, QUORUM);
 
   await here.put('only here', 1, QUORUM);
   await there.put('only there', 1, QUORUM);

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
-import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, permanentRefusal, withoutFinalPeriod } from '../../../core/errors.js';
 import { DATABASE_COUNT } from '../../../edge/redis/rules/databases.js';
 import { connect, type Client } from '../../../index.js';
 import { addConnectionOptions, integerParser, type NodesOptions, trimmed } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { compareStores } from '../../copying/comparison.js';
 import { CopyCheckpoint } from '../../copying/copy-checkpoint.js';
+import { CopyDestination } from '../../copying/copy-destination.js';
+import type { RedisCopyOptions } from '../../copying/from-redis.js';
 import { StoreCopy } from '../../copying/store-copy.js';
 import { example, commandAction } from '../../program.js';
 import { waitForStopSignal } from '../../stop-signals.js';
@@ -14,10 +16,9 @@ import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 import { displayKey } from '../../terminal/terminal-text.js';
 
-interface CopyOptions extends NodesOptions {
-  readonly from?: string;
-  readonly to?: string;
-  readonly toDatabase?: number;
+interface CopyOptions extends NodesOptions, RedisCopyOptions {
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
   readonly follow?: boolean;
   readonly verify?: boolean;
 }
@@ -27,13 +28,15 @@ const PRINTED_KEYS_MAX = 10;
 const HELP_DETAILS = `
 Copies values and their TTLs while the cluster stays online, including writes
 and deletions made during the copy. If it is interrupted, run the same command
-in the same folder within three hours to resume from a checkpoint file.
-To migrate, use --follow, stop the writers, let the copy catch up, and then
-point your applications at the destination.
+in the same folder within three hours. It then writes only what is missing.
+To migrate, use --follow, wait until it has caught up, stop the writers, and
+press Ctrl-C. If it exits with 0, point your applications at the destination.
 
 With --from, copies the strings of a Redis database and their TTLs into the
-cluster's database of the same number, and reports the keys that it skips.
-Stop the writers first.`;
+cluster's database of the same number. Stop the writers first.
+
+To keep a password out of the process list, omit --to and --from, and put the
+URL in FULCRUM_COPY_TO or FULCRUM_COPY_FROM.`;
 
 export function setup(command: Command): void {
   addConnectionOptions(command)
@@ -48,7 +51,8 @@ export function setup(command: Command): void {
       "with --from: database to write to; 0 has the SDK's keys (default: the source's number)",
       integerParser(0, DATABASE_COUNT - 1),
     )
-    .option('--follow', 'keep copying new changes until interrupted')
+    .option('--skip-invalid', 'with --from: accept the loss of keys that cannot be copied, such as hashes')
+    .option('--follow', 'keep copying new changes; Ctrl-C copies the last ones and exits')
     .option('--verify', 'compare source and destination and list the keys that differ, without copying')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText(
@@ -62,15 +66,29 @@ export function setup(command: Command): void {
     .action(commandAction(copy));
 }
 
-async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
+/** Reads the URL from the environment if no flag gives one, so that a leftover variable never changes a command. */
+function withUrlFromEnvironment(options: CopyOptions): CopyOptions {
+  if (options.from !== undefined || options.to !== undefined) return options;
+  const from = process.env['FULCRUM_COPY_FROM']?.trim() || undefined;
+  const to = process.env['FULCRUM_COPY_TO']?.trim() || undefined;
+  if (from === undefined || to === undefined) return { ...options, from, to };
+  throw invalidArgument(
+    'FULCRUM_COPY_FROM and FULCRUM_COPY_TO are both set. Nothing was done. Unset one; FULCRUM_URL names the other store',
+  );
+}
+
+async function copy(flags: CopyOptions, output: Output): Promise<ExitCode> {
+  const options = withUrlFromEnvironment(flags);
   if (options.from !== undefined) return fromRedis(options.from, options, output);
-  if (options.toDatabase !== undefined)
-    throw invalidArgument('--to-database applies only with --from. Nothing was done');
+  if (options.toDatabase !== undefined || options.skipInvalid === true)
+    throw invalidArgument('--to-database and --skip-invalid apply only with --from. Nothing was done');
   if (options.verify === true && options.follow === true)
     output.warning('--follow is ignored, because --verify compares once and copies nothing.');
   const url = options.to;
   if (url === undefined)
-    throw invalidArgument('Name a destination with --to, or a Redis source with --from. Nothing was done');
+    throw invalidArgument(
+      'Name a destination with --to or FULCRUM_COPY_TO, or a Redis source with --from or FULCRUM_COPY_FROM. Nothing was done',
+    );
   return withClient(
     options,
     async (from) => {
@@ -103,7 +121,7 @@ async function fromRedis(address: string, options: CopyOptions, output: Output):
       await to.close();
     }
   };
-  await copyFromRedis(address, options.toDatabase, withDestination, output);
+  await copyFromRedis(address, options, withDestination, output);
   return EXIT.done;
 }
 
@@ -115,42 +133,54 @@ function isSameCluster({ cluster: one }: Client, { cluster: other }: Client): bo
 
 async function copyAll(from: Client, to: Client, url: string, options: CopyOptions, output: Output): Promise<ExitCode> {
   const checkpoint = new CopyCheckpoint(from.cluster.name, url);
-  const isResumed = (await checkpoint.read()) !== undefined;
-  const follow = options.follow === true ? abortOnStopSignal() : undefined;
-  // The progress bar has no total when the copy resumes from a checkpoint or runs with --follow.
-  const total = isResumed || follow !== undefined ? undefined : await countKeys(from);
+  const signals = options.follow === true ? stopSignals() : undefined;
+  // The number of changes is unknown when the copy resumes from a checkpoint or runs with --follow.
+  const total = signals !== undefined || (await checkpoint.read()) !== undefined ? undefined : await countKeys(from);
   const since = performance.now();
-  const progress = startProgress('copy', total, 'keys');
-  const work = new StoreCopy({
-    from,
-    to,
-    checkpoint,
-    onProgress: ({ put, deleted }) => progress.update(put + deleted),
-  });
+  let progress = startProgress('copy', total, 'keys');
+  const onProgress = (read: number): void => progress.update(read);
+  const work = new StoreCopy({ from, to: new CopyDestination(to), checkpoint, onProgress });
   try {
-    await work.run(follow);
+    await work.run(signals?.first);
+    if (signals !== undefined) {
+      progress.stop();
+      output.note('The copy has caught up. To finish, stop the writers and press Ctrl-C.');
+      progress = startProgress('follow', undefined, 'keys');
+      onProgress(work.read);
+      await work.follow(signals.first, signals.second);
+    }
   } catch (error) {
-    throw withResumeAdvice(error, checkpoint);
+    throw withResumeAdvice(error);
   } finally {
     progress.stop();
   }
-  if (follow === undefined) await checkpoint.remove();
-  const { put, deleted } = work.written;
-  const rate = rateOf(put + deleted, since);
-  const summary = `copied ${describeRate(put + deleted, rate)}${deleted > 0 ? `; ${deleted} of them deletions` : ''}`;
-  const { read, stored, superseded } = work;
+  if (work.lockedKeys.size > 0) throw heldLocksError([...work.lockedKeys]);
+  if (signals === undefined) await checkpoint.remove();
+  const { read, stored, deleted, unchanged, superseded, isResumed } = work;
+  const rate = rateOf(stored.count + deleted, since);
+  const { count: copied, replaced } = stored;
   output.result(
-    { read, copied: put, replaced: stored.replaced, deleted, superseded, continued: isResumed, ...rate },
-    summary,
-    `  read ${read}, ${stored.describe()}, deleted ${deleted}, skipped ${superseded} that a newer change superseded`,
+    { read, copied, replaced, deleted, unchanged, superseded, continued: isResumed, ...rate },
+    `copied ${describeRate(copied + deleted, rate)}${deleted > 0 ? `; ${deleted} of them deletions` : ''}`,
+    `  read ${read}, ${stored.describe()}, deleted ${deleted}, skipped ${unchanged} that the destination had and ${superseded} that a newer change superseded`,
   );
   return EXIT.done;
 }
 
-function abortOnStopSignal(): AbortSignal {
-  const end = new AbortController();
-  void waitForStopSignal().then(() => end.abort());
-  return end.signal;
+/** Returns signals that the first and the second Ctrl-C abort. */
+function stopSignals(): { readonly first: AbortSignal; readonly second: AbortSignal } {
+  const [first, second] = [new AbortController(), new AbortController()];
+  void waitForStopSignal(() => second.abort()).then(() => first.abort());
+  return { first: first.signal, second: second.signal };
+}
+
+function heldLocksError(keys: readonly string[]): FulcrumError {
+  const examples = keys.slice(0, PRINTED_KEYS_MAX).map(displayKey).join(', ');
+  return permanentRefusal(
+    'CONDITION_FAILED',
+    `Keys that are held locks in the destination were not copied: ${keys.length} (${examples}). ` +
+      'All other keys were. Run the same command once the locks are released',
+  );
 }
 
 async function countKeys(store: Client): Promise<number> {
@@ -159,13 +189,9 @@ async function countKeys(store: Client): Promise<number> {
   return count;
 }
 
-/** Adds recovery advice to a copy error, such as an expired cursor or an unreachable destination. */
-function withResumeAdvice(error: unknown, { file }: CopyCheckpoint): unknown {
-  if (!(error instanceof FulcrumError)) return error;
-  if (error.code === 'INVALID_ARGUMENT') {
-    const message = `${withoutFinalPeriod(error.message)}. To start over, remove ${file}. Keys deleted since the checkpoint then remain in the destination; --verify lists them`;
-    return invalidArgument(message, error);
-  }
+/** Adds recovery advice to a copy error, such as an interruption or an unreachable destination. */
+function withResumeAdvice(error: unknown): unknown {
+  if (!(error instanceof FulcrumError) || error.code === 'INVALID_ARGUMENT') return error;
   const message = `${withoutFinalPeriod(error.message)}. The copied data is kept; run the same command to resume`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });
 }
