@@ -33,8 +33,8 @@ test('the options table lists exactly the options that connect accepts', async (
 test('the options table gives the defaults of the client', (t) => {
   const defaults = settingsOf({}, NODES);
   const table = tableOf('client.md', 'Options');
-  // connect() applies this default itself, before there is a client.
-  t.true(table.delete('waitForReadyMs'));
+  // connect() applies these defaults itself, before there is a client.
+  t.true(table.delete('waitForReadyMs') && table.delete('allowPlaintext'));
   for (const [name, cell] of table) {
     if (cell === 'On') t.notDeepEqual(settingsOf({ [name]: false }, NODES), defaults, name);
     else t.deepEqual(parseDefault(cell), Reflect.get(defaults, name), name);

@@ -32,7 +32,11 @@ test('listening on a non-loopback address without TLS requires the insecure opti
   }
   await cluster.kill('n1');
   const topology = JSON.parse(await readFile(cluster.file, 'utf8')) as Topology;
-  const exposed = { ...topology, nodes: topology.nodes.map((node) => ({ ...node, listen: ANYWHERE })) };
+  const exposed = {
+    ...topology,
+    insecure: false,
+    nodes: topology.nodes.map((node) => ({ ...node, listen: ANYWHERE })),
+  };
   await writeFile(cluster.file, JSON.stringify(exposed));
   await t.throwsAsync(cluster.restart('n1'), { message: /would listen beyond this machine.*npx fulcrum certs create/ });
   await writeFile(cluster.file, JSON.stringify({ ...exposed, insecure: true }));
