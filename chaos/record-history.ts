@@ -60,6 +60,7 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
     update: (...args: Parameters<Client['update']>) => tapped().update(...args),
     lock: (...args: Parameters<Client['lock']>) => tapped().lock(...args),
     deletePrefix: (...args: Parameters<Client['deletePrefix']>) => Client.prototype.deletePrefix.apply(recorded, args),
+    deletePrefixIn: (...args: Parameters<Client['deletePrefixIn']>) => tapped().deletePrefixIn(...args),
     atomic: () => tapped().atomic(),
     snapshot: (...args: Parameters<Client['snapshot']>) => tapped().snapshot(...args),
     transaction: (...args: Parameters<Client['transaction']>) => tapped().transaction(...args),

@@ -41,6 +41,7 @@ import type { ClientListener } from './events.js';
 import { Incrementer } from './increment/incrementer.js';
 import type { Lease } from './lock/lease.js';
 import { lockCalls } from './lock/lock-calls.js';
+import { LockSafeWrites } from './lock/lock-safe-writes.js';
 import type { LockOptions } from './lock/lock.js';
 import { Locks } from './lock/locks.js';
 import type { ClientMetrics } from './metrics.js';
@@ -127,6 +128,7 @@ export class Client {
   readonly #engine: Engine;
   readonly #deps: ClientDeps;
   readonly #scanner: Scanner;
+  readonly #lockSafeWrites: LockSafeWrites;
   readonly #watches: Watches;
   readonly #locks: Locks;
   readonly #interceptedClients: Client[] = [];
@@ -159,6 +161,7 @@ export class Client {
       clusterClock: engine.nodes.clusterClock,
     });
     this.#scanner = new Scanner(settings, { ...deps, engine });
+    this.#lockSafeWrites = new LockSafeWrites(this.dispatch, { ...deps, engine });
     const { cursorSecret } = settings;
     const { shared } = deps.contexts ?? NO_CONTEXTS;
     const transport = bindTransportToContext(shared, deps.changes);
@@ -571,7 +574,8 @@ export class Client {
 
   /**
    * Deletes the keys with a prefix, in batches. This is not atomic: keys that are written meanwhile may remain, and a
-   * failure leaves the earlier keys deleted. Repeat the call to finish.
+   * failure leaves the earlier keys deleted. Repeat the call to finish. Locks that are in use are left, and listed in
+   * the result. The deletes need a majority under every policy.
    *
    * @throws INVALID_ARGUMENT if the prefix is empty and `all` is not true. The errors of {@link scan} and `delete` also
    * apply; `error.definite` is true only if nothing was deleted.
@@ -579,7 +583,7 @@ export class Client {
    * const { deleted } = await client.deletePrefix('session/', { onProgress: console.log });
    */
   deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
-    return deletePrefix(this, prefix, options, this.dispatch.gate);
+    return this.deletePrefixIn('', prefix, options);
   }
 
   /**
@@ -668,17 +672,28 @@ export class Client {
   }
 
   /**
-   * @internal For `recordHistory`: returns versions of `update`, `lock` and transactions that report each request
-   * to `tap`. They share this client's connections and stop when it closes.
+   * @internal For `recordHistory`: returns versions of `update`, `lock`, `deletePrefix` and transactions that report
+   * each request to `tap`. They share this client's connections and stop when it closes.
    */
   withTap(
     tap: CallInterceptor,
-  ): Pick<Client, 'update' | 'lock' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
+  ): Pick<Client, 'update' | 'lock' | 'deletePrefixIn' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;
     this.#interceptedClients.push(client);
     return client;
+  }
+
+  /** @internal `deletePrefix` in the collection whose prefix is `base`. */
+  deletePrefixIn(base: string, prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
+    const deps = { scanner: this.#scanner, writes: this.#lockSafeWrites, gate: this.dispatch.gate };
+    return deletePrefix(deps, base, prefix, options);
+  }
+
+  /** @internal For `import`: see {@link LockSafeWrites.put}. */
+  putUnlessLock(key: string, value: unknown, options: Pick<PutOptions, 'level' | 'ttlMs'>): Promise<boolean> {
+    return this.dispatch.gate.runOuter('put', () => this.#lockSafeWrites.put(key, value, options));
   }
 
   /** @internal The ID of the node that embeds this client, if any. */

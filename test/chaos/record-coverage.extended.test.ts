@@ -112,6 +112,8 @@ covers(
     // These members are internal to the SDK.
     ...['dispatch', 'updater', 'incrementer', 'localNodeId', 'readLocal', 'subscribeToKeys', 'listKeys', 'withTap'],
     'clusterTimeMs',
+    'deletePrefixIn',
+    'putUnlessLock',
     'queuedCalls',
     'transactionRunner',
   ],

@@ -44,6 +44,7 @@ const STORE_CALLS: Calls<Client | Collection> = {
 const CLIENT_CALLS: Calls<Client> = {
   ...STORE_CALLS,
   ...COUNTER_CALLS,
+  putUnlessLock: (db, fresh) => db.putUnlessLock(fresh, 1, {}),
   resolve: (db, fresh) => db.resolve(fresh, fresh),
   transaction: (db, fresh) =>
     db.transaction(async (tx) => tx.put(fresh, [await tx.get(KEY), await db.get(KEY)].length)),
@@ -132,7 +133,7 @@ test('the tests of close() cover every method that sends requests', async (t) =>
   const db = await new WatchedCluster(1).connect();
   // `close()` ends watches and waiting locks. The other members send nothing.
   const exempt = `constructor close watch lock cluster breakers metrics onEvent session collection token keys forget`;
-  const internal = 'withTap localNodeId queuedCalls clusterTimeMs readLocal subscribeToKeys listKeys';
+  const internal = 'withTap localNodeId queuedCalls clusterTimeMs readLocal subscribeToKeys listKeys deletePrefixIn';
   const untested = (target: object, calls: object): string[] =>
     Object.getOwnPropertyNames(Object.getPrototypeOf(target)).filter(
       (name) => !(name in calls || `${exempt} ${internal}`.split(' ').includes(name)),

@@ -17,6 +17,7 @@ import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError, type Entry } from '../../core/errors.js';
+import type { Version } from '../../core/register/version.js';
 import { isFinalErrorCode } from '../failures.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { IdempotentEntries } from './idempotent-entries.js';
@@ -203,10 +204,12 @@ export function putMany(
   );
 }
 
+/** @param versions - for each key, the version that it must have */
 export async function deleteMany(
   dispatch: Dispatch,
   keys: readonly string[],
   options: BatchOptions,
+  versions?: readonly Version[],
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(keys)) refuse('deleteMany takes an array of keys');
   checkOptions('deleteMany', options, BATCH_OPTION_NAMES);
@@ -214,7 +217,13 @@ export async function deleteMany(
   const deadline = validatedBatchDeadline(dispatch, captured);
   const ownKeys = [...keys];
   const senderOf: SenderOf<MutateResult> = (index) => (waiter) =>
-    dispatch.mutate(ownKeys[index]!, { kind: 'delete', expect: null }, captured, deadline.atMs, waiter);
+    dispatch.mutate(
+      ownKeys[index]!,
+      { kind: 'delete', expect: versions?.[index] ?? null },
+      captured,
+      deadline.atMs,
+      waiter,
+    );
   return batchResult('deleteMany', await runPublicBatch(dispatch, 'deleteMany', ownKeys, senderOf, deadline), captured);
 }
 

@@ -40,18 +40,13 @@ import { isObject } from './value-diff.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
 import { allHaveOpIds, PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
-import {
-  deletePrefix,
-  type DeletePrefixOptions,
-  type DeletePrefixResult,
-  type PrefixStore,
-} from '../scan/delete-prefix.js';
+import type { DeletePrefixOptions, DeletePrefixResult } from '../scan/delete-prefix.js';
 import { WATCH_OPTION_NAMES, type WatchOptions } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
 import { CollectionWatcher } from './collection-watcher.js';
 
 /** The client methods that a collection uses. */
-export interface CollectionStore extends PrefixStore {
+export interface CollectionStore {
   get(key: string, options?: GetOptions): Promise<GetResult>;
   put(key: string, value: unknown, options?: PutOptions): Promise<MutateResult>;
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult>;
@@ -60,6 +55,9 @@ export interface CollectionStore extends PrefixStore {
   update(key: string, change: Change<unknown>, options?: UpdateOptions): Promise<UpdateResult>;
   getMany(keys: readonly string[], options?: GetOptions & BatchOptions): Promise<Entry<GetResult>[]>;
   putMany(entries: readonly PutRow[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
+  deleteMany(keys: readonly string[], options?: BatchOptions): Promise<Entry<MutateResult>[]>;
+  deletePrefixIn(base: string, prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult>;
+  pageKeys(options?: PageOptions): Promise<KeysPage>;
   scan(options?: ScanOptions): AsyncGenerator<ScanItem, void, undefined>;
   page(options?: PageOptions): Promise<Page>;
   scanKeys(options?: ScanOptions): AsyncGenerator<string, void, undefined>;
@@ -267,7 +265,7 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Like `client.deletePrefix`, within the collection. `deletePrefix('', { all: true })` empties the collection. */
   deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
-    return deletePrefix(this, prefix, options, this.#gate);
+    return this.#store.deletePrefixIn(this.prefix, prefix, options);
   }
 
   /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */

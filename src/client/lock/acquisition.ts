@@ -19,6 +19,7 @@ import {
   CLEANUP_TIMEOUT_MS,
   isConflict,
   SKEW_MARGIN_MS,
+  SLOW_CLAIM_MS,
   lockTimeoutError,
   type LockContext,
   type LockRequest,
@@ -159,8 +160,10 @@ export class Acquisition {
     const opId = isTimeDisputed ? `lock/${this.#holderId}/${this.context.random.hex64()}` : undefined;
     // The write takes no signal: cancelling it would leave its outcome unknown.
     const { version } = await calls.compareAndSet(key, record, { expect, opId });
+    // An absent key has no version to expect, so a bulk call may have deleted a later token meanwhile (rule 15d).
+    const isSlow = clusterClock.latestMs(this.#nowMs) - token / FENCING_TOKENS_PER_MS >= SLOW_CLAIM_MS;
     // A purged key has no version, so only this write can show that the clocks were set back.
-    if (previous === undefined && token < tokenFloor(this.context, version))
+    if (previous === undefined && (isSlow || token < tokenFloor(this.context, version)))
       return this.#claim({ ...read, found: true, version }, record);
     // If the reply has shown a later time, contenders would take the lease for expired too soon. Claim it again.
     if (clusterClock.estimateMs(sinceMs) + ttlMs > record.expiresAtMs + SKEW_MARGIN_MS) return this.#tryAcquire();

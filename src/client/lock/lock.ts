@@ -38,6 +38,8 @@ export interface LockRequest {
 
 /** The largest difference between two node clocks that are each within the allowed skew. */
 export const SKEW_MARGIN_MS = 2 * CLOCK_BOUND_MS;
+/** While a claim of an absent key takes this long, another holder's lock may have been released and deleted. */
+export const SLOW_CLAIM_MS = 500;
 /** The timeout for best-effort removal of an abandoned lock or wait queue entry. Both expire anyway. */
 export const CLEANUP_TIMEOUT_MS = 2_000;
 

@@ -1,13 +1,15 @@
-/** Deletes the keys under a prefix, one page at a time, so that memory does not grow with their number. */
+/** Deletes the keys under a prefix, except locks in use. It works page by page, so that it needs little memory. */
 import { FulcrumError } from '../../core/errors.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
-import { boundProblem } from '../../core/scan/key-range.js';
-import type { Entry } from '../calls/batch.js';
-import { CallGate } from '../calls/call-gate.js';
-import { CALL_OPTION_NAMES, type BatchOptions, type CallOptions } from '../calls/options.js';
+import { isLockRecord } from '../../core/requests/lock-queue.js';
+import { boundProblem, keyAfter } from '../../core/scan/key-range.js';
+import type { CallGate } from '../calls/call-gate.js';
+import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
-import type { MutateResult } from '../results.js';
-import { checkOnProgress, type KeysPage, type PageOptions } from './scan-options.js';
+import type { LockSafeWrites, StoredItem } from '../lock/lock-safe-writes.js';
+import { isConflict } from '../lock/lock.js';
+import { checkOnProgress } from './scan-options.js';
+import type { Scanner } from './scan.js';
 
 /** The options of `deletePrefix`. `timeoutMs` applies to each page and each batch of deletes, not to the whole call. */
 export interface DeletePrefixOptions extends CallOptions {
@@ -20,12 +22,16 @@ export interface DeletePrefixOptions extends CallOptions {
 export interface DeletePrefixResult {
   /** The number of keys that were listed and whose deletion was acknowledged. */
   readonly deleted: number;
+  /** The keys that were left because they are locks in use. Absent if there are none. */
+  readonly locks?: readonly string[];
+  /** The keys that were left because another client wrote them before each attempt. Absent if there are none. */
+  readonly changed?: readonly string[];
 }
 
-/** The methods of a client or collection that a deletion by prefix uses. */
-export interface PrefixStore {
-  pageKeys(options?: PageOptions): Promise<KeysPage>;
-  deleteMany(keys: readonly string[], options?: BatchOptions): Promise<Entry<MutateResult>[]>;
+interface PrefixDeletionDeps {
+  readonly scanner: Scanner;
+  readonly writes: LockSafeWrites;
+  readonly gate: CallGate;
 }
 
 /**
@@ -38,13 +44,16 @@ const DELETE_PREFIX_OPTION_NAMES: OptionNames<DeletePrefixOptions> = {
   onProgress: true,
 };
 const BATCH_KEYS = 256;
+const CONFLICTS_PER_KEY_MAX = 5;
 
+/** @param base - the prefix of a collection, which is not part of `prefix` or of the result's keys */
 export async function deletePrefix(
-  store: PrefixStore,
+  deps: PrefixDeletionDeps,
+  base: string,
   prefix: string,
   options: DeletePrefixOptions = {},
-  gate = new CallGate(),
 ): Promise<DeletePrefixResult> {
+  const { gate } = deps;
   const problem = boundProblem('the prefix of deletePrefix', prefix);
   if (problem !== undefined) refuse(problem);
   checkOptions('deletePrefix', options, DELETE_PREFIX_OPTION_NAMES);
@@ -54,52 +63,80 @@ export async function deletePrefix(
     refuse('an empty prefix matches every key. Nothing was deleted; to delete them all, pass { all: true }');
   const report = (progress: DeletePrefixResult): unknown => gate.callBack(() => onProgress?.(progress));
   return gate.runOuter('deletePrefix', () =>
-    new PrefixDeletion(store, prefix, { level, timeoutMs, signal }, report).run(),
+    new PrefixDeletion(deps, base, base + prefix, { level, timeoutMs, signal }, report).run(),
   );
 }
 
 class PrefixDeletion {
+  readonly #locks: string[] = [];
+  readonly #changed: string[] = [];
   #deleted = 0;
   #hasUnknownOutcomes = false;
 
   constructor(
-    private readonly store: PrefixStore,
+    private readonly deps: PrefixDeletionDeps,
+    private readonly base: string,
     private readonly prefix: string,
     private readonly options: CallOptions,
     private readonly onProgress: (progress: DeletePrefixResult) => unknown,
   ) {}
 
   async run(): Promise<DeletePrefixResult> {
+    // The key that equals a collection's prefix is not in the collection.
+    const range = { prefix: this.prefix, from: this.base && keyAfter(this.base) };
     let cursor: string | undefined;
     try {
       do {
-        const listing = { prefix: this.prefix, limit: BATCH_KEYS, cursor, allowStale: false };
-        const page = await this.store.pageKeys({ ...this.options, ...listing });
-        for (let { keys } = page; keys.length > 0;) keys = await this.#delete(keys);
+        const listing = { ...range, limit: BATCH_KEYS, cursor, allowStale: false };
+        const page = await this.deps.scanner.pageStored({ ...this.options, ...listing });
+        const conflicts = new Map<string, number>();
+        for (let { items } = page; items.length > 0;) items = await this.#delete(items, conflicts);
         cursor = page.pagination.nextCursor;
       } while (cursor !== undefined);
     } catch (error) {
       const mayHaveDeleted = this.#deleted > 0 || this.#hasUnknownOutcomes;
       throw error instanceof FulcrumError && mayHaveDeleted ? this.#partialDeletionError(error) : error;
     }
-    return { deleted: this.#deleted };
+    const withoutBase = (keys: readonly string[]): string[] => keys.map((key) => key.slice(this.base.length));
+    return {
+      deleted: this.#deleted,
+      ...(this.#locks.length > 0 && { locks: withoutBase(this.#locks) }),
+      ...(this.#changed.length > 0 && { changed: withoutBase(this.#changed) }),
+    };
   }
 
   /**
-   * Returns the keys to try again. Under a rate limit or load, only part of a batch may fit in its timeout, so a
-   * temporary failure ends the call only if the batch deleted nothing.
+   * Returns the items to try again. Under a rate limit or load, only part of a batch may fit in its timeout, so a
+   * temporary failure ends the call only if no delete of the batch was answered.
    */
-  async #delete(keys: readonly string[]): Promise<string[]> {
-    const failed = (await this.store.deleteMany(keys, { ...this.options, allSettled: true })).filter(
-      (entry) => !entry.ok,
-    );
+  async #delete(items: readonly StoredItem[], conflicts: Map<string, number>): Promise<StoredItem[]> {
+    const entries = await this.deps.writes.delete(items, this.options);
+    const sent = new Set(entries.map(({ key }) => key));
+    this.#locks.push(...items.map(({ key }) => key).filter((key) => !sent.has(key)));
+    const failed = entries.filter((entry) => !entry.ok).filter(({ error }) => !isConflict(error));
     this.#hasUnknownOutcomes ||= failed.some(({ error }) => !error.definite);
-    if (failed.length === keys.length) throw failed[0]!.error;
-    this.#deleted += keys.length - failed.length;
+    if (failed.length > 0 && failed.length === entries.length) throw failed[0]!.error;
+    this.#deleted += entries.filter(({ ok }) => ok).length;
+    const changed = entries.filter(({ error }) => isConflict(error));
+    const current = await Promise.all(changed.map(({ key }) => this.#reread(key, conflicts)));
     await this.onProgress({ deleted: this.#deleted });
     const permanent = failed.find(({ error }) => !error.retryable && error.code !== 'OUTCOME_UNKNOWN');
     if (permanent !== undefined) throw permanent.error;
-    return failed.map(({ key }) => key);
+    const failedKeys = new Set(failed.map(({ key }) => key));
+    return [...items.filter(({ key }) => failedKeys.has(key)), ...current.flat()];
+  }
+
+  /** Reads a key that has changed since it was listed. Returns it if it is to be deleted again. */
+  async #reread(key: string, conflicts: Map<string, number>): Promise<StoredItem[]> {
+    const stored = await this.deps.writes.read(key, this.options);
+    const count = (conflicts.get(key) ?? 0) + 1;
+    conflicts.set(key, count);
+    // An unconfirmed attempt of this call may have deleted it.
+    if (stored.value === null) this.#deleted += 1;
+    else if (isLockRecord(stored)) this.#locks.push(key);
+    else if (count === CONFLICTS_PER_KEY_MAX) this.#changed.push(key);
+    else return [{ key, stored }];
+    return [];
   }
 
   #partialDeletionError(cause: FulcrumError): FulcrumError {

@@ -9,6 +9,7 @@ import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
 import type { StaleReadOptions } from '../calls/options.js';
+import type { StoredItem } from '../lock/lock-safe-writes.js';
 import { Cursors } from './cursors.js';
 import { flattenPages } from './flatten-pages.js';
 import {
@@ -61,6 +62,10 @@ interface Projection<Item> {
 
 const ITEM_PROJECTION: Projection<ScanItem> = { returns: 'values', itemsOf: decodeItems };
 const KEY_PROJECTION: Projection<string> = { returns: 'keys', itemsOf: (page) => [page.keys] };
+const STORED_PROJECTION: Projection<StoredItem> = {
+  returns: 'values',
+  itemsOf: ({ keys, replies }) => [keys.map((key, at) => ({ key, stored: replies[at]! }))],
+};
 
 export class Scanner {
   constructor(
@@ -75,6 +80,13 @@ export class Scanner {
   async pageKeys(options: PageOptions): Promise<KeysPage> {
     const { items, pagination } = await this.deps.engine.gate.run('page', () => this.#page(options, KEY_PROJECTION));
     return { keys: items, pagination };
+  }
+
+  /** Like `page`, but does not decode the values. */
+  pageStored(
+    options: PageOptions,
+  ): Promise<{ readonly items: readonly StoredItem[]; readonly pagination: Pagination }> {
+    return this.#page(options, STORED_PROJECTION);
   }
 
   scan(options: ScanOptions): AsyncGenerator<ScanItem, void, undefined> {

@@ -24,10 +24,10 @@ for (const [backEnd, open] of Object.entries({ nodes: coordinated, Cassandra: sc
     const { client, contents, done } = deleting(await open(KEYS));
     t.deepEqual((await done(client.pageKeys({ limit: 1_000 }))).keys, KEYS);
     t.is(await done(client.count()), 600);
+    t.true(contents.scans.every(({ returns }) => returns === 'keys'));
     t.deepEqual(await done(client.deletePrefix('', { all: true })), { deleted: 600 });
     t.is(await done(client.count()), 0);
     t.is(contents.gets.length > 0, open === scannable, 'only Cassandra needs reads');
-    t.true(contents.scans.every(({ returns }) => returns === 'keys'));
   });
 
   // On Cassandra a page reads each of its keys, which takes longer than a second at this rate.
@@ -76,6 +76,18 @@ test('deletePrefix fails instead of skipping a key that stays unavailable', asyn
   const here = deleting(await coordinated(KEYS), (key) => (key === KEYS[7] ? errorReply('UNAVAILABLE') : undefined));
   const error = await fails(t, settled(here, here.client.deletePrefix('key-')), 'UNAVAILABLE');
   t.regex(error.message, /stopped after 255 keys/);
+});
+
+test('deletePrefix tries a changed key again, and names one that never stops changing', async (t) => {
+  let conflictsOfB = 0;
+  const isChanged = (key: string): boolean => key === 'k/a' || (key === 'k/b' && ++conflictsOfB <= 2);
+  const here = deleting(await coordinated(['k/a', 'k/b', 'k/c']), (key) =>
+    isChanged(key) ? errorReply('CONDITION_FAILED') : undefined,
+  );
+  t.deepEqual(await settled(here, here.client.collection('k/').deletePrefix('', { all: true })), {
+    deleted: 2,
+    changed: ['a'],
+  });
 });
 
 test('arguments that could delete more than was meant are refused before anything is sent', async (t) => {

@@ -69,6 +69,19 @@ export const bulkCalls: Cases = {
     t.deepEqual(await db.deletePrefix('bulk/drop/'), { deleted: 0 });
   },
 
+  'deletePrefix and an import leave a held lock alone, at every level': async (t, connect) => {
+    const db = await connect(t, OPTIONS);
+    await using lease = await db.lock('bulk/jobs/nightly', { ttlMs: 600_000 });
+    for (const level of ['ONE', 'QUORUM'] as const) {
+      for (const value of [1, 2]) t.true(await db.putUnlessLock('bulk/jobs/done', value, { level }));
+      t.is((await db.get('bulk/jobs/done', { level: 'ALL' })).value, 2);
+      t.false(await db.putUnlessLock(lease.key, { holder: null, token: 1, ttlMs: 1_000 }, { level }));
+      await t.throwsAsync(db.putUnlessLock(lease.key, 'data', { level }), { message: /is a lock that is in use/ });
+      t.deepEqual(await db.deletePrefix('bulk/jobs/', { level }), { deleted: 1, locks: [lease.key] });
+    }
+    t.like((await db.get(lease.key)).value, { token: lease.token });
+  },
+
   'a collection lists, counts and deletes only its own keys, without the prefix': async (t, connect) => {
     const db = await connect(t, OPTIONS);
     const items = db.collection('bulk/items/');

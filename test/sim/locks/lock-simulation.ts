@@ -26,6 +26,8 @@ export class ClientHost implements Host {
   paused = false;
   /** The probability that a request, or a reply, is lost. */
   loss = 0;
+  /** Returns the extra delay of a request that writes. */
+  writeDelayMs = (): number => 0;
   readonly kept: SimEvent[] = [];
 
   keep(event: SimEvent): void {
@@ -100,8 +102,8 @@ export class LockSimulation {
 
   #open(host: ClientHost, node: SimNode, events: PipeEvents): Pipe {
     let isOpen = true;
-    const transmit = (to: Host | undefined, deliver: () => void): void => {
-      if (!this.random.chance(host.loss)) this.cluster.scheduler.after(this.random.around(1), to, deliver);
+    const transmit = (to: Host | undefined, deliver: () => void, delayMs = 0): void => {
+      if (!this.random.chance(host.loss)) this.cluster.scheduler.after(this.random.around(1) + delayMs, to, deliver);
     };
     const respond = (deliver: () => void): void => transmit(host, () => (isOpen ? deliver() : undefined));
     const close = (): void => {
@@ -116,14 +118,18 @@ export class LockSimulation {
       close,
       echo: (batch) => respond(() => events.echoed(batch.map(({ id }) => id))),
       send: (batch) =>
-        transmit(node.host, () => {
-          if (!node.running) return respond(close);
-          for (const { id, request } of batch)
-            node.execute(request, (reply) => {
-              const time = node.now();
-              respond(() => events.replied([{ id, reply }], time));
-            });
-        }),
+        transmit(
+          node.host,
+          () => {
+            if (!node.running) return respond(close);
+            for (const { id, request } of batch)
+              node.execute(request, (reply) => {
+                const time = node.now();
+                respond(() => events.replied([{ id, reply }], time));
+              });
+          },
+          batch.some(({ request }) => request.kind === 'mutate') ? host.writeDelayMs() : 0,
+        ),
     };
   }
 }

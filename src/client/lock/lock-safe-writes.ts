@@ -1,0 +1,112 @@
+/**
+ * The writes of bulk calls, which must not change a lock that is in use (docs/protocol.md rule 15d). Each write is
+ * conditional on the state that was checked, so a lock that is taken meanwhile is safe too.
+ */
+import { FulcrumError, type Entry } from '../../core/errors.js';
+import type { Level } from '../../core/level.js';
+import type { Expectation } from '../../core/register/operation.js';
+import { isLockRecord, type StoredValue } from '../../core/requests/lock-queue.js';
+import type { ValueReply } from '../../core/requests/request.js';
+import { pause } from '../calls/aborts.js';
+import { deleteMany } from '../calls/batch.js';
+import type { Dispatch } from '../calls/dispatch.js';
+import type { CallOptions, PutOptions } from '../calls/options.js';
+import { checkTtl } from '../calls/writes.js';
+import type { MutateResult } from '../results.js';
+import type { PageDeps } from '../scan/page-plan.js';
+import { createRawValueReader } from '../scan/raw-value-reader.js';
+import { FENCING_TOKENS_PER_MS, isLock, type LockRecord } from './lock-record.js';
+import { isConflict, SKEW_MARGIN_MS, SLOW_CLAIM_MS } from './lock.js';
+
+/** A key with its undecoded value and its version. */
+export interface StoredItem {
+  readonly key: string;
+  readonly stored: ValueReply;
+}
+
+const PUT_ATTEMPTS = 25;
+
+export class LockSafeWrites {
+  /** Whether the key of the last put had a value. The next put then starts with a read instead of a `create`. */
+  #expectsValue = false;
+
+  constructor(
+    private readonly dispatch: Dispatch,
+    private readonly deps: PageDeps,
+  ) {}
+
+  read(key: string, options: CallOptions): Promise<ValueReply> {
+    const [level, isExtendable] = [this.#levelOf(options), this.dispatch.hasDefaultTimeout(options)];
+    const deadlineMs = this.dispatch.deadline(options);
+    const read = createRawValueReader(this.deps, { level, deadlineMs, isExtendable, signal: options.signal });
+    return read(key) as Promise<ValueReply>;
+  }
+
+  /** Deletes the items that still have their version. Returns an entry for each item that is not a lock in use. */
+  async delete(items: readonly StoredItem[], options: CallOptions): Promise<Entry<MutateResult>[]> {
+    const verdicts = await Promise.all(items.map(({ stored }) => this.#mayReplace(stored, options)));
+    const free = items.filter((_, at) => verdicts[at]);
+    const [keys, versions] = [free.map(({ key }) => key), free.map(({ stored }) => stored.version)];
+    return deleteMany(this.dispatch, keys, { ...options, level: this.#levelOf(options), allSettled: true }, versions);
+  }
+
+  /**
+   * Stores a value, and returns true. Returns false if both the value and the key's current value are locks, because
+   * the current one has the later token.
+   *
+   * @throws CONDITION_FAILED if the key is a lock in use, or changes before each attempt.
+   */
+  async put(key: string, value: unknown, options: Pick<PutOptions, 'level' | 'ttlMs'>): Promise<boolean> {
+    const { bytes, encoding } = this.dispatch.encode(value);
+    const [ttlMs, level] = [checkTtl(options.ttlMs), this.#levelOf(options)];
+    for (let attempt = 1; attempt <= PUT_ATTEMPTS; attempt += 1) {
+      let expect: Expectation = 'absent';
+      if (attempt > 1 || this.#expectsValue) {
+        const stored = await this.read(key, options);
+        this.#expectsValue = stored.value !== null;
+        if (this.#lockIn(stored) && this.#lockIn({ value: bytes, encoding })) return false;
+        if (!(await this.#mayReplace(stored, options))) throw conflict(key, 'is a lock that is in use');
+        if (stored.value !== null) expect = stored.version;
+      }
+      const mutation = { kind: 'put', value: bytes, encoding, ttlMs, expect } as const;
+      try {
+        await new Promise((resolve, reject) =>
+          this.dispatch.mutate(key, mutation, { level }, this.dispatch.deadline({}), { resolve, reject }),
+        );
+        return true;
+      } catch (error) {
+        if (!isConflict(error)) throw error;
+      }
+    }
+    throw conflict(key, 'is changed by another client all the time');
+  }
+
+  /**
+   * A lock that has a holder is kept even after its expiry, which a jump of the clocks can bring forward. A released
+   * lock may go once its token is in the past on every clock. This waits for that, unless the clocks were set back.
+   */
+  async #mayReplace(stored: StoredValue, { signal }: CallOptions): Promise<boolean> {
+    const lock = this.#lockIn(stored);
+    if (lock === undefined) return true;
+    const aheadMs = lock.token / FENCING_TOKENS_PER_MS - this.dispatch.clusterTimeMs();
+    if (lock.holder !== null || aheadMs > SKEW_MARGIN_MS) return false;
+    const waitMs = aheadMs + SKEW_MARGIN_MS + SLOW_CLAIM_MS;
+    if (waitMs > 0) await pause(this.deps.clock, waitMs, signal);
+    return true;
+  }
+
+  #lockIn(stored: StoredValue): LockRecord | undefined {
+    const value = isLockRecord(stored) ? this.deps.codec.decode(stored.value!, stored.encoding) : undefined;
+    return isLock(value) ? value : undefined;
+  }
+
+  /** A conditional write needs a majority. */
+  #levelOf(options: CallOptions): Level {
+    return this.dispatch.level(options) === 'ALL' ? 'ALL' : 'QUORUM';
+  }
+}
+
+function conflict(key: string, problem: string): FulcrumError {
+  const message = `the key ${JSON.stringify(key)} ${problem}, and was not replaced`;
+  return new FulcrumError({ code: 'CONDITION_FAILED', message, key, definite: true, retryable: false });
+}
