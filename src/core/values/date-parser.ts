@@ -62,7 +62,8 @@ function midnightMs({ year, month = '1', day = '1' }: DateParts): number {
 function timeOfDayMs({ hour = '0', rest = ':00', half }: DateParts): number {
   if (half !== undefined && Number(hour) > 12) return NaN;
   const hours = half === undefined ? hour : String((Number(hour) % 12) + (half === 'pm' ? 12 : 0));
-  return Date.parse(`1970-01-01T${hours.padStart(2, '0')}${rest.replace(',', '.')}Z`);
+  // V8 drops the leading zeros of a fraction that has more than nine digits.
+  return Date.parse(`1970-01-01T${hours.padStart(2, '0')}${rest.replace(/[.,](\d{1,3})\d*/, '.$1')}Z`);
 }
 
 function offsetMs({ mailZone, sign, hours = '0', minutes = '0', seconds = '0' }: DateParts): number {
