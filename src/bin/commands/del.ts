@@ -6,6 +6,7 @@ import type { Output } from '../terminal/output.js';
 import { printWriteResult } from '../terminal/receipt-line.js';
 import { displayKey } from '../terminal/terminal-text.js';
 import { invalidArgument } from '../../core/errors.js';
+import { DASH_HINT } from '../dash-arguments.js';
 import type { DelPrefixFlags } from './del-prefix.js';
 
 interface DelOptions extends DelPrefixFlags {
@@ -20,9 +21,14 @@ export function setup(command: Command): void {
     .option('--expect <version>', 'delete only if the key has this version')
     .option('--op-id <name>', 'idempotency key: repeating the deletion within 24 hours applies it only once')
     .addOption(
-      new Option('--prefix <text>', 'delete all keys with this prefix; not atomic').conflicts(['expect', 'opId']),
+      new Option('--prefix <text>', 'delete all keys with this prefix, except held locks; not atomic').conflicts([
+        'expect',
+        'opId',
+      ]),
     )
-    .addOption(new Option('--all', 'delete every key; not atomic').conflicts(['prefix', 'expect', 'opId']))
+    .addOption(
+      new Option('--all', 'delete every key, except held locks; not atomic').conflicts(['prefix', 'expect', 'opId']),
+    )
     .option('-y, --yes', 'do not ask before deleting with --prefix or --all')
     .addHelpText(
       'after',
@@ -40,7 +46,7 @@ export function setup(command: Command): void {
 async function del(key: string | undefined, options: DelOptions, output: Output): Promise<void> {
   const prefix = options.all === true ? '' : options.prefix;
   if (prefix === undefined) {
-    if (key === undefined) throw invalidArgument('The key is missing. Give a key, --prefix or --all.');
+    if (key === undefined) throw invalidArgument(`The key is missing. Give a key, --prefix or --all. ${DASH_HINT}.`);
     return delKey(key, options, output);
   }
   if (key !== undefined)

@@ -1,4 +1,4 @@
-import { createReadStream, fstatSync } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -6,6 +6,7 @@ import { parseJson } from '../../core/values/json-text.js';
 import { fromJson } from '../../core/values/json-value.js';
 import { addClientOptions, parseDuration, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/with-connection.js';
+import { DASH_HINT } from '../dash-arguments.js';
 import { example, commandAction } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { printWriteResult } from '../terminal/receipt-line.js';
@@ -45,16 +46,21 @@ export function setup(command: Command): void {
         'put greeting hello --level QUORUM',
         'put visits 42 --json-value',
         'put photo --file photo.jpg',
+        'put flags -- -Xmx2g',
         'put lock me --expect absent --ttl 30s',
         'put order 7 --op-id order-123',
       ),
     )
     .addHelpText('after', '\n"fulcrum set" is the same command.')
-    .action(commandAction(put));
+    .action(commandAction(put))
+    .on('afterHelp', () => {
+      // In `put KEY "$VALUE"`, the value may be --help, and a script must not see a success.
+      if (command.args.length === 2 && command.args[1] === '--help') command.error(`Nothing was stored. ${DASH_HINT}`);
+    });
 }
 
 async function put(key: string, text: string | undefined, options: PutOptions, output: Output): Promise<void> {
-  const value = await readInputValue(text, options, output);
+  const value = await readInputValue(text, options);
   const { level, ttl: ttlMs, opId, expect } = options;
   const stored = await withClient(options, (client) =>
     expect === undefined
@@ -65,28 +71,25 @@ async function put(key: string, text: string | undefined, options: PutOptions, o
 }
 
 /** Returns the value to store: the argument as text, or a file or stdin as bytes. `jsonValue` parses it as JSON. */
-async function readInputValue(
-  text: string | undefined,
-  { file, jsonValue }: PutOptions,
-  output: Output,
-): Promise<unknown> {
+async function readInputValue(text: string | undefined, { file, jsonValue }: PutOptions): Promise<unknown> {
   if (text !== undefined && file !== undefined)
     throw invalidArgument('Give a value or --file, not both. Nothing was stored.');
   if (text !== undefined && text !== '-') return jsonValue === true ? parseJsonValue(text) : text;
   const bytes = await readInputBytes(file ?? text);
-  if (jsonValue === true) return parseJsonValue(decodeUtf8(bytes));
-  if (bytes.length === 0 && (file ?? '-') === '-')
-    output.warning('Standard input was empty, so the value is empty. If you intend that, pass "" as the value.');
-  return bytes;
+  return jsonValue === true ? parseJsonValue(decodeUtf8(bytes)) : bytes;
 }
 
+/** Refuses empty input from a pipe or standard input, which a failed command or an unset variable causes. */
 async function readInputBytes(file: string | undefined): Promise<Buffer> {
-  if (file !== undefined && file !== '-') return readAll(createReadStream(file), file);
-  // A terminal or /dev/null means that the value was left out, for example by an unset variable.
-  if (file === undefined && (process.stdin.isTTY || fstatSync(0).isCharacterDevice())) {
-    throw invalidArgument('There is no value to store. Give it after the key, with --file, or on standard input.');
+  if (file !== undefined && file !== '-') {
+    const bytes = await readAll(createReadStream(file), file);
+    if (bytes.length > 0 || !statSync(file).isFIFO()) return bytes;
+  } else if (file === '-' || !process.stdin.isTTY) {
+    const bytes = await readAll(process.stdin, 'standard input');
+    if (bytes.length > 0) return bytes;
   }
-  return readAll(process.stdin, 'standard input');
+  const sources = 'Give it after the key, with --file, or on standard input; an empty value is "" or --file /dev/null';
+  throw invalidArgument(`There is no value to store, so the key is unchanged. ${sources}. ${DASH_HINT}.`);
 }
 
 /** Reads the stream, throwing INVALID_ARGUMENT as soon as it exceeds the value size limit. */
