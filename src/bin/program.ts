@@ -3,6 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { requireOneCluster } from '../adapters/cluster-file/environment-url.js';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { maskSecrets } from '../core/secret-masking.js';
+import { explainDashArguments } from './dash-arguments.js';
 import { packageVersion } from './package-version.js';
 import { EXIT, EXIT_CODES_HELP, exitCodeOf, type ExitCode } from './terminal/exit-codes.js';
 import { Output } from './terminal/output.js';
@@ -67,6 +68,8 @@ function createProgram(commands: readonly CommandEntry[]): Command {
     .addHelpText('after', EXIT_CODES_HELP);
   for (const [line, about, , group = 'Commands:'] of commands)
     program.command(commandNameOf(line)).description(about).helpGroup(group);
+  // Without this, --version would also be taken from a command's arguments, such as the value of put.
+  program.enablePositionalOptions();
   // Set the help formatter after adding the subcommands, so that they do not inherit it.
   return program.configureHelp({ subcommandTerm: (command) => findCommandEntry(command, commands)[0] });
 }
@@ -74,7 +77,7 @@ function createProgram(commands: readonly CommandEntry[]): Command {
 async function loadCommand(command: Command, commands: readonly CommandEntry[]): Promise<void> {
   const { setup } = await findCommandEntry(command, commands)[2]();
   setup(command);
-  for (const one of [command, ...command.commands]) one.addHelpText('after', EXIT_CODES_HELP);
+  for (const one of [command, ...command.commands]) explainDashArguments(one.addHelpText('after', EXIT_CODES_HELP));
 }
 
 function findCommandEntry(command: Command, commands: readonly CommandEntry[]): CommandEntry {
