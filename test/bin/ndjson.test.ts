@@ -5,7 +5,6 @@ import type { Json } from '../../src/core/values/json-text.js';
 import { fromJson, toExactJson } from '../../src/core/values/json-value.js';
 import { parseRecord } from '../../src/bin/importing/json-record-parser.js';
 import { pairOf } from '../../src/bin/importing/key-value-pairs.js';
-import { Warnings } from '../../src/bin/importing/records.js';
 import { formatLine, linesOf, type Line, type KeyValuePair } from '../../src/bin/ndjson.js';
 import { EXIT, exitCodeOf } from '../../src/bin/terminal/exit-codes.js';
 import { FulcrumError, type ErrorCode } from '../../src/core/errors.js';
@@ -15,7 +14,7 @@ const codec = new MsgpackValueCodec();
 
 function parseLine(line: string): KeyValuePair {
   const context = { isForeign: false, warn: (): void => undefined };
-  return pairOf(parseRecord(line, context), {}, new Warnings(() => undefined), context);
+  return pairOf(parseRecord(line, context), {}, context);
 }
 
 function throughJson(value: unknown): unknown {

@@ -3,7 +3,7 @@
  */
 import { parse, type Options } from 'csv-parse/sync';
 import { invalidArgument } from '../../core/errors.js';
-import { quoted, quotedList, type Quoting, type ReadOptions, type Warnings } from './records.js';
+import { quoted, quotedList, type Quoting, type ReadOptions } from './records.js';
 
 interface HeaderCandidate {
   /** The parser options that fit the file. Cells are read as Latin-1, so that offsets and escapes count bytes. */
@@ -22,7 +22,7 @@ export interface Header extends HeaderCandidate {
 const DELIMITERS = [',', ';', '\t', '|'];
 const HEADER_ROWS_MAX = 100;
 
-export function findHeader(head: Buffer, options: ReadOptions, warnings: Warnings): Header {
+export function findHeader(head: Buffer, options: ReadOptions): Header {
   const { key, format, quoting, headerRow } = options;
   const rows = (format === 'tsv' ? ['\t'] : DELIMITERS)
     .flatMap((delimiter) => firstRows(head, delimiter, quoting))
@@ -36,8 +36,8 @@ export function findHeader(head: Buffer, options: ReadOptions, warnings: Warning
   if (header !== undefined) {
     const other = candidates.find((row) => isAlternativeHeader(row, header, wanted));
     if (other !== undefined) {
-      const problem = `Row ${header.index + 1} is used as the header, but row ${other.index + 1} also looks like one`;
-      warnings.add('second header', `${problem}. To use that row, add --header-row ${other.index + 1}.`);
+      const problem = `Rows ${header.index + 1} and ${other.index + 1} both look like the header`;
+      throw invalidArgument(`${problem}. Add --header-row ${header.index + 1} or --header-row ${other.index + 1}.`);
     }
     return { ...header, keyAt: columnOf(withDefaultNames(header.names), key ?? 'key') };
   }
@@ -74,7 +74,7 @@ export function columnOf(names: readonly string[], name: string): number {
   return exact >= 0 ? exact : names.findIndex((each) => folded(each) === folded(name));
 }
 
-function namedColumnCount(row: HeaderCandidate | undefined): number {
+export function namedColumnCount(row: Pick<HeaderCandidate, 'names'> | undefined): number {
   return row?.names.filter((name) => name !== '').length ?? 0;
 }
 

@@ -3,7 +3,7 @@ import { invalidArgument } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-text.js';
 import type { Input } from '../peek.js';
 import { decodeCell, convertCell } from './csv-cells.js';
-import { columnOf, findHeader, withDefaultNames } from './csv-header.js';
+import { columnOf, findHeader, namedColumnCount, withDefaultNames } from './csv-header.js';
 import { rowsOf } from './csv-rows.js';
 import {
   checkBlankLineLimit,
@@ -31,20 +31,23 @@ export async function* csvRecords(
   options: ReadOptions,
   warnings: Warnings,
 ): AsyncGenerator<SourceRecord> {
-  const header = findHeader(head, options, warnings);
+  const header = findHeader(head, options);
   const columns = columnsOf(header.names, options);
   let headerCells: readonly string[] = [];
   let [index, last] = [-1, 0];
-  for await (const { line, cells } of rowsOf(chunks, header, options.quoting, warnings)) {
+  for await (const { line, cells } of rowsOf(chunks, header, options.quoting)) {
     index += 1;
     if (cells.every((cell) => /^[ \t]*$/.test(cell))) {
       checkBlankLineLimit(line, last);
       continue;
     }
     last = line;
-    if (index < header.index)
-      warnings.add(`title ${line}`, `Line ${line} is above the header row and is not imported.`);
-    else if (index === header.index) headerCells = cells;
+    if (index < header.index) {
+      const problem = `Line ${line} is above the header row`;
+      if (options.headerRow === undefined && namedColumnCount({ names: cells }) >= namedColumnCount(header))
+        throw invalidArgument(`${problem}, but may be a record. To skip it, add --header-row ${header.index + 1}.`);
+      warnings.add(`title ${line}`, `${problem} and is not imported.`);
+    } else if (index === header.index) headerCells = cells;
     else if (cells.length === headerCells.length && cells.every((cell, at) => cell === headerCells[at]))
       warnings.add('header', `Line ${line} repeats the header row. Such lines are not imported.`);
     else if (cells.length === 1 && columns.length > 1 && /^\(\d+ rows?\)$/.test(cells[0]!))
@@ -100,7 +103,7 @@ function recordOf(
   }
   return Object.fromEntries(
     columns.flatMap(({ name, isUnnamed, type }, at): [string, Json][] => {
-      const text = decodeCell(cells[at] ?? '', quoting, context);
+      const text = decodeCell(cells[at] ?? '', quoting);
       if (isUnnamed) {
         if (text === '' || text === null) return [];
         if (name === '')

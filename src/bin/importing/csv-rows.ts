@@ -3,7 +3,7 @@ import { parse, CsvError } from 'csv-parse';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import type { Chunks } from '../peek.js';
 import type { Header } from './csv-header.js';
-import type { Quoting, Warnings } from './records.js';
+import type { Quoting } from './records.js';
 
 /** Maximum size of a row. It fits the largest value, even if quoting or base64 expands that value. */
 const ROW_BYTES_MAX = 4 * 1024 * 1024;
@@ -25,13 +25,8 @@ interface ParsedRow {
 }
 
 /** Yields every row, including those before a syntax error. */
-export async function* rowsOf(
-  chunks: Chunks,
-  header: Header,
-  quoting: Quoting | undefined,
-  warnings: Warnings,
-): AsyncGenerator<Row> {
-  const check = new QuoteCheck(header, quoting === undefined, warnings);
+export async function* rowsOf(chunks: Chunks, header: Header, quoting: Quoting | undefined): AsyncGenerator<Row> {
+  const check = new QuoteCheck(header, quoting === undefined);
   for await (const rows of parsedRows(chunks, header))
     for (const row of rows) {
       const { line, cells, text } = row;
@@ -45,13 +40,12 @@ export async function* rowsOf(
  * CSV, but most other programs do not.
  */
 class QuoteCheck {
-  /** Whether an earlier cell was quoted because it had to be. */
+  /** Whether an earlier cell was quoted. In TSV, only a cell that had to be quoted counts. */
   #hasSeenQuoting = false;
 
   constructor(
     private readonly header: Header,
     private readonly detectsQuoting: boolean,
-    private readonly warnings: Warnings,
   ) {}
 
   rowsIn(row: ParsedRow): readonly Row[] {
@@ -66,25 +60,22 @@ class QuoteCheck {
       const remedy = 'Put quotes around the whole cell, and double each quote inside it';
       throw invalidArgument(`Line ${line} cannot be read: a quote is misplaced. ${remedy}. ${NO_QUOTING_ADVICE}.`);
     }
-    if (this.detectsQuoting && spansLines(row) && this.#unquotedRows(line, row.text) !== undefined)
-      this.#warnOfRowsInCell(line);
+    if (this.detectsQuoting && this.#hasStrayQuotes(row) && this.#unquotedRows(line, row.text) !== undefined)
+      throw ambiguousQuotes(line);
+    this.#hasSeenQuoting ||= cells.some((cell) => row.text.includes(`"${cell}"`));
     return { line, cells };
   }
 
   #tsvRows(row: ParsedRow, isValid: boolean): readonly Row[] {
     const { line, text } = row;
     const unquoted = this.#unquotedRows(line, text);
-    if (unquoted !== undefined && (!isValid || this.#hasStrayQuotes(row))) {
-      const message = `The quotes on line ${line} are read as text. If they enclose a cell, use --quoting csv.`;
-      if (isValid || spansLines(row)) this.warnings.add('stray quote', message);
-      return unquoted;
-    }
+    if (unquoted !== undefined && !isValid) return unquoted;
+    if (unquoted !== undefined && this.#hasStrayQuotes(row)) throw ambiguousQuotes(line);
     const { cells } = requireClosedQuotes(row);
-    if (spansLines(row) && (!isValid || cells.some((cell) => cell.includes('\t')))) this.#warnOfRowsInCell(line);
+    if (spansLines(row) && !isValid) throw ambiguousQuotes(line);
     if (isValid && !this.#hasSeenQuoting && /(^|\t)"/.test(text)) {
       this.#hasSeenQuoting = unquoted === undefined || /[^\t]""/.test(text) || line <= this.header.index + 1;
-      if (!this.#hasSeenQuoting)
-        this.warnings.add('quotes', `The quotes around a cell on line ${line} are removed. ${NO_QUOTING_ADVICE}.`);
+      if (!this.#hasSeenQuoting) throw ambiguousQuotes(line);
     }
     return [{ line, cells }];
   }
@@ -93,10 +84,6 @@ class QuoteCheck {
   #hasStrayQuotes(row: ParsedRow): boolean {
     if (requireClosedQuotes(row).cells.length < this.header.names.length) return true;
     return spansLines(row) && !this.#hasSeenQuoting && row.text.split('"').length === 3;
-  }
-
-  #warnOfRowsInCell(line: number): void {
-    this.warnings.add('rows in cell', `A quoted cell on line ${line} seems to hold whole rows. ${NO_QUOTING_ADVICE}.`);
   }
 
   /** Reads the text without quoting. Returns undefined unless each line is then blank or a complete row with a key. */
@@ -112,6 +99,11 @@ class QuoteCheck {
     }
     return rows;
   }
+}
+
+function ambiguousQuotes(line: number): Error {
+  const problem = `Line ${line} can be read in two ways. If its quotes enclose a cell, use --quoting csv`;
+  return invalidArgument(`${problem}. ${NO_QUOTING_ADVICE}, or --quoting postgres for the text of COPY.`);
 }
 
 function requireClosedQuotes({ line, cells }: ParsedRow): Row {

@@ -25,7 +25,6 @@ export async function openSource(
   const input = await openText(bytes, options.encoding);
   const text = input.head.toString().trimStart();
   const isEmpty = text === '' && input.head.length < HEAD_BYTES;
-  if (isEmpty) warnings.add('empty', 'The input is empty.');
   const format = isEmpty ? 'ndjson' : (options.format ?? (options.records === undefined ? detect(name, text) : 'json'));
   if (!isEmpty) checkOptions(format, options);
   if (format === 'csv' || format === 'tsv') {
@@ -34,7 +33,7 @@ export async function openSource(
   }
   if (format === 'ndjson') return { format, unit: 'Line', isEmpty, records: ndjsonRecords(input.chunks) };
   const { jsonRecords } = await import('./json-reader.js');
-  return { format, unit: 'Record', isEmpty, records: jsonRecords(input.chunks, { ...options, format }, warnings) };
+  return { format, unit: 'Record', isEmpty, records: jsonRecords(input.chunks, { ...options, format }) };
 }
 
 function checkOptions(format: Format, { types, quoting, headerRow, records, key }: ReadOptions): void {

@@ -9,14 +9,10 @@ import { endOfString, JSON_NESTING_MAX, JSON_PARTS_MAX } from '../../core/values
 import { LINE_BYTES_MAX } from '../ndjson.js';
 import type { Chunks } from '../peek.js';
 import { parseRecord } from './json-record-parser.js';
-import { quoted, type ReadOptions, type SourceRecord, type Warnings } from './records.js';
+import { quoted, type ReadOptions, type SourceRecord } from './records.js';
 
-export async function* jsonRecords(
-  chunks: Chunks,
-  options: ReadOptions,
-  warnings: Warnings,
-): AsyncGenerator<SourceRecord> {
-  const splitter = new RecordSplitter(options, warnings);
+export async function* jsonRecords(chunks: Chunks, options: ReadOptions): AsyncGenerator<SourceRecord> {
+  const splitter = new RecordSplitter(options);
   for await (const chunk of chunks) yield* splitter.read(chunk);
   yield* splitter.read(undefined);
 }
@@ -50,10 +46,7 @@ class RecordSplitter {
   #fieldStart = 0;
   #hasFoundArray = false;
 
-  constructor(
-    private readonly options: ReadOptions,
-    private readonly warnings: Warnings,
-  ) {
+  constructor(private readonly options: ReadOptions) {
     this.#tokenizer.onToken = (token) => this.#handleToken(token);
     this.#outerSyntaxParser.onValue = () => undefined;
   }
@@ -140,14 +133,16 @@ class RecordSplitter {
   #handleWrapperToken({ token, offset }: ParsedTokenInfo): void {
     if (this.#depth === 0) this.#field = '';
     if (this.#depth !== 1) return;
-    const { format, records = 'kvs' } = this.options;
+    const { format, records = 'kvs', ignoreFields = [] } = this.options;
     if (token === TokenType.STRING) this.#fieldStart = offset;
     if (token === TokenType.COLON)
       this.#field = JSON.parse(this.#consume(this.#fieldStart, offset).toString()) as string;
     this.#recordDepth = token === TokenType.LEFT_BRACKET && this.#field === records ? 2 : undefined;
     this.#hasFoundArray ||= this.#recordDepth !== undefined;
-    if (format === 'etcd' && token === TokenType.TRUE && this.#field === 'more')
-      this.warnings.add('etcd more', 'etcd has more keys than this file holds. Export again without --limit.');
+    if (format === 'etcd' && token === TokenType.TRUE && this.#field === 'more' && !ignoreFields.includes('more'))
+      throw invalidArgument(
+        'etcd has more keys than this file holds. Export without --limit, or add --ignore-fields more',
+      );
   }
 
   /** A record of a map reaches from a top-level field name to the next top-level comma or the closing brace. */

@@ -3,54 +3,66 @@ import { invalidArgument } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-text.js';
 import { fromJson } from '../../core/values/json-value.js';
 import { isTtl, keyProblem } from '../../core/limits/key-value-limits.js';
-import type { KeyValuePair } from '../ndjson.js';
-import { etcdPair, isEtcdRecord } from './etcd.js';
+import { consulPair, etcdPair, isConsulRecord, isEtcdRecord } from './base64-records.js';
 import { fromThirdPartyJson, unwrapTaggedString } from './third-party-json.js';
-import { quoted, quotedList, type Fields, type ReadOptions, type RecordContext, type Warnings } from './records.js';
+import {
+  quoted,
+  quotedList,
+  refuseOtherFields,
+  type Fields,
+  type ImportedPair,
+  type ReadOptions,
+  type RecordContext,
+} from './records.js';
 
-const FIELDS = new Set(['key', 'value', 'ttlMs', 'expiresAtMs']);
+const FIELDS = ['key', 'value', 'ttlMs', 'expiresAtMs'];
 
 /** Throws INVALID_ARGUMENT if the record cannot be used. The message is a fragment for the caller to embed. */
-export function pairOf(record: Json, options: ReadOptions, warnings: Warnings, context: RecordContext): KeyValuePair {
+export function pairOf(record: Json, options: ReadOptions, context: RecordContext): ImportedPair {
   if (typeof record !== 'object' || record === null || Array.isArray(record))
     throw invalidArgument('it is not an object such as {"key": …, "value": …}');
-  const pair = pairWithoutPrefix(record as Fields, options, warnings, context);
+  const pair = pairWithoutPrefix(record as Fields, options, context);
   const key = `${options.prefix ?? ''}${pair.key}`;
   const problem = keyProblem(pair.key) ?? keyProblem(key);
   if (problem !== undefined) throw invalidArgument(problem);
   return { ...pair, key };
 }
 
-function pairWithoutPrefix(
-  fields: Fields,
-  options: ReadOptions,
-  warnings: Warnings,
-  context: RecordContext,
-): KeyValuePair {
+function pairWithoutPrefix(fields: Fields, options: ReadOptions, context: RecordContext): ImportedPair {
   if (options.key !== undefined)
     return { key: keyOf(fields, options.key), value: fromThirdPartyJson(fields as Json, context) };
   if (options.format === 'map') return { key: keyOf(fields, 'key'), value: fromThirdPartyJson(fields.value!, context) };
-  if (options.format === 'etcd' || isEtcdRecord(fields)) return etcdPair(fields, warnings);
+  if (options.format === 'etcd' || isEtcdRecord(fields)) return etcdPair(fields, options);
+  if (isConsulRecord(fields)) return consulPair(fields, options);
   const key = keyOf(fields, 'key');
   if (fields.value === undefined) throw invalidArgument('it has no "value". To store whole records, use --key key');
-  const pair = { key, value: fromJson(fields.value), ...expiryOf(fields) };
-  for (const name of Object.keys(fields)) if (!FIELDS.has(name)) warnings.ignoredField(name);
-  return pair;
+  refuseOtherFields(fields, FIELDS, options);
+  return { key, value: fromJson(fields.value), ...expiryOf(fields) };
+}
+
+/** Returns the field of that name or, if there is none, the nested one at that path. */
+function fieldAt(json: Json | undefined, path: string): Json | undefined {
+  if (typeof json !== 'object' || json === null) return undefined;
+  const fields = json as Fields;
+  if (Object.hasOwn(fields, path)) return fields[path];
+  const parent = Object.keys(fields).find((name) => path.startsWith(`${name}.`));
+  return parent === undefined ? undefined : fieldAt(fields[parent], path.slice(parent.length + 1));
 }
 
 function keyOf(fields: Fields, name: string): string {
-  if (!Object.hasOwn(fields, name)) {
+  const key = fieldAt(fields as Json, name);
+  if (key === undefined) {
     const names = Object.keys(fields);
     const others = names.length === 0 ? '' : `, only ${quotedList(names)}`;
     throw invalidArgument(`it has no ${quoted(name)}${others}. ${remedyForMissingKey(fields, name)}`);
   }
-  const key = fields[name];
   if (typeof key === 'string') return key;
   if (typeof key === 'number' && Number.isSafeInteger(key)) return String(key);
   // "$oid" and "$numberLong" are MongoDB's.
   const identifier = unwrapTaggedString(key, '$bigint', '$oid', '$numberLong');
   if (identifier !== undefined) return identifier;
-  throw invalidArgument(`a key must be a string or a whole number, not ${quoted(JSON.stringify(key))}`);
+  const remedy = typeof key === 'object' && key !== null ? `. For a nested field, use --key ${name}.FIELD` : '';
+  throw invalidArgument(`a key must be a string or a whole number, not ${quoted(JSON.stringify(key))}${remedy}`);
 }
 
 function remedyForMissingKey(fields: Fields, key: string): string {
@@ -65,7 +77,7 @@ function remedyForMissingKey(fields: Fields, key: string): string {
   return array.hasKey ? useArray : `${useKey}. ${useArray}`;
 }
 
-function expiryOf({ ttlMs = null, expiresAtMs = null }: Fields): Pick<KeyValuePair, 'ttlMs' | 'expiresAtMs'> {
+function expiryOf({ ttlMs = null, expiresAtMs = null }: Fields): Pick<ImportedPair, 'ttlMs' | 'expiresAtMs'> {
   if (ttlMs !== null && expiresAtMs !== null) throw invalidArgument('it has both "ttlMs" and "expiresAtMs"; keep one');
   if (ttlMs !== null) {
     if (typeof ttlMs === 'number' && isTtl(ttlMs)) return ttlMs === 0 ? {} : { ttlMs };

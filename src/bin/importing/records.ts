@@ -1,11 +1,12 @@
 /** The contract between the readers of `fulcrum import` and the code that stores their records. */
 import { invalidArgument } from '../../core/errors.js';
 import type { Json } from '../../core/values/json-text.js';
+import type { KeyValuePair } from '../ndjson.js';
 
 export const FORMATS = ['ndjson', 'json', 'map', 'csv', 'tsv', 'etcd'] as const;
 export type Format = (typeof FORMATS)[number];
 
-export const CELL_TYPES = ['number', 'boolean', 'date', 'utc', 'json'] as const;
+export const CELL_TYPES = ['number', 'boolean', 'date', 'utc', 'instant', 'utc_instant', 'json'] as const;
 export type CellType = (typeof CELL_TYPES)[number];
 
 export const QUOTING_STYLES = ['csv', 'none', 'postgres'] as const;
@@ -18,7 +19,7 @@ export interface ReadOptions {
   readonly format?: Format | undefined;
   /** The encoding of text without a byte order mark. Default: UTF-8. */
   readonly encoding?: string | undefined;
-  /** The field that holds the key. The whole record is then the value. */
+  /** The field that holds the key, or a path such as `id.code`. The whole record is then the value. */
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   /** The CSV columns that are not text. */
@@ -29,6 +30,13 @@ export interface ReadOptions {
   readonly headerRow?: number | undefined;
   /** The top-level JSON field that holds the array of records. */
   readonly records?: string | undefined;
+  /** The fields whose loss the user accepts. */
+  readonly ignoreFields?: readonly string[] | undefined;
+}
+
+export interface ImportedPair extends KeyValuePair {
+  /** Whether the record has no value. That means an empty one, unless the whole export was made without values. */
+  readonly lacksValue?: boolean;
 }
 
 export interface RecordContext {
@@ -45,7 +53,16 @@ export interface SourceRecord {
   parse(context: RecordContext): Json;
 }
 
-const WARNINGS_MAX = 20;
+/** Throws INVALID_ARGUMENT if the record has fields that are neither known nor ignored, and so would be lost. */
+export function refuseOtherFields(fields: Fields, known: readonly string[], { ignoreFields = [] }: ReadOptions): void {
+  const others = Object.keys(fields).filter((name) => !known.includes(name) && !ignoreFields.includes(name));
+  if (others.length === 0) return;
+  const remedy = others.some((name) => /ttl|expir/i.test(name))
+    ? 'Give an expiry as "ttlMs" or "expiresAtMs", in milliseconds'
+    : 'To store whole records, use --key key';
+  const flag = `--ignore-fields ${quoted(others.join())}`;
+  throw invalidArgument(`${quotedList(others)} would be lost. ${remedy}. To accept the loss, add ${flag}`);
+}
 
 /** Reports each kind of warning once, and counts its occurrences. */
 export class Warnings {
@@ -60,17 +77,6 @@ export class Warnings {
       this.#warningsByKind.set(kind, { message, count: 1 });
       this.print(message);
     }
-  }
-
-  /** Warns about a field that is not imported. Input may have any number of field names, so only some are listed. */
-  ignoredField(name: string): void {
-    const kind = `field ${name}`;
-    if (this.#warningsByKind.size >= WARNINGS_MAX && !this.#warningsByKind.has(kind))
-      return this.add('fields', 'Further unknown fields are not imported either.');
-    const remedy = /ttl|expir/i.test(name)
-      ? 'The keys will not expire; use "ttlMs" or "expiresAtMs", in milliseconds'
-      : 'To store whole records, use --key FIELD';
-    this.add(kind, `The unknown field ${quoted(name)} is not imported. ${remedy}.`);
   }
 
   list(): readonly { readonly message: string; readonly count: number }[] {

@@ -10,11 +10,12 @@ async function peakInFlight(t: ExecutionContext, msPerWrite: number): Promise<nu
   let [nowMs, inFlight, peak] = [0, 0, 0];
   performance.now = () => nowMs;
   t.teardown(() => void Reflect.deleteProperty(performance, 'now'));
-  const store = async (): Promise<void> => {
+  const store = async (): Promise<boolean> => {
     peak = Math.max(peak, (inFlight += 1));
     await nextTurn();
     nowMs += msPerWrite;
     inFlight -= 1;
+    return true;
   };
   const text = Array.from({ length: 4_000 }, (_, index) => `{"key":"k${index}","value":1}\n`).join('');
   const [options, warnings] = [{ concurrency: 1_024, prefix: '' }, new Warnings(() => undefined)];

@@ -58,16 +58,12 @@ test("an expiry time is converted by the cluster's time", async (t) => {
   t.deepEqual((await read('{"key":"a","value":1,"expiresAtMs":5000}', { nowMs: () => 1_000 })).ttls, [4_000]);
 });
 
-test('any input that is not imported causes a warning', async (t) => {
+test('a line that is not a record causes a warning', async (t) => {
   const warnings = async (text: string): Promise<string> => (await read(text)).warnings;
   t.is(await warnings(NDJSON), '');
-  t.regex(await warnings('{"key":"a","value":1,"ttl":5}'), /"ttl" is not imported.*"ttlMs"/);
-  t.regex(await warnings('Title\nkey,value,note\na,1,x\nkey,value,note\na,2,y'), /Line 1 .*"note".*Line 4.*Line 5/s);
+  t.regex(await warnings('Title\nkey,value\na,1\nkey,value\nb,2'), /Line 1 .*Line 4/s);
   t.regex(await warnings('key,value\na ,1\nTotal,1'), /line 2 has spaces.*Line 3 looks like a row of totals/s);
   t.regex(await warnings(''), /empty/);
-  const leased = ETCD.replace('"version":1', '"lease":7587818290816322434').replace('"count"', '"more":true,"count"');
-  t.regex(await warnings(leased), /lease will not expire/);
-  t.regex(await warnings(leased), /more keys/);
 });
 
 test('--key stores whole records, and --types converts only the named columns', async (t) => {

@@ -53,7 +53,7 @@ withSqlite('sqlite3 in the modes csv, json, tabs and list', async (t) => {
       .join(' UNION ALL ');
   for (const mode of ['csv', 'json']) t.deepEqual((await read(sqlite(mode, select(8)), { key })).pairs, PAIRS);
   // The other modes cannot represent a line break.
-  t.deepEqual((await read(sqlite('tabs', select(4)), { key })).pairs, PAIRS.slice(0, 4));
+  t.deepEqual((await read(sqlite('tabs', select(4)), { key, quoting: 'none' })).pairs, PAIRS.slice(0, 4));
   t.deepEqual((await read(sqlite('list', select(4)), { key, quoting: 'none' })).pairs, PAIRS.slice(0, 4));
   const times = sqlite('csv', "SELECT 'a' AS key, datetime(60, 'unixepoch') AS value");
   await t.throwsAsync(read(times, { types: new Map([['value', 'date']]) }), { message: /use the type utc/ });
@@ -69,7 +69,7 @@ test('psql: COPY as CSV and as text, JSON, and unaligned output', async (t) => {
   const withDates = pairs(new Date('2024-03-04T10:00:00.250Z'), new Date('1900-01-01'));
   t.deepEqual((await read(recorded('psql-copy-csv'), { key, types })).pairs, withDates);
   t.deepEqual((await read(recorded('psql-copy-text'), { key, types, quoting: 'postgres' })).pairs, withDates);
-  t.regex((await read(recorded('psql-copy-text'), { key })).warnings, /--quoting postgres/);
+  await t.throwsAsync(read(recorded('psql-copy-text'), { key }), { message: /--quoting postgres/ });
   const withText = pairs('2024-03-04T15:30:00.25+05:30', '1900-01-01T05:21:10+05:21:10');
   t.deepEqual((await read(recorded('psql-json-agg'), { key })).pairs, withText);
   await t.throwsAsync(read(recorded('psql-json-object'), { key }), { message: /use --records "items"/ });

@@ -6,6 +6,7 @@ import { fromJson } from '../../../src/core/values/json-value.js';
 import { fc } from '../../property-testing.js';
 import { read } from './read.js';
 
+const KEEP_LAST = { keepLast: true };
 const RUNS = { numRuns: 200 };
 
 const AWKWARD = ['"', '\\', ',', ';', '\t', '\n', '\r', ' ', '[', '}', 'a', 'é', '😀', '\ufeff', '\u2028'];
@@ -28,8 +29,8 @@ test('exported records read back the same as NDJSON and as a JSON array, whereve
   await fc.assert(
     fc.property(fc.array(fc.tuple(key, value), { minLength: 1 }), size, async (pairs, bytes) => {
       const lines = pairs.map(([key, value]) => formatLine({ key, value }));
-      t.deepEqual((await read(split('', ' ', lines.join(''), bytes))).pairs, pairs);
-      t.deepEqual((await read(split('[', ' ', `${lines.join(',')}]`, bytes))).pairs, pairs);
+      t.deepEqual((await read(split('', ' ', lines.join(''), bytes), KEEP_LAST)).pairs, pairs);
+      t.deepEqual((await read(split('[', ' ', `${lines.join(',')}]`, bytes), KEEP_LAST)).pairs, pairs);
     }),
     RUNS,
   );
@@ -41,7 +42,7 @@ test('CSV cells read back the same with any delimiter, wherever chunks end', asy
     fc.property(rows, fc.constantFrom(',', ';', '\t', '|'), size, async (pairs, delimiter, bytes) => {
       const lines = pairs.map((cells) => cells.map((cell) => `"${cell.replaceAll('"', '""')}"`).join(delimiter));
       const chunks = split(`key${delimiter}value\n`, `${' '.repeat(600)}\n`, lines.join('\r\n'), bytes);
-      t.deepEqual((await read(chunks)).pairs, pairs);
+      t.deepEqual((await read(chunks, KEEP_LAST)).pairs, pairs);
     }),
     { numRuns: 30 },
   );
@@ -146,16 +147,16 @@ test('a map and a wrapped array read like JSON.parse, wherever chunks end', asyn
   );
 });
 
-test('TSV without quoting is never misread without a warning, and always read with --quoting none', async (t) => {
+test('TSV without quoting is never misread, and always read with --quoting none', async (t) => {
   const cell = fc.string({ unit: fc.constantFrom('"', 'a', ' '), maxLength: 4 }).filter((each) => !each.includes('""'));
   await fc.assert(
     fc.property(fc.array(cell, { minLength: 1 }), async (cells) => {
       const pairs = cells.map((each, at) => [`k${at}`, each]);
       const tsv = `key\tvalue\n${pairs.map((pair) => pair.join('\t')).join('\n')}`;
       t.deepEqual((await read(tsv, { quoting: 'none' })).pairs, pairs);
-      const detected = await read(tsv);
-      t.is(detected.read, pairs.length, tsv);
-      if (!detected.warnings.includes('are removed')) t.deepEqual(detected.pairs, pairs);
+      const detected = await read(tsv).catch((error: unknown) => error as Error);
+      if (detected instanceof Error) t.regex(detected.message, /--quoting none/);
+      else t.deepEqual(detected.pairs, pairs);
     }),
     RUNS,
   );

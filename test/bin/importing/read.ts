@@ -26,6 +26,7 @@ export async function read(
   const store: PairWriter = async ({ key, value }, ttlMs) => {
     pairs.push([key, value]);
     ttls.push(ttlMs);
+    return true;
   };
   const source = await openSource('-', Readable.from(chunks), options, warnings);
   const done = await new Importer(source, store, options, warnings).run();

@@ -77,7 +77,7 @@ test.serial('text is printed unchanged, and standard input is stored byte for by
   t.deepEqual(shown(await run('get', 'bytes', '--json')).value, { $bytes: 'AP8KgA==' });
 });
 
-test.serial('put without a value refuses /dev/null as its input, and warns about an empty pipe', async (t) => {
+test.serial('put refuses empty input, unless it comes from a named file', async (t) => {
   const put = (...args: string[]) =>
     spawnSync(process.execPath, [CLI, 'put', 'url', ...args, '--cluster', cluster.file], {
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -87,12 +87,13 @@ test.serial('put without a value refuses /dev/null as its input, and warns about
   const refused = put();
   t.deepEqual([refused.status, (await run('get', 'url')).out], [2, 'kept']);
   t.regex(refused.stderr, /There is no value to store/);
-  t.is(put('-').status, 0);
+  t.is(put('-').status, 2);
+  t.is((await pipe('', 'put', 'url')).code, 2);
+  const failedPipe = ['-c', 'false | "$@"', 'sh', process.execPath, CLI, 'put', 'url', '--file', '/dev/stdin'];
+  t.is(spawnSync('sh', [...failedPipe, '--cluster', cluster.file]).status, 2);
+  t.is((await run('get', 'url')).out, 'kept');
   t.like(put('--file', '/dev/null'), { status: 0, stderr: '' });
   t.like(await pipe('full', 'put', 'url'), { code: 0, err: '' });
-  const emptied = await pipe('', 'put', 'url');
-  t.deepEqual([emptied.code, (await run('get', 'url')).out], [0, '']);
-  t.regex(emptied.err, /warning Standard input was empty/);
 });
 
 test.serial('a value may be JSON, on the command line or in a file, and a file is stored byte for byte', async (t) => {
@@ -257,9 +258,13 @@ test.serial('put rejects standard input as soon as it exceeds the value size lim
   t.regex(err, /standard input holds more/);
 });
 
-test.serial('import keeps the later of two lines with the same key', async (t) => {
+test.serial('import refuses an empty pipe', async (t) => {
+  t.is((await pipe('', 'import', '-')).code, 2);
+});
+
+test.serial('import --keep-last keeps the later of two lines with the same key', async (t) => {
   const lines = Array.from({ length: 500 }, (_, i) => `{"key":"same","value":${i}}\n`).join('');
-  t.is((await pipe(lines, 'import', '-')).code, 0);
+  t.is((await pipe(lines, 'import', '-', '--keep-last')).code, 0);
   t.is((await run('get', 'same')).out, '499\n');
 });
 

@@ -24,14 +24,17 @@ interface ImportOptions extends ClientFlags, ImporterOptions {
 }
 
 const HELP_DETAILS = `
-Reads NDJSON, a JSON array, CSV, TSV or the output of "etcdctl get -w json",
-plain or compressed with gzip. A record has the fields "key" and "value", and
-optionally "ttlMs" or "expiresAtMs". For any other records, use --key.
+Reads NDJSON, a JSON array, CSV, TSV, or the output of "etcdctl get -w json" or
+"consul kv export", plain or compressed with gzip. A record has the fields "key"
+and "value", and optionally "ttlMs" or "expiresAtMs". For other records, use --key.
 For a JSON object whose fields are the keys, use --format map.`;
 
 export function setup(command: Command): void {
   addClientOptions(command.argument('<file>', 'file to read, or "-" for standard input'))
-    .option('--key <field>', 'take the key from this field or column, and store the whole record as the value')
+    .option(
+      '--key <field>',
+      'take the key from this field, column or path such as id.code, and store the whole record as the value',
+    )
     .option('--prefix <text>', 'put this text before every key')
     .option('--types <list>', `convert CSV columns from text: COLUMN=TYPE,… with ${CELL_TYPES.join(', ')}`, parseTypes)
     .addOption(new Option('--format <format>', 'format of the file (default: detected)').choices(FORMATS))
@@ -47,6 +50,8 @@ export function setup(command: Command): void {
     )
     .option('--dry-run', 'check the whole file and show its first records, without a cluster')
     .option('--concurrency <number>', 'maximum number of writes in flight', integerParser(1, 10_000), 1_024)
+    .option('--ignore-fields <list>', "accept the loss of these fields, such as etcd's lease", parseNames)
+    .option('--keep-last', 'store the last record of a repeated key instead of stopping')
     .option('--skip-invalid', 'skip invalid records instead of stopping at the first one')
     .addHelpText('after', HELP_DETAILS)
     .addHelpText(
@@ -66,6 +71,10 @@ function parseTypes(text: string, earlier?: ReadonlyMap<string, CellType>): Read
     types.set(column.trim(), type);
   }
   return types;
+}
+
+function parseNames(text: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, text, ...text.split(',').map((name) => name.trim())];
 }
 
 function parseEncoding(label: string): string {
@@ -89,7 +98,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
         options,
         (client) =>
           run(
-            ({ key, value }, ttlMs) => client.put(key, value, { level: options.level, ttlMs }),
+            ({ key, value }, ttlMs) => client.putUnlessLock(key, value, { level: options.level, ttlMs }),
             () => client.clusterTimeMs(),
           ),
         BULK_TIMEOUTS,
@@ -111,13 +120,14 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   );
 }
 
-function summaryOf({ read, stored, replaced, skipped, expired, exact }: ImportCounts, action: string): string {
+function summaryOf({ read, stored, replaced, skipped, expired, locks, exact }: ImportCounts, action: string): string {
   const count = (number: number): string => number.toLocaleString('en-US');
   const parts = [
     `${exact ? '' : 'at most '}${count(stored)} ${stored === 1 ? 'key' : 'keys'} ${action}`,
     `${exact ? '' : 'at least '}${count(replaced)} replaced by a later record`,
     `${count(skipped)} skipped`,
     ...(expired === 0 ? [] : [`${count(expired)} expired`]),
+    ...(locks === 0 ? [] : [`${count(locks)} left out because the cluster already has the lock`]),
   ];
   return `read ${count(read)} ${read === 1 ? 'record' : 'records'}: ${parts.join(', ')}`;
 }
@@ -137,6 +147,9 @@ async function load(
   let importer: Importer | undefined;
   try {
     source = await openSource(file, chunksOf(file, input, progress), options, warnings);
+    // A command that fails writes nothing to its pipe.
+    if (source.isEmpty && bytes === undefined)
+      throw invalidArgument('The pipe is empty. Check the command that fills it.');
     importer = new Importer(source, store, options, warnings);
     return { format: source.format, unit: source.unit, ...(await importer.run()) };
   } catch (error) {
@@ -174,7 +187,7 @@ function createDryRunWriter(sample: string[]): PairWriter {
     const problem = problemOf(pair.value);
     if (problem !== undefined) return Promise.reject(invalidArgument(problem));
     if (sample.length < SAMPLE_RECORDS) sample.push(formatLine(pair).trimEnd());
-    return Promise.resolve();
+    return Promise.resolve(true);
   };
 }
 
