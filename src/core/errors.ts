@@ -200,6 +200,8 @@ export class FulcrumError extends Error implements ErrorDetails {
    * not list their values.
    */
   declare readonly entries?: readonly Entry<unknown>[] | undefined;
+  /** For a change of users that some node has not confirmed: the user's new token. Not enumerable. */
+  declare readonly token?: string | undefined;
 
   constructor(details: ErrorDetails & Pick<FulcrumError, 'entries'>, options?: { cause?: unknown }) {
     super(maskSecrets(details.message), withMaskedCause(options));

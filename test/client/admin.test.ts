@@ -1,7 +1,9 @@
+import { inspect } from 'node:util';
 import test from 'ava';
 import { mergedConflicts, type Admin } from '../../src/client/admin/admin.js';
 import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { ReportedConflict } from '../../src/ports/admin.js';
+import { fc } from '../property-testing.js';
 import { cluster, FEWER, gone, late, NODES, unsure } from './fake-admin.js';
 
 function conflict(key: string, node: string, changes: Partial<ReportedConflict> = {}): ReportedConflict {
@@ -255,6 +257,56 @@ for (const [name, change] of Object.entries(USER_CHANGES))
       [1, 1, 1],
     );
   });
+
+test('a right is reported as taken away only once every node has confirmed that, and a repeat succeeds', async (t) => {
+  const state = fc.constantFrom('up', 'down', 'partitioned');
+  const names = fc.constantFrom('removeUser', 'rotateUser', 'addUser');
+  await fc.assert(
+    fc.property(names, fc.tuple(state, state), async (name, states) => {
+      const { admin, clock, of } = cluster();
+      const run = async (): Promise<FulcrumError | undefined> => {
+        const outcome = USER_CHANGES[name]!(admin).then(
+          () => undefined,
+          (error: unknown) => error as FulcrumError,
+        );
+        await clock.pass(6_000);
+        return outcome;
+      };
+      const others = ['n2', 'n3'];
+      of('n1').isOpen = name === 'addUser';
+      for (const [at, id] of others.entries())
+        Object.assign(of(id), { down: states[at] === 'down', hasMajority: states[at] === 'up' });
+      const error = await run();
+      t.deepEqual(
+        error?.missing ?? [],
+        others.filter((_, at) => states[at] !== 'up'),
+      );
+      if (error === undefined) return;
+      t.is(of('n1').timesAsked, name === 'addUser' ? 0 : 1);
+      t.is(error.token, name === 'rotateUser' ? 'token of n1' : undefined);
+      t.notRegex(inspect(error), /token of n1/);
+      for (const id of others) Object.assign(of(id), { down: false, hasMajority: true });
+      if (name === 'removeUser') of('n1').refuses = () => invalidArgument('there is no user');
+      t.is(await run(), undefined);
+    }),
+    { numRuns: 20 },
+  );
+});
+
+test('an administrator can revoke its own token', async (t) => {
+  const { admin, of } = cluster();
+  const refusal = new FulcrumError({ code: 'UNAUTHENTICATED', message: 'no', definite: true, retryable: false });
+  for (const { id } of NODES) of(id).usersError = refusal;
+  t.is(await admin.rotateUser('ada'), 'token of n1');
+});
+
+test('removing root, or any name from an open cluster, fails', async (t) => {
+  const { admin, of } = cluster();
+  of('n1').refuses = () => invalidArgument('there is no user');
+  await t.throwsAsync(admin.removeUser('root'), { code: 'INVALID_ARGUMENT' });
+  of('n1').isOpen = true;
+  await t.throwsAsync(admin.removeUser('ada'), { code: 'INVALID_ARGUMENT' });
+});
 
 test('a user change that is invalid or may have been applied is not retried', async (t) => {
   for (const error of [invalidArgument('no'), unsure]) {

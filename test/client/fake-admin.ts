@@ -2,6 +2,7 @@
 import { Admin } from '../../src/client/admin/admin.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import type { ScrubStep } from '../../src/core/live/damage-stats.js';
+import type { UserChange } from '../../src/ports/access.js';
 import type { AdminCalls, ConflictPage, NodeReport, PolicyStep, ReportedConflict } from '../../src/ports/admin.js';
 import { FakeClock } from './fake-clock.js';
 
@@ -32,6 +33,11 @@ class FakeNode implements AdminCalls {
   /** Returns the error for the nth change request (counted from 1), or undefined to apply the change. */
   refuses: (time: number) => FulcrumError | undefined = () => undefined;
   timesAsked = 0;
+  isOpen = false;
+  /** Whether the node can load the user list from a majority. */
+  hasMajority = true;
+  confirmedAtMs = 1;
+  usersError: FulcrumError | undefined;
   members = { epoch: 1, nodes: NODES.map(({ id }) => id), replicas: 3, addresses: {}, goal: null, next: null };
 
   constructor(private readonly node: string) {}
@@ -96,13 +102,17 @@ class FakeNode implements AdminCalls {
   }
 
   users(): ReturnType<AdminCalls['users']> {
-    return this.#unlessDown({ users: [], isOpen: true, confirmedAtMs: 0 });
+    if (this.usersError !== undefined) return Promise.reject(this.usersError);
+    if (this.hasMajority) this.confirmedAtMs += 1;
+    return this.#unlessDown({ users: [], isOpen: this.isOpen, confirmedAtMs: this.confirmedAtMs });
   }
 
-  changeUser(): Promise<string> {
+  changeUser({ action }: UserChange): Promise<string> {
     this.timesAsked += 1;
     const error = this.refuses(this.timesAsked);
-    return error === undefined ? this.#unlessDown(`token of ${this.node}`) : Promise.reject(error);
+    return error === undefined
+      ? this.#unlessDown(action === 'remove' ? '' : `token of ${this.node}`)
+      : Promise.reject(error);
   }
 
   checkLink(): Promise<void> {

@@ -7,16 +7,24 @@ import { checkOptions, type OptionNames } from '../../core/options/option-names.
 import type { AcceptedLoss, MemberChange } from '../../core/members/rebalance-plan.js';
 import type { Policy } from '../../core/policy.js';
 import { mergeReports } from '../../core/repair/conflict-ledger.js';
-import type { Grants } from '../../core/access/permissions.js';
+import { ROOT, type Grants } from '../../core/access/permissions.js';
 import type { UserChange } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';
-import type { AdminCalls, NodeReport, PolicyStep, ReportedConflict, UserReport } from '../../ports/admin.js';
+import type {
+  AdminCalls,
+  MemberReport,
+  NodeReport,
+  PolicyStep,
+  ReportedConflict,
+  UserReport,
+} from '../../ports/admin.js';
 import type { NodeAddress } from '../../ports/pipe.js';
 import { runMemberChange, type MemberChangeDeps, type MembershipStatus } from './member-change.js';
 import { checkReplaceable, latestReport, buildMembersView, type Members, type NodeStatus } from './members.js';
 import type { SeedNode } from '../nodes/node-pool.js';
 import { runPolicyChange } from './policy-change.js';
 import { runScrub, type NodeScrub, type ScrubOptions } from './scrub.js';
+import { unconfirmedChangeError, unconfirmedNodes } from './user-confirmation.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
 /**
@@ -212,21 +220,47 @@ export class Admin {
     return (await this.#findReadyNode()).users(PAGE_TIMEOUT_MS);
   }
 
-  /** Creates a user and returns the user's token, which cannot be retrieved later. The token works within a second. */
+  /**
+   * Creates a user and returns the user's token, which cannot be retrieved later. The token works within a second.
+   *
+   * @throws UNAVAILABLE if this would turn authentication on while a node cannot confirm that. Nothing is changed.
+   */
   async addUser(name: string, rights: Partial<Grants>): Promise<string> {
     checkOptions('addUser', rights, PERMISSION_NAMES);
     const { read = [], write = [], admin = [] } = rights;
-    return this.#changeUser({ action: 'add', name, grants: { read, write, admin } });
+    const change = { action: 'add', name, grants: { read, write, admin } } as const;
+    if (!(await this.users()).isOpen) return this.#changeUser(change);
+    // The first user ends everyone else's access. Unlike a removal, this change cannot be repeated, so check first.
+    const missing = await this.#unconfirmedNodes((await this.#queryMembers()).nodes);
+    if (missing.length === 0) return this.#revoke(() => this.#changeUser(change), `rotate the token of ${name}`);
+    const message = `The first user turns authentication on, but ${missing.join(', ')} would stay open to everyone. Nothing was changed. Start or reconnect each such node, or remove it from the cluster.`;
+    throw new FulcrumError({ code: 'UNAVAILABLE', message, missing, definite: true, retryable: true });
   }
 
-  /** Removes a user and closes its streams. After the last user is removed, only root has access: see `openToAll`. */
+  /**
+   * Removes a user and closes its streams. Resolves once no node accepts the user, also if it was removed earlier. After
+   * the last user is removed, only root has access: see `openToAll`.
+   *
+   * @throws LEVEL_NOT_MET if the nodes in `error.missing` may still accept the user. Repeat the call once they are back.
+   */
   async removeUser(name: string): Promise<void> {
-    await this.#changeUser({ action: 'remove', name });
+    const remove = (): Promise<string> =>
+      this.#changeUser({ action: 'remove', name }).catch(async (error: unknown) => {
+        const isUnknown = error instanceof FulcrumError && error.code === 'INVALID_ARGUMENT';
+        if (!isUnknown || name === ROOT || (await this.users()).isOpen) throw error;
+        return '';
+      });
+    await this.#revoke(remove, 'repeat the removal');
   }
 
-  /** Revokes a user's token and returns a new one. */
+  /**
+   * Revokes a user's token and returns a new one, once no node accepts the old one.
+   *
+   * @throws LEVEL_NOT_MET if the nodes in `error.missing` may still accept the old token. The others accept
+   * `error.token`. Repeat the call once the nodes are back.
+   */
   async rotateUser(name: string): Promise<string> {
-    return this.#changeUser({ action: 'rotate', name });
+    return this.#revoke(() => this.#changeUser({ action: 'rotate', name }), 'repeat the rotation');
   }
 
   /** Turns user authentication off. Rejects with INVALID_ARGUMENT if any user still exists. */
@@ -239,6 +273,20 @@ export class Admin {
     this.#isClosed = true;
     for (const calls of this.#clientsByAddress.values()) calls.close();
     this.#clientsByAddress.clear();
+  }
+
+  /** Makes a change that takes a right away, and waits until every node has it. */
+  async #revoke(change: () => Promise<string>, remedy: string): Promise<string> {
+    const { nodes } = await this.#queryMembers();
+    const token = await change();
+    const missing = await this.#unconfirmedNodes(nodes);
+    if (missing.length > 0) throw unconfirmedChangeError(missing, remedy, token);
+    return token;
+  }
+
+  #unconfirmedNodes(nodes: readonly NodeStatus[]): Promise<string[]> {
+    const cluster = { clock: this.#clock, isClosed: () => this.#isClosed, callsTo: this.#clientForAddress.bind(this) };
+    return unconfirmedNodes(cluster, nodes);
   }
 
   #changeUser(change: UserChange): Promise<string> {
@@ -266,13 +314,19 @@ export class Admin {
   }
 
   async #fetchMembers(): Promise<MembershipStatus> {
+    const { nodes, latest } = await this.#queryMembers();
+    return { members: buildMembersView(nodes, latest), latest };
+  }
+
+  /** Returns the status of every member, including joining and leaving nodes. */
+  async #queryMembers(): Promise<{ readonly nodes: readonly NodeStatus[]; readonly latest: MemberReport }> {
     const known = await this.status();
     const latest = latestReport(known)!.members;
     const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
     const asked = await Promise.all(others.map(([id, { clients }]) => this.#queryStatus({ id, address: clients })));
     // The list came from a seed, which may not have heard of a removal yet.
     const current = known.filter(({ id }) => latest.nodes.includes(id) || id in latest.addresses);
-    return { members: buildMembersView([...current, ...asked], latest), latest };
+    return { nodes: [...current, ...asked], latest };
   }
 
   async #checkLinks(nodes: readonly NodeStatus[], { node, at }: MemberChange & { kind: 'add' }): Promise<void> {

@@ -106,6 +106,6 @@ test.serial('in a partition, policy tells both sides, and the commands report th
   t.regex((await fulcrum('policy', 'PA/EL')).out, /PA\/EC to PA\/EL on 2 of 3 nodes\.\nNot reached: n1\./);
   t.regex(
     (await fulcrum('user', 'add', 'ada', '--read', 'shop/')).err,
-    /Not reached: n1\. A node keeps its previous users/,
+    /n1 would stay open to everyone\. Nothing was changed/,
   );
 });

@@ -165,7 +165,7 @@ test('rotating a token or removing a user revokes access on every node, includin
 
   const again = await clientWith(t, cluster.addresses, second);
   t.regex((await run('user', 'remove', 'ada', ...at)).out, /no users left, so only root.*fulcrum user open/);
-  await until(async () => !(await isServed(again, 'shop/1')));
+  t.false(await isServed(again, 'shop/1'));
   const logs = await logsOf(cluster);
   t.regex(logs, /"audit":"ChangeUser","by":"root".*"name":"ada"/);
   for (const token of [first, second]) t.false(logs.includes(token.slice('ada:'.length)), 'tokens are never logged');
@@ -194,9 +194,10 @@ test('a partitioned node enforces its last known permissions and rejects user ch
   t.teardown(() => behind.close());
   const eve = { action: 'add', name: 'eve', grants: { read: [], write: [], admin: [''] } } as const;
   t.is((await refused(t, behind.changeUser(eve, 5_000))).code, 'UNAVAILABLE');
-  await operators.removeUser('ada');
+  await t.throwsAsync(operators.removeUser('ada'), { code: 'LEVEL_NOT_MET', message: /stored, but n\d did not/ });
   t.true(await isServed(ada, 'shop/1'), 'the removal cannot reach the partitioned node');
   await cluster.heal();
-  await until(async () => !(await isServed(ada, 'shop/1')));
+  await operators.removeUser('ada');
+  t.false(await isServed(ada, 'shop/1'));
   t.deepEqual((await operators.users()).users, []);
 });

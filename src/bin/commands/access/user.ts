@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
 import type { Grants } from '../../../core/access/permissions.js';
+import { FulcrumError } from '../../../core/errors.js';
 import type { Admin } from '../../../index.js';
 import { addConnectionOptions, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/with-connection.js';
 import { example, commandAction } from '../../program.js';
+import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 
@@ -53,42 +55,51 @@ function collect(prefix: string, prefixes: readonly string[] = []): readonly str
   return [...prefixes, prefix];
 }
 
-/** Applies a change to the users, and warns about unreachable nodes, which keep the old users until they reconnect. */
-function changeUsers<T>(options: NodesOptions, output: Output, change: (cluster: Admin) => Promise<T>): Promise<T> {
-  return withAdmin(options, async (cluster) => {
-    // Fetch the nodes' status first, because the change can revoke the caller's own token.
-    const nodes = await cluster.status();
-    const result = await change(cluster);
-    const connected = nodes.flatMap(({ id, report }) => (report?.ready === true ? [id, ...report.reachable] : []));
-    const unreached = nodes.map(({ id }) => id).filter((id) => !connected.includes(id));
-    if (connected.length > 0 && unreached.length > 0)
-      output.warning(
-        `Not reached: ${unreached.join(', ')}. A node keeps its previous users and tokens until it reconnects to the others.`,
-      );
-    return result;
-  });
+function addUser(name: string, { read, write, admin, ...options }: AddOptions, output: Output): Promise<ExitCode> {
+  return printToken(name, options, output, (cluster) => cluster.addUser(name, { read, write, admin }));
 }
 
-async function addUser(name: string, { read, write, admin, ...options }: AddOptions, output: Output): Promise<void> {
-  const token = await changeUsers(options, output, (cluster) => cluster.addUser(name, { read, write, admin }));
-  output.result({ name, token }, token);
+function rotate(name: string, options: NodesOptions, output: Output): Promise<ExitCode> {
+  return printToken(name, options, output, (cluster) => cluster.rotateUser(name));
 }
 
-async function rotate(name: string, options: NodesOptions, output: Output): Promise<void> {
-  const token = await changeUsers(options, output, (cluster) => cluster.rotateUser(name));
-  output.result({ name, token }, token);
+/** Prints the token even if a node has not confirmed it, because the caller may have replaced its own. */
+async function printToken(
+  name: string,
+  options: NodesOptions,
+  output: Output,
+  issue: (cluster: Admin) => Promise<string>,
+): Promise<ExitCode> {
+  try {
+    const token = await withAdmin(options, issue);
+    output.result({ name, token }, token);
+    return EXIT.done;
+  } catch (error) {
+    if (!(error instanceof FulcrumError) || error.token === undefined) throw error;
+    output.result({ name, token: error.token, error: error.toJSON() }, error.token);
+    if (!output.json) output.failure(error);
+    return EXIT.outcomeUnknown;
+  }
 }
 
 async function remove(name: string, options: NodesOptions, output: Output): Promise<void> {
-  const isLast = await changeUsers(options, output, async (cluster) => {
+  const users = await withAdmin(options, async (cluster) => {
+    // List the users first, because the removal can revoke the caller's own token.
+    const before = await cluster.users();
     await cluster.removeUser(name);
-    return (await cluster.users()).users.length === 0;
+    return before.users;
   });
-  output.result({ name, isLast }, `Removed user ${name}`, ...(isLast ? [NO_USERS_LEFT_MESSAGE] : []));
+  const existed = users.some((user) => user.name === name);
+  const isLast = existed && users.length === 1;
+  output.result(
+    { name, existed, isLast },
+    existed ? `Removed user ${name}` : `There is no user ${name}, and no node accepts that name`,
+    ...(isLast ? [NO_USERS_LEFT_MESSAGE] : []),
+  );
 }
 
 async function disableAuthentication(options: NodesOptions, output: Output): Promise<void> {
-  const { isOpen } = await changeUsers(options, output, async (cluster) => {
+  const { isOpen } = await withAdmin(options, async (cluster) => {
     await cluster.openToAll();
     return cluster.users();
   });
