@@ -75,7 +75,7 @@ export type {
 export type { ClusterView } from './client/nodes/cluster-view.js';
 export type { NodeBreaker } from './client/nodes/node-pool.js';
 export type { Balance } from './client/nodes/balancer.js';
-export type { DeletePrefixOptions, DeletePrefixResult } from './client/scan/delete-prefix.js';
+export type { DeletePrefixOptions, DeletePrefixResult } from './client/bulk/delete-prefix.js';
 export type {
   CountOptions,
   KeysPage,

@@ -41,7 +41,7 @@ import type { ClientListener } from './events.js';
 import { Incrementer } from './increment/incrementer.js';
 import type { Lease } from './lock/lease.js';
 import { lockCalls } from './lock/lock-calls.js';
-import { LockSafeWrites } from './lock/lock-safe-writes.js';
+import { LockSafeWrites } from './bulk/lock-safe-writes.js';
 import type { LockOptions } from './lock/lock.js';
 import { Locks } from './lock/locks.js';
 import type { ClientMetrics } from './metrics.js';
@@ -56,7 +56,7 @@ import {
   type OrPlain,
   type ReadResult,
 } from './results.js';
-import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './scan/delete-prefix.js';
+import { deletePrefix, type DeletePrefixOptions, type DeletePrefixResult } from './bulk/delete-prefix.js';
 import { listKeys, type ListKeysOptions } from './scan/key-pages.js';
 import {
   COUNT_OPTION_NAMES,
@@ -694,6 +694,11 @@ export class Client {
   /** @internal For `import`: see {@link LockSafeWrites.put}. */
   putUnlessLock(key: string, value: unknown, options: Pick<PutOptions, 'level' | 'ttlMs'>): Promise<boolean> {
     return this.dispatch.gate.runOuter('put', () => this.#lockSafeWrites.put(key, value, options));
+  }
+
+  /** @internal For the Redis endpoint: see {@link LockSafeWrites.deleteKey}. */
+  deleteUnlessLock(key: string, options: Pick<CallOptions, 'level'>): Promise<Pick<MutateResult, 'receipt'>> {
+    return this.dispatch.gate.runOuter('delete', () => this.#lockSafeWrites.deleteKey(key, options));
   }
 
   /** @internal The ID of the node that embeds this client, if any. */

@@ -114,6 +114,7 @@ covers(
     'clusterTimeMs',
     'deletePrefixIn',
     'putUnlessLock',
+    'deleteUnlessLock',
     'queuedCalls',
     'transactionRunner',
   ],

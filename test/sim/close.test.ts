@@ -45,6 +45,7 @@ const CLIENT_CALLS: Calls<Client> = {
   ...STORE_CALLS,
   ...COUNTER_CALLS,
   putUnlessLock: (db, fresh) => db.putUnlessLock(fresh, 1, {}),
+  deleteUnlessLock: (db, fresh) => db.deleteUnlessLock(fresh, {}),
   resolve: (db, fresh) => db.resolve(fresh, fresh),
   transaction: (db, fresh) =>
     db.transaction(async (tx) => tx.put(fresh, [await tx.get(KEY), await db.get(KEY)].length)),

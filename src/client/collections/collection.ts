@@ -40,7 +40,7 @@ import { isObject } from './value-diff.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
 import { allHaveOpIds, PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
-import type { DeletePrefixOptions, DeletePrefixResult } from '../scan/delete-prefix.js';
+import type { DeletePrefixOptions, DeletePrefixResult } from '../bulk/delete-prefix.js';
 import { WATCH_OPTION_NAMES, type WatchOptions } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
 import { CollectionWatcher } from './collection-watcher.js';

@@ -4,12 +4,12 @@ import type { FulcrumError } from '../../core/errors.js';
 import { rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
+import type { ValueReply } from '../../core/requests/request.js';
 import { afterSending } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
 import type { StaleReadOptions } from '../calls/options.js';
-import type { StoredItem } from '../lock/lock-safe-writes.js';
 import { Cursors } from './cursors.js';
 import { flattenPages } from './flatten-pages.js';
 import {
@@ -52,6 +52,12 @@ type PageReader = (
   plan: Omit<PagePlan, 'deadlineMs' | 'softDeadlineMs' | keyof PageTerms>,
   terms: PageTerms,
 ) => Promise<PageResult>;
+
+/** A key with its undecoded value and its version. */
+export interface StoredItem {
+  readonly key: string;
+  readonly stored: ValueReply;
+}
 
 /** What a scan requests from the nodes, and what it takes from each page. */
 interface Projection<Item> {

@@ -69,7 +69,7 @@ export const bulkCalls: Cases = {
     t.deepEqual(await db.deletePrefix('bulk/drop/'), { deleted: 0 });
   },
 
-  'deletePrefix and an import leave a held lock alone, at every level': async (t, connect) => {
+  'deletePrefix, FLUSHDB and import leave a held lock alone, at every level': async (t, connect) => {
     const db = await connect(t, OPTIONS);
     await using lease = await db.lock('bulk/jobs/nightly', { ttlMs: 600_000 });
     for (const level of ['ONE', 'QUORUM'] as const) {
@@ -77,6 +77,7 @@ export const bulkCalls: Cases = {
       t.is((await db.get('bulk/jobs/done', { level: 'ALL' })).value, 2);
       t.false(await db.putUnlessLock(lease.key, { holder: null, token: 1, ttlMs: 1_000 }, { level }));
       await t.throwsAsync(db.putUnlessLock(lease.key, 'data', { level }), { message: /is a lock that is in use/ });
+      await db.deleteUnlessLock(lease.key, { level });
       t.deepEqual(await db.deletePrefix('bulk/jobs/', { level }), { deleted: 1, locks: [lease.key] });
     }
     t.like((await db.get(lease.key)).value, { token: lease.token });

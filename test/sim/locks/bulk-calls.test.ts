@@ -1,4 +1,4 @@
-/** Runs `deletePrefix` and the writes of `import` beside clients that take locks, with delayed requests. */
+/** Runs `deletePrefix` and the writes of `import` and FLUSHDB beside clients that take locks, with delayed requests. */
 import test from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import { FulcrumError } from '../../../src/core/errors.js';
@@ -10,6 +10,7 @@ const OLD_LOCK = { holder: null, token: 1, ttlMs: 1_000 };
 
 const ACTIONS = {
   deletePrefix: (db: Client) => db.deletePrefix('jobs/'),
+  flush: (db: Client) => db.deleteUnlessLock(KEY, {}),
   importReleasedLock: (db: Client) => db.putUnlessLock(KEY, OLD_LOCK, {}),
   importHeldLock: (db: Client) => db.putUnlessLock(KEY, { ...OLD_LOCK, holder: 'gone', expiresAtMs: 1 }, {}),
   importData: (db: Client) => db.putUnlessLock(KEY, 'data', {}),
@@ -72,10 +73,13 @@ test.serial('no bulk call gives a lock a second holder, or a holder a lower toke
           if (!(error instanceof FulcrumError)) throw error;
         });
       };
-      await world.run(async () => void (await Promise.all(steps.map(run))));
+      await world.run(() => Promise.all(steps.map(run)).then(() => undefined));
       return holders.every((count) => count === 1) && tokens.every((token, at) => at === 0 || token > tokens[at - 1]!);
     }),
-    { numRuns: 6 * Number(process.env['LOCK_SEEDS'] ?? 2), examples: RACES.map((steps) => [steps]) },
+    {
+      numRuns: 6 * Number(process.env['LOCK_SEEDS'] ?? 2),
+      examples: [...RACES, RACES[0]!.with(1, ['flush', 100, 2_500])].map((steps) => [steps]),
+    },
   );
   t.pass();
 });

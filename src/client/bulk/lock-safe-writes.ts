@@ -4,7 +4,7 @@
  */
 import { FulcrumError, type Entry } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
-import type { Expectation } from '../../core/register/operation.js';
+import type { Expectation, Mutation } from '../../core/register/operation.js';
 import { isLockRecord, type StoredValue } from '../../core/requests/lock-queue.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import { pause } from '../calls/aborts.js';
@@ -12,19 +12,14 @@ import { deleteMany } from '../calls/batch.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { CallOptions, PutOptions } from '../calls/options.js';
 import { checkTtl } from '../calls/writes.js';
-import type { MutateResult } from '../results.js';
+import { toReceipt, type MutateResult } from '../results.js';
 import type { PageDeps } from '../scan/page-plan.js';
 import { createRawValueReader } from '../scan/raw-value-reader.js';
-import { FENCING_TOKENS_PER_MS, isLock, type LockRecord } from './lock-record.js';
-import { isConflict, SKEW_MARGIN_MS, SLOW_CLAIM_MS } from './lock.js';
+import { FENCING_TOKENS_PER_MS, isLock, type LockRecord } from '../lock/lock-record.js';
+import { isConflict, SKEW_MARGIN_MS, SLOW_CLAIM_MS } from '../lock/lock.js';
+import type { StoredItem } from '../scan/scan.js';
 
-/** A key with its undecoded value and its version. */
-export interface StoredItem {
-  readonly key: string;
-  readonly stored: ValueReply;
-}
-
-const PUT_ATTEMPTS = 25;
+const ATTEMPTS_MAX = 25;
 
 export class LockSafeWrites {
   /** Whether the key of the last put had a value. The next put then starts with a read instead of a `create`. */
@@ -58,27 +53,53 @@ export class LockSafeWrites {
    */
   async put(key: string, value: unknown, options: Pick<PutOptions, 'level' | 'ttlMs'>): Promise<boolean> {
     const { bytes, encoding } = this.dispatch.encode(value);
-    const [ttlMs, level] = [checkTtl(options.ttlMs), this.#levelOf(options)];
-    for (let attempt = 1; attempt <= PUT_ATTEMPTS; attempt += 1) {
-      let expect: Expectation = 'absent';
-      if (attempt > 1 || this.#expectsValue) {
-        const stored = await this.read(key, options);
-        this.#expectsValue = stored.value !== null;
-        if (this.#lockIn(stored) && this.#lockIn({ value: bytes, encoding })) return false;
-        if (!(await this.#mayReplace(stored, options))) throw conflict(key, 'is a lock that is in use');
-        if (stored.value !== null) expect = stored.version;
-      }
-      const mutation = { kind: 'put', value: bytes, encoding, ttlMs, expect } as const;
-      try {
-        await new Promise((resolve, reject) =>
-          this.dispatch.mutate(key, mutation, { level }, this.dispatch.deadline({}), { resolve, reject }),
-        );
-        return true;
-      } catch (error) {
-        if (!isConflict(error)) throw error;
-      }
+    const put = { kind: 'put', value: bytes, encoding, ttlMs: checkTtl(options.ttlMs) } as const;
+    if (!this.#expectsValue && (await this.#tryWrite(key, { ...put, expect: 'absent' }, options))) return true;
+    return this.#repeat(key, options, async (stored) => {
+      this.#expectsValue = stored.value !== null;
+      if (this.#lockIn(stored) && this.#lockIn(put)) return false;
+      if (!(await this.#mayReplace(stored, options))) throw conflict(key, 'is a lock that is in use');
+      return (await this.#tryWrite(key, { ...put, expect: expectationOf(stored) }, options)) && true;
+    });
+  }
+
+  /**
+   * Deletes a key, unless it is a lock in use. Returns the receipt of the delete, or else of the read.
+   *
+   * @throws CONDITION_FAILED if the key changes before each attempt.
+   */
+  deleteKey(key: string, options: Pick<CallOptions, 'level'>): Promise<Pick<MutateResult, 'receipt'>> {
+    return this.#repeat(key, options, async (stored) =>
+      (await this.#mayReplace(stored, options))
+        ? this.#tryWrite(key, { kind: 'delete', expect: expectationOf(stored) }, options)
+        : { receipt: toReceipt(stored.receipt, undefined, stored.serverMicros) },
+    );
+  }
+
+  /** Reads the key and makes an attempt, until one has a result. */
+  async #repeat<T>(
+    key: string,
+    options: CallOptions,
+    attempt: (stored: ValueReply) => Promise<T | undefined>,
+  ): Promise<T> {
+    for (let count = 0; count < ATTEMPTS_MAX; count += 1) {
+      const result = await attempt(await this.read(key, options));
+      if (result !== undefined) return result;
     }
-    throw conflict(key, 'is changed by another client all the time');
+    throw conflict(key, 'is written by another client all the time');
+  }
+
+  /** Returns undefined if the condition fails. */
+  async #tryWrite(key: string, mutation: Mutation, options: CallOptions): Promise<MutateResult | undefined> {
+    const level = this.#levelOf(options);
+    try {
+      return await new Promise((resolve, reject) =>
+        this.dispatch.mutate(key, mutation, { level }, this.dispatch.deadline(options), { resolve, reject }),
+      );
+    } catch (error) {
+      if (isConflict(error)) return undefined;
+      throw error;
+    }
   }
 
   /**
@@ -106,7 +127,11 @@ export class LockSafeWrites {
   }
 }
 
+function expectationOf({ value, version }: ValueReply): Expectation {
+  return value === null ? 'absent' : version;
+}
+
 function conflict(key: string, problem: string): FulcrumError {
-  const message = `the key ${JSON.stringify(key)} ${problem}, and was not replaced`;
+  const message = `the key ${JSON.stringify(key)} ${problem}, and was left as it is`;
   return new FulcrumError({ code: 'CONDITION_FAILED', message, key, definite: true, retryable: false });
 }

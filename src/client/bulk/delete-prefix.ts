@@ -6,10 +6,10 @@ import { boundProblem, keyAfter } from '../../core/scan/key-range.js';
 import type { CallGate } from '../calls/call-gate.js';
 import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
-import type { LockSafeWrites, StoredItem } from '../lock/lock-safe-writes.js';
 import { isConflict } from '../lock/lock.js';
-import { checkOnProgress } from './scan-options.js';
-import type { Scanner } from './scan.js';
+import { checkOnProgress } from '../scan/scan-options.js';
+import type { Scanner, StoredItem } from '../scan/scan.js';
+import type { LockSafeWrites } from './lock-safe-writes.js';
 
 /** The options of `deletePrefix`. `timeoutMs` applies to each page and each batch of deletes, not to the whole call. */
 export interface DeletePrefixOptions extends CallOptions {
