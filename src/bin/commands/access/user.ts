@@ -12,11 +12,10 @@ import { textTable } from '../../terminal/text-table.js';
 type AddOptions = NodesOptions & Partial<Grants>;
 
 const HELP_DETAILS = `
-A local cluster needs no authentication until you add the first user. From then
-on every client must authenticate, even after the last user is removed, until
-you run "user open". Anyone who can read cluster.secret has root access.`;
-const NO_USERS_LEFT_MESSAGE =
-  'There are no users left, so only root has access. Run `fulcrum user open` to turn authentication off.';
+Anyone who can read cluster.secret has root access. A cluster that was started
+with --insecure needs no authentication until you add the first user. It then
+needs it even after the last user is removed, until you run "user open".`;
+const NO_USERS_LEFT_MESSAGE = 'There are no users left, so only root has access.';
 const OPEN_ACCESS_MESSAGE = 'Anyone who can reach a node has full access.';
 const ROOT_ONLY_MESSAGE = 'Only root has access.';
 
@@ -39,7 +38,7 @@ export function setup(command: Command): void {
   subcommand(command, 'rotate <name>', "revoke a user's token and print a new one")
     .addHelpText('after', example('user rotate ada'))
     .action(commandAction(rotate));
-  subcommand(command, 'open', 'turn authentication off; all users must be removed first')
+  subcommand(command, 'open', 'turn authentication off on an insecure cluster that has no users left')
     .addHelpText('after', example('user open'))
     .action(commandAction(disableAuthentication));
   command
