@@ -162,7 +162,7 @@ export const LISTED_KEY_BYTES_MAX = 128 * 1024;
 /** How long a scan waits for the remaining nodes once enough have replied: ten times the usual latency. */
 export const LIST_GRACE_MS = 100;
 
-/** Distinct keys in a node's change history for watches, at about 150 bytes each. */
+/** Distinct keys in a node's change history for watches, at about 400 bytes each. */
 export const CHANGED_KEYS_MAX = 200_000;
 /** Maximum changes per watch notification. */
 export const CHANGE_BATCH_MAX = 1_000;

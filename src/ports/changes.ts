@@ -6,7 +6,7 @@ import type { KeyRange } from '../core/scan/key-range.js';
 export type ChangedRange = Pick<KeyRange, 'from' | 'to'>;
 
 export interface ChangePage extends ChangeLogPosition {
-  /** The latest change of each key. Intermediate changes are omitted. */
+  /** The latest change of each key, and its latest one with each kind of event. Others are omitted. */
   readonly changes: readonly KeyChange[];
   /** The end position of the change log when the stream was opened. */
   readonly end: number;

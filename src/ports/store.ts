@@ -2,6 +2,7 @@ import { LARGE_VALUE_BYTES_MIN } from '../core/defaults.js';
 import type { Micros } from '../core/register/ballot.js';
 import type { KeyRange } from '../core/scan/key-range.js';
 import type { RecordHeader, ReplicaRecord } from '../core/register/register.js';
+import type { KeyEvent } from '../core/watch/key-events.js';
 
 export interface StoreEntry {
   readonly key: string;
@@ -21,6 +22,8 @@ export interface StoreChange {
   readonly overwrites?: boolean;
   /** True if watchers need not hear of the change, such as a transaction's lock. */
   readonly keepsValue?: boolean;
+  /** What the change did to the key, in order. Absent for a record that is only copied. */
+  readonly events?: readonly KeyEvent[];
 }
 
 /**

@@ -1,5 +1,10 @@
-/** A node's bounded in-memory change log for watches: the latest change of each key, in commit order. */
+/**
+ * A node's bounded in-memory change log for watches, in commit order. It has the latest change of each key, and the
+ * key's latest change with each kind of event.
+ */
 import { sameBallot, type Ballot } from '../register/ballot.js';
+import { formatVersion } from '../register/version.js';
+import { supersedes, type KeyEvent, type KeyEventName } from './key-events.js';
 
 export interface KeyChange {
   readonly key: string;
@@ -7,12 +12,15 @@ export interface KeyChange {
   readonly accepted: Ballot;
   /** Whether the change deleted the key on this node. */
   readonly deleted: boolean;
+  /** What the change did to the key. Nodes of release 0.6.0 do not report it. */
+  readonly events?: { readonly list: readonly { readonly name: KeyEventName; readonly version: string }[] } | null;
 }
 
-interface Entry extends KeyChange {
+interface Entry extends Omit<KeyChange, 'events'> {
+  readonly events: readonly KeyEvent[];
   /** The change's sequence number, starting at 1. */
   readonly position: number;
-  isNewest: boolean;
+  isCurrent: boolean;
 }
 
 export interface ChangesAfter {
@@ -26,7 +34,9 @@ export class ChangeHistory {
   #entries: Entry[] = [];
   /** The index of the first entry that has not been evicted. */
   #firstRetainedIndex = 0;
-  readonly #newestByKey = new Map<string, Entry>();
+  /** Each key's entries that are not superseded, oldest first. */
+  readonly #currentByKey = new Map<string, readonly Entry[]>();
+  #currentCount = 0;
   #lastEvictedPosition = 0;
   #lastPosition = 0;
 
@@ -44,18 +54,24 @@ export class ChangeHistory {
   }
 
   /** Appends a change. Returns false if it duplicates the key's latest change. */
-  add(key: string, accepted: Ballot, deleted = false): boolean {
-    const before = this.#newestByKey.get(key);
-    if (before !== undefined) {
-      if (sameBallot(before.accepted, accepted)) return false;
-      before.isNewest = false;
-    }
+  add(key: string, accepted: Ballot, deleted = false, events: readonly KeyEvent[] = []): boolean {
+    const before = this.#currentByKey.get(key) ?? [];
+    if (before.length > 0 && sameBallot(before.at(-1)!.accepted, accepted)) return false;
     this.#lastPosition += 1;
-    const entry = { key, accepted, deleted, position: this.#lastPosition, isNewest: true };
+    const entry = { key, accepted, deleted, events, position: this.#lastPosition, isCurrent: true };
+    const current: Entry[] = [entry];
+    for (const earlier of before.toReversed()) {
+      earlier.isCurrent = !supersedes(
+        current.flatMap((later) => later.events),
+        earlier.events,
+      );
+      if (earlier.isCurrent) current.unshift(earlier);
+    }
     this.#entries.push(entry);
-    this.#newestByKey.set(key, entry);
-    while (this.#newestByKey.size > this.keysMax) this.#dropFirst();
-    if (this.#entries.length > 2 * this.#newestByKey.size + 1_000) this.#compact();
+    this.#currentByKey.set(key, current);
+    this.#currentCount += current.length - before.length;
+    while (this.#currentByKey.size > this.keysMax) this.#dropFirst();
+    if (this.#entries.length > 2 * this.#currentCount + 1_000) this.#compact();
     return true;
   }
 
@@ -63,23 +79,28 @@ export class ChangeHistory {
   after(position: number, limit: number, isAsked: (key: string) => boolean): ChangesAfter {
     const changes: KeyChange[] = [];
     for (let at = this.#indexAfter(position); at < this.#entries.length; at += 1) {
-      const { key, accepted, deleted, isNewest, position: through } = this.#entries[at]!;
-      if (!isNewest || !isAsked(key)) continue;
-      changes.push({ key, accepted, deleted });
+      const { key, accepted, deleted, events, isCurrent, position: through } = this.#entries[at]!;
+      if (!isCurrent || !isAsked(key)) continue;
+      const list = events.map(({ name, version }) => ({ name, version: formatVersion(version) }));
+      changes.push({ key, accepted, deleted, events: { list } });
       if (changes.length === limit) return { changes, position: through };
     }
     return { changes, position: this.#lastPosition };
   }
 
   #dropFirst(): void {
-    const { key, position, isNewest } = this.#entries[this.#firstRetainedIndex]!;
+    const { key, position, isCurrent } = this.#entries[this.#firstRetainedIndex]!;
     this.#firstRetainedIndex += 1;
     this.#lastEvictedPosition = position;
-    if (isNewest) this.#newestByKey.delete(key);
+    if (!isCurrent) return;
+    this.#currentCount -= 1;
+    const rest = this.#currentByKey.get(key)!.slice(1);
+    if (rest.length > 0) this.#currentByKey.set(key, rest);
+    else this.#currentByKey.delete(key);
   }
 
   #compact(): void {
-    this.#entries = this.#entries.slice(this.#firstRetainedIndex).filter(({ isNewest }) => isNewest);
+    this.#entries = this.#entries.slice(this.#firstRetainedIndex).filter(({ isCurrent }) => isCurrent);
     this.#firstRetainedIndex = 0;
   }
 

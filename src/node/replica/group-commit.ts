@@ -20,6 +20,7 @@ import type {
 import type { RecordTable } from '../records/record-table.js';
 import type { CreatedKeys } from './created-keys.js';
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
+import { eventsBetween, supersedes } from '../../core/watch/key-events.js';
 
 interface GroupCommitOptions {
   /** The store, whose WAL position must advance before a commit is acknowledged (`commit-is-in-wal`). */
@@ -53,7 +54,13 @@ export interface NewRecord extends StoreChange {
 
 export function newRecord(key: string, before: ReplicaRecord, record: ReplicaRecord): NewRecord {
   const overwrites = before.state?.hasValue === true && record.state?.hasValue === true;
-  return { key, record, overwrites, keepsValue: keepsValue(before, record) };
+  return {
+    key,
+    record,
+    overwrites,
+    keepsValue: keepsValue(before, record),
+    events: eventsBetween(before.state, record.state),
+  };
 }
 
 /**
@@ -67,8 +74,15 @@ function keepsValue(before: ReplicaRecord, { state, accepted }: ReplicaRecord): 
   return before.state.intent !== null || state.intent !== null || buildsOn(accepted, before.accepted);
 }
 
-function combine(first: NewRecord, { key, record, overwrites, keepsValue: keeps = false }: NewRecord): NewRecord {
-  return { key, record, overwrites: first.overwrites && overwrites, keepsValue: first.keepsValue === true && keeps };
+function combine(first: NewRecord, second: NewRecord): NewRecord {
+  const { key, record, overwrites, keepsValue: keeps = false, events = [] } = second;
+  return {
+    key,
+    record,
+    overwrites: first.overwrites && overwrites,
+    keepsValue: first.keepsValue === true && keeps,
+    events: [...(first.events ?? []).filter((event) => !supersedes(events, [event])), ...events],
+  };
 }
 
 export class GroupCommit {

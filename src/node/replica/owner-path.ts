@@ -222,8 +222,7 @@ export class OwnerPath {
     // The cache overwrites the bytes of `before`.
     if (needsHistory(after.state, now))
       this.deps.histories.extend(key, before, after, recordedEntries([operation], [outcome]), now);
-    const { overwrites, keepsValue } = newRecord(key, before, after);
-    const change = { key, record: after, overwrites, keepsValue, isFramed: isLoggedInFrame(before, operation) };
+    const change = Object.assign(newRecord(key, before, after), { isFramed: isLoggedInFrame(before, operation) });
     if (change.isFramed) this.deps.commit.addFramed(change);
     else this.deps.commit.add(change);
     this.deps.ownerWriteApplied({ key, before, after, from });

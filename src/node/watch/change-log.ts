@@ -87,9 +87,9 @@ export class ChangeLog implements ChangeSource {
     for (const { follower } of [...this.#subscriptions]) follower.end('the node is stopping');
   }
 
-  #add({ key, record, keepsValue }: StoreChange): void {
+  #add({ key, record, keepsValue, events }: StoreChange): void {
     if (record === null || keepsValue === true || isNoBallot(record.accepted)) return;
-    this.#history.add(key, record.accepted, record.state?.hasValue !== true);
+    this.#history.add(key, record.accepted, record.state?.hasValue !== true, events);
   }
 
   /** Sends history to a lagging watcher until it catches up or applies backpressure. */
