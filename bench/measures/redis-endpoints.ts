@@ -80,13 +80,10 @@ export async function measureRedisEndpoints(options: Options): Promise<RedisEndp
 }
 
 /** Starts three nodes with default level ONE. The first node serves the Redis protocol on `port`. */
-export async function clusterWithRedisPort(
-  port: number,
-  settings: Partial<Topology['nodes'][number]> = {},
-): Promise<LocalCluster> {
+export async function clusterWithRedisPort(port: number): Promise<LocalCluster> {
   const rewire = ({ topology }: { readonly topology: Topology }): Promise<Topology> => {
     const [first, ...others] = topology.nodes;
-    return Promise.resolve({ ...topology, nodes: [{ ...first!, ...settings, redis: `127.0.0.1:${port}` }, ...others] });
+    return Promise.resolve({ ...topology, nodes: [{ ...first!, redis: `127.0.0.1:${port}` }, ...others] });
   };
   return new LocalCluster(await launchCluster({ nodes: 3, replicas: 3, policy: 'PC/EL' }, rewire));
 }

@@ -18,8 +18,6 @@ interface RedisEndpointOptions {
   readonly port: number;
   readonly tls: Tls | undefined;
   readonly log: Log;
-  /** Whether to refuse transactions on several keys. */
-  readonly strictTransactions?: boolean | undefined;
 }
 
 export interface RedisEndpoint extends RedisServer {

@@ -24,6 +24,7 @@ const ACCEPTED_CHANGES: Readonly<Record<string, readonly string[]>> = {
     'fulcrum cassandra init --schema VALUE',
     // Still accepted, but not in the help.
     'fulcrum cassandra migrate --clients-upgraded',
+    'fulcrum redis --strict-transactions',
   ],
   types: [
     ...REMOVED_CLIENT_MEMBERS.map((name) => `. type Client.${name}`),
@@ -37,6 +38,7 @@ const ACCEPTED_CHANGES: Readonly<Record<string, readonly string[]>> = {
     '. type ScanOptions.cursor+=null',
     '. type TransactionCollection',
     './chaos type BandwidthOptions',
+    './chaos type ChaosCluster.network.rewire(0).nodes<0>.redisStrictTransactions',
     './chaos type CheckOptions.homes',
     './chaos type LatencyOptions',
     ...REMOVED_CLIENT_MEMBERS.map((name) => `./chaos type RecordedClient.${name}`),

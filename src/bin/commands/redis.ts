@@ -21,7 +21,6 @@ interface RedisOptions extends ClientFlags, ZoneFlag {
   readonly port: number;
   readonly host: string;
   readonly insecure?: boolean;
-  readonly strictTransactions?: boolean;
   /** Maximum age of a cached value in milliseconds; 0 disables the cache. */
   readonly maxAge: number;
 }
@@ -35,7 +34,6 @@ export function setup(command: Command): void {
     .option('--port <number>', 'port to listen on; 0 picks a free port', integerParser(0, PORT_MAX), REDIS_PORT)
     .option('--host <address>', 'host name or address to listen on', trimmed, '127.0.0.1')
     .option('--insecure', 'accept connections from other machines without TLS or authentication')
-    .option('--strict-transactions', 'refuse MULTI/EXEC on several keys, which is not atomic')
     .addOption(
       new Option('--max-age <duration>', 'how long GET may return a cached value')
         .argParser(parseDurationOrZero)
@@ -60,14 +58,14 @@ export function setup(command: Command): void {
 
 async function redis(options: RedisOptions, output: Output): Promise<void> {
   runAsServer();
-  const { level, zone, maxAge: maxAgeMs, host, port, strictTransactions } = options;
+  const { level, zone, maxAge: maxAgeMs, host, port } = options;
   const [located, tls] = [await locateNodes(options), await loadServerTls(options)];
   const address = formatAddress({ host, port });
   const log = createLogger({ fields: { redis: address } });
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
   const connectAs = (token: string): Promise<Client> =>
     connectForServer({ ...located, level, zone, name: 'redis', nearCache, token });
-  const opening = openRedisEndpoint({ connectAs, host, port, tls, log, strictTransactions }, (nobody) =>
+  const opening = openRedisEndpoint({ connectAs, host, port, tls, log }, (nobody) =>
     checkSecureBind('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );
   const endpoint = await wrapListenErrors('redis', address, opening);

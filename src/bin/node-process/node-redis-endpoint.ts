@@ -21,11 +21,11 @@ export function openNodeRedisEndpoint(
   tls: Tls | undefined,
   log: Log,
 ): () => Promise<void> {
-  const { redis, listen, redisStrictTransactions: strictTransactions } = self;
+  const { redis, listen } = self;
   const address = parseAddress(redis);
   if (address === undefined) return () => Promise.resolve();
   const end = new AbortController();
-  const where = { host: listen ?? address.host, port: address.port, tls, log, strictTransactions };
+  const where = { host: listen ?? address.host, port: address.port, tls, log };
   const open = async (): Promise<RedisEndpoint | undefined> => {
     for (let said = ''; !end.signal.aborted;) {
       try {

@@ -50,10 +50,6 @@ const NODE_SCHEMA: Schema = {
     address: addressSchema('host:port for gRPC, where clients and the other nodes reach this node', GRPC_PORT_FIRST),
     http: addressSchema('host:port for HTTP: /healthz, /readyz, /metrics and /live', HTTP_PORT_FIRST),
     redis: addressSchema("host:port of the node's Redis endpoint", REDIS_PORT),
-    redisStrictTransactions: {
-      type: 'boolean',
-      description: "true if the node's Redis endpoint refuses MULTI/EXEC on several keys, otherwise false",
-    },
     listen: {
       type: 'string',
       pattern: '^[0-9A-Za-z.:-]+$',

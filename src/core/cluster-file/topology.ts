@@ -25,8 +25,6 @@ export interface NodeTopology {
   readonly http: string;
   /** host:port of the Redis endpoint, which is off if this is omitted. */
   readonly redis?: string | undefined;
-  /** Whether the Redis endpoint refuses transactions on several keys. Defaults to false. */
-  readonly redisStrictTransactions?: boolean | undefined;
   /** The node's data folder, relative to the cluster file. */
   readonly folder: string;
 }

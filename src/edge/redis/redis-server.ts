@@ -4,6 +4,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { isLoopback } from '../../core/access/insecure-bind.js';
 import type { UploadBudget } from '../../core/limits/upload-budget.js';
+import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { listen } from '../http-server.js';
 import { certificateOf, routeByFirstByte, startCertificateReload } from '../tls-detection.js';
@@ -21,6 +22,7 @@ interface RedisServerOptions extends ServerDeps {
   readonly port: number;
   /** Bounds the requests that are still arriving. */
   readonly uploads: UploadBudget;
+  readonly log: Log;
 }
 
 export interface RedisServer {

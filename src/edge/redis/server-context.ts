@@ -2,10 +2,10 @@
 import type { Client } from '../../client/client.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
 import type { Random } from '../../ports/random.js';
 import type { UserClients } from '../gateway/user-clients.js';
 import { CredentialStatus } from './credential-status.js';
+import { EventFilter } from './pubsub/event-filter.js';
 import { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import { ErrorReply } from './resp/reply.js';
 import { ScanCursors } from './scan-cursors.js';
@@ -24,9 +24,6 @@ export interface ServerDeps {
   readonly random: Random;
   /** Version of the package. */
   readonly version: string;
-  readonly log: Log;
-  /** Whether to refuse transactions on several keys, which are not atomic. Default: false. */
-  readonly strictTransactions?: boolean | undefined;
 }
 
 export class ServerContext {
@@ -38,20 +35,18 @@ export class ServerContext {
   readonly scriptRunner: ScriptRunner;
   readonly sessions = new Map<number, RedisSession>();
   readonly startedMs: number;
-  readonly strictTransactions: boolean;
   port = 0;
   commands = 0;
   connections = 0;
-  #hasWarnedOfMultiKey = false;
-  readonly #log: Log;
   readonly #users: Pick<UserClients, 'use'>;
   readonly #anonymous: UserEntry | undefined;
   /** State per SDK client, shared by all connections of the same user. */
-  readonly #stateByClient = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed' | 'credentials'>>();
+  readonly #stateByClient = new WeakMap<
+    KeyStore,
+    Pick<UserEntry, 'turns' | 'changeFeed' | 'eventFilter' | 'credentials'>
+  >();
 
-  constructor({ client, users, clock, random, version, log, strictTransactions = false }: ServerDeps) {
-    this.#log = log;
-    this.strictTransactions = strictTransactions;
+  constructor({ client, users, clock, random, version }: ServerDeps) {
     this.clock = clock;
     this.random = random;
     this.version = version;
@@ -85,23 +80,12 @@ export class ServerContext {
     }
   }
 
-  /** Logs, once per endpoint, that a client relies on a transaction that is not atomic. */
-  warnOfMultiKeyTransaction(): void {
-    if (this.#hasWarnedOfMultiKey) return;
-    this.#hasWarnedOfMultiKey = true;
-    this.#log.warn(
-      {},
-      'A client ran MULTI/EXEC on several keys. Its commands run in order, but not atomically. To refuse such ' +
-        'transactions, use `fulcrum redis --strict-transactions`, or "redisStrictTransactions" for a node. ' +
-        'This warning is logged once',
-    );
-  }
-
   #createUserEntry(store: KeyStore, user: string | undefined, leave: () => void): UserEntry {
     const { clock, random } = this;
     const shared = this.#stateByClient.get(store) ?? {
       turns: new KeyQueues({ store, clock, random }),
       changeFeed: new KeyChangeFeed(store),
+      eventFilter: new EventFilter(),
       credentials: new CredentialStatus(store),
     };
     this.#stateByClient.set(store, shared);

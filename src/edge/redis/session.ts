@@ -3,6 +3,7 @@ import type { Level } from '../../core/level.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { CredentialStatus } from './credential-status.js';
 import { NO_AUTH } from './error-replies.js';
+import type { EventFilter } from './pubsub/event-filter.js';
 import type { KeyChangeFeed } from './pubsub/key-change-feed.js';
 import type { Subscriptions } from './pubsub/subscriptions.js';
 import type { ClientCacheTracker } from './pubsub/tracking.js';
@@ -11,13 +12,14 @@ import { ErrorReply, type Protocol, type RespReply } from './resp/reply.js';
 import { withDatabasePrefix } from './rules/databases.js';
 import { keyFromArgument } from './rules/key-names.js';
 import type { KeyQueues, KeyStore } from './store/key-queues.js';
-import type { Transaction, WatchedKey } from './transaction.js';
+import type { Transaction, WatchedKeys } from './transaction.js';
 
 /** An SDK client with one user's permissions. Call `leave` to release it. */
 export interface UserEntry {
   readonly store: KeyStore;
   readonly turns: KeyQueues;
   readonly changeFeed: KeyChangeFeed;
+  readonly eventFilter: EventFilter;
   readonly credentials: CredentialStatus;
   /** The user name, or undefined for an anonymous connection. */
   readonly user: string | undefined;
@@ -43,8 +45,8 @@ export class RedisSession {
   replies: 'on' | 'off' | 'skip' | 'skipNext' = 'on';
   /** The commands queued since MULTI. */
   transaction: Transaction | undefined;
-  /** The key that guards the next EXEC, or `refused` after a WATCH that failed. */
-  watch: WatchedKey | 'refused' | undefined;
+  /** The keys that guard the next EXEC, or `refused` after a WATCH that failed. */
+  watch: WatchedKeys | 'refused' | undefined;
   /** Whether to stop reading commands and close after the pending replies. */
   isEnding = false;
   /** Sends a push message after the pending replies. */
@@ -95,6 +97,11 @@ export class RedisSession {
 
   get turns(): KeyQueues {
     return this.#requiredUserEntry.turns;
+  }
+
+  /** The user's `notify-keyspace-events`. One user cannot turn off another's notifications. */
+  get eventFilter(): EventFilter {
+    return this.#requiredUserEntry.eventFilter;
   }
 
   /** Returns the stored key for the Redis key at `index` of a command's arguments. */

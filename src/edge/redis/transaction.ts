@@ -1,54 +1,41 @@
 /** The queue of commands between MULTI and EXEC, and the keys that they access. */
-import type { Receipt } from '../../core/receipt.js';
 import { ErrorReply, StatusReply, type RespReply } from './resp/reply.js';
-import type { AsyncEdit } from './store/read-modify-write.js';
+import type { KeysEdit, TransactionResult } from './store/key-transaction.js';
 
 /** Maximum size of the queue, equal to the size limit of a single command. */
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 /** Estimated memory overhead per queued command. */
 const COMMAND_OVERHEAD_BYTES = 256;
-/** Maximum number of concurrent commands. Each value is at most 1 MiB, so this bounds their memory. */
-const CONCURRENCY_MAX = 64;
 
 const QUEUED = new StatusReply('QUEUED');
 const QUEUE_TOO_LARGE = new ErrorReply(
-  'ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.',
+  'ERR The commands between MULTI and EXEC exceed 64 MiB. Use smaller transactions, or a pipeline without MULTI.',
 );
-
-export interface QueuedCommandResult {
-  readonly reply: RespReply;
-  readonly receipt: Receipt | undefined;
-}
 
 /** The state of a key when WATCH read it. */
 export interface WatchedKey {
-  /** The stored key. */
-  readonly key: string;
   /** The version of the value or of its deletion. Undefined if the key has neither. */
   readonly version: string | undefined;
   /** The monotonic time of the WATCH. */
   readonly sinceMs: number;
 }
 
-/** The scope of a command or transaction that is not limited to one key. */
-export const SEVERAL_KEYS = Symbol('several keys');
-
-/** The one stored key that is accessed, `SEVERAL_KEYS`, or undefined if no key is accessed. */
-export type KeyScope = string | typeof SEVERAL_KEYS | undefined;
-
-export function combinedScope(a: KeyScope, b: KeyScope): KeyScope {
-  return a === undefined || b === undefined || a === b ? (a ?? b) : SEVERAL_KEYS;
-}
+/** The keys that guard the next EXEC, by stored key. */
+export type WatchedKeys = ReadonlyMap<string, WatchedKey>;
 
 export interface QueuedCommand {
   /** Size of the command's arguments. */
   readonly bytes: number;
-  readonly scope: KeyScope;
+  /** The stored keys that the command names. */
+  readonly keys: readonly string[];
+  readonly isKeyspaceWide: boolean;
   readonly isWrite: boolean;
+  /** Whether the command's effect and reply do not depend on the values of its keys. */
+  readonly isBlind: boolean;
   /** Executes the command. Errors are returned as replies, never thrown. */
-  readonly execute: () => Promise<QueuedCommandResult>;
-  /** Returns the command's effect instead of executing it. Requires a scope of one key. */
-  readonly toEdit: () => AsyncEdit;
+  readonly execute: () => Promise<TransactionResult>;
+  /** Returns the command's effect instead of executing it. Requires at least one key. */
+  readonly toEdit: () => KeysEdit;
 }
 
 export class Transaction {
@@ -56,7 +43,6 @@ export class Transaction {
   #bytes = 0;
   /** True if a command was rejected while queuing, which makes EXEC abort. */
   isAborted = false;
-  scope: KeyScope;
 
   constructor(
     /** The database in which the next queued command will run. */
@@ -72,7 +58,6 @@ export class Transaction {
     this.#bytes += command.bytes + COMMAND_OVERHEAD_BYTES;
     if (this.#bytes > QUEUE_BYTES_MAX) return this.abort(QUEUE_TOO_LARGE);
     this.#queue.push(command);
-    this.scope = combinedScope(this.scope, command.scope);
     return QUEUED;
   }
 
@@ -81,19 +66,5 @@ export class Transaction {
     this.isAborted = true;
     this.#queue = [];
     return refusal;
-  }
-
-  /** Yields runs of commands on the same key. They may be started together, because the key's queue orders them. */
-  *groups(): Generator<readonly QueuedCommand[], void, undefined> {
-    let group: QueuedCommand[] = [];
-    for (const command of this.#queue) {
-      const isSameKey = typeof command.scope === 'string' && command.scope === group[0]?.scope;
-      if (group.length === CONCURRENCY_MAX || (group.length > 0 && !isSameKey)) {
-        yield group;
-        group = [];
-      }
-      group.push(command);
-    }
-    if (group.length > 0) yield group;
   }
 }

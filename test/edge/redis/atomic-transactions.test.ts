@@ -1,12 +1,15 @@
-/** Tests the atomicity of one-key transactions, WATCH, and the order of multi-key transactions. */
+/** Tests that transactions, WATCH and multi-key commands are atomic or refused. */
 import { createHash } from 'node:crypto';
 import test from 'ava';
-import { FulcrumError } from '../../../src/core/errors.js';
+import { invalidArgument, permanentRefusal } from '../../../src/core/errors.js';
+import { LEVELS } from '../../../src/core/level.js';
+import { POLICIES } from '../../../src/core/policy.js';
+import { until } from '../../until.js';
 import { encoded, replyText } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
 
 test('a one-key transaction is one write, and runs again after a conflict', async (t) => {
-  const { redis, store, warnings } = await startTestEndpoint(t);
+  const { redis, store } = await startTestEndpoint(t);
   await redis.say('SET n 5');
   store.interfere = () => {
     store.interfere = () => undefined;
@@ -16,7 +19,6 @@ test('a one-key transaction is one write, and runs again after a conflict', asyn
   const replies = await redis.transact('GET n', 'SET n 0', 'PING', 'EXPIRE n 9', 'INCRBY n x', 'INCR n', 'TTL n');
   t.deepEqual(replies, ['6', 'OK', 'PONG', 1, '-ERR value is not an integer or out of range', 1, 9]);
   t.deepEqual(store.calls, ['get n', 'compareAndSet n', 'get n', 'compareAndSet n']);
-  t.deepEqual(warnings, []);
 });
 
 test('a transaction takes effect once if its request or response is lost', async (t) => {
@@ -25,13 +27,15 @@ test('a transaction takes effect once if its request or response is lost', async
   t.deepEqual(await redis.transact('INCR n', 'INCR n'), [1, 2]);
   await redis.say('WATCH n');
   t.deepEqual(await redis.transact('INCR n'), [3]);
-  t.is(await redis.say('GET n'), '3');
+  store.conditionalFaults.push('dropped', 'lost');
+  t.deepEqual(await redis.transact('INCR n', 'INCR m'), [4, 1]);
+  t.deepEqual(await redis.say('MGET n m'), ['4', '1']);
 });
 
 test('a one-key transaction with oversized replies changes nothing', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
   const reply = await redis.transact('SETRANGE k 1000000 x', ...Array.from({ length: 70 }, () => 'GET k'));
-  t.regex(replyText(reply), /^-EXECABORT .* replies exceed/);
+  t.regex(replyText(reply), /^-EXECABORT .* replies of the transaction exceed/);
   t.is(store.valueOf('k'), undefined);
 });
 
@@ -82,52 +86,125 @@ test('reads during a WATCH use a quorum', async (t) => {
   t.deepEqual(levels, ['QUORUM', 'QUORUM', 'ONE']);
 });
 
-test('a WATCH that cannot guard the transaction aborts it', async (t) => {
-  const { redis, store } = await startTestEndpoint(t);
-  t.regex(replyText(await redis.say('WATCH a b')), /^-ERR WATCH supports only one key/);
-  t.regex(replyText(await redis.transact('SET a 1')), /^-EXECABORT .* WATCH failed/);
-  for (const lines of [['SET b 1'], ['SET a 1', 'DBSIZE'], ['SELECT 1', 'SET a 1']]) {
-    await redis.say('WATCH a');
-    t.regex(replyText(await redis.transact(...lines)), /^-EXECABORT .* only guard commands on the watched key/);
-  }
-  t.deepEqual(new Set(store.calls), new Set(['get a']));
-});
-
-test('a multi-key transaction takes effect in order, and is logged once', async (t) => {
-  const { redis, store, warnings } = await startTestEndpoint(t);
-  t.deepEqual(await redis.transact('SET a 1', 'EXPIRE a 9', 'INCR a', 'SET b 1'), ['OK', 1, 2, 'OK']);
-  t.is(store.calls.indexOf('put b'), store.calls.length - 1);
-  await redis.transact('MSET a 1 b 2');
-  t.is(warnings.length, 1);
-  t.regex(warnings[0]!, /not atomically.*--strict-transactions/);
-});
-
-test('a multi-key transaction stops when the cluster fails a command', async (t) => {
-  const { redis, store } = await startTestEndpoint(t);
+test('EXEC does nothing after a change to any of several watched keys', async (t) => {
+  const { redis, another, store } = await startTestEndpoint(t);
+  const other = await another();
+  for (const lines of [['SET c 1'], ['GET c'], []])
+    for (const changes of [['SET a 1', 'DEL a'], ['SET b 1'], ['SET b 1'], ['DEL b']]) {
+      for (const line of ['WATCH a', 'WATCH b a']) t.is(await redis.say(line), 'OK');
+      for (const line of changes) await other.say(line);
+      t.is(await redis.transact(...lines), null);
+    }
+  await redis.say('WATCH a b');
   store.interfere = () => {
-    throw new FulcrumError({ code: 'UNAVAILABLE', message: 'no majority', definite: true, retryable: true });
+    store.interfere = () => undefined;
+    store.store('b', 'theirs');
   };
-  t.regex(replyText(await redis.transact('INCR a', 'SET b 1')), /TRYAGAIN no majority.*TRYAGAIN .* not executed/);
-  t.is(store.valueOf('b'), undefined);
+  t.is(await redis.transact('SET c 1'), null);
+  t.is(store.valueOf('c'), undefined);
+  await redis.say('WATCH a b');
+  t.deepEqual(await redis.transact('SET c 1', 'GET b'), ['OK', 'theirs']);
 });
 
-test('strict transactions refuse several keys before any effect', async (t) => {
-  const { redis, store } = await startTestEndpoint(t, { strictTransactions: true });
-  for (const lines of [['SET a 1', 'SET b 1'], ['DEL a b'], ['FLUSHDB'], ['SET a 1', 'SELECT 2', 'SET a 1']])
-    t.regex(replyText(await redis.transact(...lines)), /^-EXECABORT .* several keys/);
-  t.deepEqual(store.calls, []);
-  t.deepEqual(await redis.transact('SELECT 2', 'MSET a 1 a 2', 'MGET a a'), ['OK', 'OK', ['2', '2']]);
+test('a transaction on several keys is one commit, and reads only the keys whose values matter', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  const lines = ['SET a 1', 'EXPIRE a 9', 'MSET b 1 c 2', 'SET d 1 EX 5', 'SET e 1 EX 0', 'GET f', 'TTL a'];
+  const invalidTime = "-ERR invalid expire time in 'set' command";
+  t.deepEqual(await redis.transact(...lines), ['OK', 1, 'OK', 'OK', invalidTime, null, 9]);
+  t.deepEqual(await redis.transact('GET a', 'TTL d'), ['1', 5]);
+  t.deepEqual(store.calls, ['get a', 'get f', 'commit a b c d', 'snapshot a d']);
+});
+
+const REFUSED = /^-EXECABORT .* Nothing was done.* pipeline\(transaction=False\)/;
+const manyKeys = (count: number): string[] => Array.from({ length: count }, (_, at) => `k${at}`);
+
+test('a transaction that cannot be atomic changes nothing, and names the plain pipeline', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  const scripts = [
+    'EVAL return(1) 2 a b',
+    "EVAL return(redis.pcall('GET','b')) 1 a",
+    "EVAL return(redis.call('GET','b')) 0",
+  ];
+  const lines = ['SCAN 0', 'KEYS *', 'DBSIZE', 'FLUSHDB', 'FLUSHALL', 'SETRANGE a 2000000 x', 'SETRANGE b 2000000 x'];
+  for (const line of [...lines, ...scripts, `DEL ${manyKeys(100).join(' ')}`]) {
+    t.regex(replyText(await redis.transact('SET a 1', 'SET a 2', line, 'SELECT 3')), REFUSED, line);
+    t.regex(replyText(await redis.say('CLIENT INFO')), / db=0 /);
+  }
+  t.regex(replyText(await redis.ask('WATCH', ...manyKeys(101))), /^-ERR WATCH supports at most 100 keys/);
+  t.regex(replyText(await redis.transact('SET a 1')), /^-EXECABORT .* WATCH failed/);
+  t.is(await redis.say('DBSIZE'), 0);
+  t.is(store.valueOf('a'), undefined);
+});
+
+test('without transactions, EXEC works on one key, and multi-key commands go key by key in order', async (t) => {
+  for (const refusal of [invalidArgument('no transactions'), permanentRefusal('UNAVAILABLE', 'not enabled')]) {
+    const { redis, store } = await startTestEndpoint(t);
+    store.transactionRefusal = refusal;
+    t.regex(replyText(await redis.transact('SET a 1', 'SET b 1')), REFUSED);
+    for (const line of ['MSETNX a 1 b 1', 'RENAME a b']) t.regex(replyText(await redis.say(line)), /^-/);
+    await redis.say('WATCH a');
+    t.deepEqual(await redis.transact('INCR a', 'EXPIRE a 9'), [1, 1]);
+    const lines = ['MSET a 2 b 2', 'GET b', 'MGET a b', 'SET a 3', 'DEL b c', 'EXISTS a b', 'GET a'];
+    t.deepEqual(await Promise.all(lines.map((line) => redis.say(line))), ['OK', '2', ['2', '2'], 'OK', 1, 1, '3']);
+  }
+});
+
+test('multi-key commands are transactions at QUORUM and ALL under PC/EC, up to the limit', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  for (const policy of POLICIES)
+    for (const level of [...LEVELS, 'DEFAULT'])
+      for (const count of [1, 2, 100, 101])
+        for (const name of ['MSET', 'MGET', 'EXISTS', 'TOUCH', 'DEL', 'UNLINK']) {
+          store.cluster.policy = policy;
+          await redis.say(`FULCRUM LEVEL ${level}`);
+          store.calls.length = 0;
+          await redis.ask(name, ...manyKeys(count).flatMap((key) => (name === 'MSET' ? [key, 1] : [key])));
+          const isAtomic = policy === 'PC/EC' && level !== 'ONE' && count > 1 && count <= 100;
+          const transactions = store.calls.filter((call) => /^(commit|snapshot)/.test(call));
+          t.is(transactions.length, Number(isAtomic), `${name} of ${count} keys at ${level} under ${policy}`);
+        }
+});
+
+test('MSETNX is atomic at every level or refused, and an invalid MSET writes nothing', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  t.regex(replyText(await redis.ask('MSET', 'a', 1, '', 2)), /^-ERR a key must not be empty/);
+  t.regex(replyText(await redis.ask('MSET', 'a', 1, 'b', Buffer.alloc(2 ** 20 + 1))), /^-ERR a value is at most/);
+  t.regex(replyText(await redis.ask('MSETNX', ...manyKeys(202))), /^-ERR MSETNX is atomic, and takes at most 100/);
+  await redis.say('FULCRUM LEVEL ONE');
+  t.is(await redis.say('MSETNX a 1 b 1'), 1);
+  t.deepEqual(store.calls, ['get a', 'get b', 'commit a b']);
+});
+
+test('snapshots of a key run concurrently, unless they come from one connection', async (t) => {
+  const { redis, another, store } = await startTestEndpoint(t);
+  const { snapshot } = store;
+  const [started, gate] = [[] as string[], Promise.withResolvers<undefined>()];
+  const delayed = async (keys: readonly string[]): Promise<unknown> => {
+    started.push(keys[1]!);
+    await gate.promise;
+    return snapshot(keys);
+  };
+  Object.assign(store, { snapshot: delayed });
+  const replies = [redis.say('MGET hot a')];
+  await until(() => started.length === 1);
+  replies.push((await another()).say('MGET hot b'));
+  await until(() => started.length === 2);
+  replies.push(redis.say('MGET hot c'), redis.say('MGET cold d'));
+  await until(() => started.includes('d'));
+  t.deepEqual(started, ['a', 'b', 'd']);
+  gate.resolve(undefined);
+  await Promise.all(replies);
 });
 
 test('a script is atomic with the other commands on its key', async (t) => {
-  const { redis, store } = await startTestEndpoint(t, { strictTransactions: true });
+  const { redis, store } = await startTestEndpoint(t);
   const script = "return(redis.call('INCR',KEYS[1]))";
   const sha = createHash('sha1').update(script).digest('hex');
   await redis.say('SELECT 1');
   const lines = [`SCRIPT LOAD ${script}`, 'SET n 5', `EVALSHA ${sha} 1 n`, 'EVAL return(1) -1', `EVAL ${script} 1 n`];
   t.deepEqual(await redis.transact(...lines, 'GET n'), [sha, 'OK', 6, "-ERR Number of keys can't be negative", 7, '7']);
   t.deepEqual(store.calls, ['get $bytes:db1:n', 'compareAndSet $bytes:db1:n']);
-  t.regex(replyText(await redis.transact('GET n', `EVAL ${script} 1 m`)), /^-EXECABORT .* several keys/);
+  t.deepEqual(await redis.transact('GET n', `EVAL ${script} 1 m`), ['7', 1]);
   for (const line of ['WATCH n', 'INCR n']) await redis.say(line);
   t.is(await redis.transact(`EVAL ${script} 1 n`), null);
 });

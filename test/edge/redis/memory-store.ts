@@ -1,8 +1,11 @@
 /** An in-memory fake of the SDK client that can lose requests and responses. */
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import type { GetResult, MutateResult } from '../../../src/client/results.js';
+import type { Transaction } from '../../../src/client/transaction/transaction.js';
+import type { AtomicPutOptions, TransactionOptions } from '../../../src/client/transaction/types.js';
 import type { KeyListener } from '../../../src/client/watch/key-listener.js';
 import { FulcrumError } from '../../../src/core/errors.js';
+import type { Policy } from '../../../src/core/policy.js';
 import type { Receipt } from '../../../src/core/receipt.js';
 import { counterError } from '../../../src/core/requests/refusals.js';
 import { addToStoredValue, incrementProblem, makeIncrement } from '../../../src/core/register/counter.js';
@@ -31,10 +34,10 @@ export class MemoryStore implements KeyStore {
   queuedCalls = 0;
   readonly clusterTimeMs = (): number => this.clock.physicalMicros() / 1_000;
   readonly readLocal = (): undefined => undefined;
-  readonly cluster = { name: 'memory', policy: 'PC/EC', replicas: 3, nodes: [] } as const;
+  readonly cluster = { name: 'memory', policy: 'PC/EC' as Policy, replicas: 3, nodes: [] };
   /** The calls received, such as `get a`. */
   readonly calls: string[] = [];
-  /** Faults for the next conditional writes. */
+  /** Faults for the next conditional writes and commits. */
   readonly conditionalFaults: WriteFault[] = [];
   /** Faults for the next unconditional writes. */
   readonly putFaults: WriteFault[] = [];
@@ -46,7 +49,9 @@ export class MemoryStore implements KeyStore {
   readonly lockedKeys = new Set<string>();
   /** Keys that `pageKeys` misses, as if only one replica had them. */
   readonly minorityKeys = new Set<string>();
-  /** Runs before each conditional write. */
+  /** If set, transactions and snapshots fail with this error. */
+  transactionRefusal: FulcrumError | undefined;
+  /** Runs before each conditional write, and before each commit with its first key. */
   interfere: (key: string) => void = () => undefined;
   readonly #kept = new Map<string, Kept>();
   /** The versions of deletions. */
@@ -70,7 +75,7 @@ export class MemoryStore implements KeyStore {
     this.#writes += 1;
     const version = `v${this.#writes}`;
     this.#kept.set(key, { value, version, expiresAtMs });
-    this.#notify(key, false);
+    this.#notify(key, 'set');
     return version;
   }
 
@@ -85,13 +90,17 @@ export class MemoryStore implements KeyStore {
 
   get: KeyStore['get'] = async <T>(key: string) => {
     await this.#turn(`get ${key}`);
+    return this.#read(key) as GetResult<T>;
+  };
+
+  #read(key: string): GetResult {
     const kept = this.#live(key);
     const { value, version, expiresAtMs } = kept ?? {
       value: undefined,
       version: this.#tombstones.get(key),
       expiresAtMs: undefined,
     };
-    const result: GetResult = {
+    return {
       key,
       found: kept !== undefined,
       value,
@@ -100,8 +109,43 @@ export class MemoryStore implements KeyStore {
       expiresAtMs,
       receipt: receiptOf('get', version),
     };
-    return result as GetResult<T>;
-  };
+  }
+
+  snapshot = (async (keys: readonly string[]) => {
+    await this.#turn(`snapshot ${keys.join(' ')}`);
+    if (this.transactionRefusal !== undefined) throw this.transactionRefusal;
+    return keys.map((key) => this.#read(key));
+  }) as KeyStore['snapshot'];
+
+  transaction = (async (run: (tx: Transaction) => Promise<void>, { onReceipt }: TransactionOptions): Promise<void> => {
+    for (;;) {
+      const [reads, writes] = [new Map<string, string | undefined>(), new Map<string, () => unknown>()];
+      const get = async (key: string): Promise<GetResult> => {
+        const read = await this.get(key);
+        reads.set(key, read.version);
+        return read;
+      };
+      const put = (key: string, value: unknown, options: AtomicPutOptions): unknown =>
+        writes.set(key, () => this.#write(key, value, options));
+      await run({
+        get,
+        put,
+        delete: (key: string) => writes.set(key, () => this.#remove(key)),
+      } as unknown as Transaction);
+      await this.#turn(`commit ${[...writes.keys()].join(' ')}`);
+      if (this.transactionRefusal !== undefined) throw this.transactionRefusal;
+      this.interfere([...writes.keys()][0] ?? '');
+      if ([...reads].some(([key, version]) => this.#read(key).version !== version)) continue;
+      const [fault, operation] = [this.conditionalFaults.shift(), `operation ${this.calls.length}`];
+      if (fault === 'dropped') throw lost(operation);
+      for (const write of writes.values()) write();
+      this.#done.set(operation, true);
+      if (fault === 'lost') throw lost(operation);
+      return onReceipt?.(receiptOf('put', undefined));
+    }
+  }) as KeyStore['transaction'];
+
+  resolveTransaction: KeyStore['resolveTransaction'] = (operation) => this.resolve('', operation);
 
   put: KeyStore['put'] = async (key, value, options) => {
     const ttlMs = options?.ttlMs;
@@ -119,28 +163,27 @@ export class MemoryStore implements KeyStore {
   delete: KeyStore['delete'] = async (key, options) => {
     const expect = options?.expect;
     await this.#turn(`delete ${key}`);
-    const existed = this.#live(key) !== undefined;
-    const remove = (): MutateResult => {
-      this.#kept.delete(key);
-      this.#notify(key, true);
-      this.#tombstones.set(key, `v${this.#writes}`);
-      return written(key, existed, 'deleted');
-    };
-    return expect === undefined ? remove() : this.#conditional(key, expect, remove);
+    return expect === undefined ? this.#remove(key) : this.#conditional(key, expect, () => this.#remove(key));
   };
 
-  compareAndSet: KeyStore['compareAndSet'] = async (key, value, { expect, ttlMs, keepExpiry }) => {
+  #remove(key: string): MutateResult {
+    const existed = this.#live(key) !== undefined;
+    this.#kept.delete(key);
+    this.#notify(key, existed ? 'del' : undefined);
+    this.#tombstones.set(key, `v${this.#writes}`);
+    return written(key, existed, 'deleted');
+  }
+
+  compareAndSet: KeyStore['compareAndSet'] = async (key, value, options) => {
     await this.#turn(`compareAndSet ${key}`);
-    return this.#conditional(key, expect, () => {
-      const before = this.#live(key);
-      const ends = ttlMs === undefined ? undefined : this.#nowMs() + ttlMs;
-      return written(
-        key,
-        before !== undefined,
-        this.store(key, value, keepExpiry === true ? before?.expiresAtMs : ends),
-      );
-    });
+    return this.#conditional(key, options.expect, () => this.#write(key, value, options));
   };
+
+  #write(key: string, value: unknown, { ttlMs, keepExpiry }: AtomicPutOptions): MutateResult {
+    const before = this.#live(key);
+    const ends = ttlMs === undefined ? undefined : this.#nowMs() + ttlMs;
+    return written(key, before !== undefined, this.store(key, value, keepExpiry === true ? before?.expiresAtMs : ends));
+  }
 
   increment: KeyStore['increment'] = async (key, by, options) => {
     await this.#turn(`increment ${key}`);
@@ -177,12 +220,14 @@ export class MemoryStore implements KeyStore {
     return () => void this.#listeners.delete(listener);
   };
 
-  /** Reports a change three times, as three replicas would. */
-  #notify(key: string, deleted: boolean): void {
+  /** Reports a change three times, as three replicas would. The last one has it under a later ballot. */
+  #notify(key: string, name: 'set' | 'del' | undefined): void {
     this.#writes += 1;
-    const accepted = { time: this.#writes, node: 'n1', incarnation: '00000000000000aa', sub: 0 };
+    const events = { list: name === undefined ? [] : [{ name, version: `v${this.#writes}` }] };
+    const accepted = { time: this.#writes, node: 'n1', incarnation: '00000000000000aa' };
     for (const listener of this.#listeners)
-      for (let node = 0; node < 3; node += 1) listener.changed([{ key, accepted, deleted }]);
+      for (const sub of [0, 0, 1])
+        listener.changed([{ key, accepted: { ...accepted, sub }, deleted: name !== 'set', events }]);
   }
 
   listKeys: KeyStore['listKeys'] = async function* (

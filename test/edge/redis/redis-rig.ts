@@ -35,8 +35,6 @@ export interface TestEndpoint {
   readonly store: MemoryStore;
   readonly server: RedisServer;
   readonly redis: RawRedis;
-  /** The messages of the logged warnings. */
-  readonly warnings: readonly string[];
   readonly another: () => Promise<RawRedis>;
 }
 
@@ -47,11 +45,10 @@ interface Teardown {
 /** Starts an endpoint and connects to it. With `hasUsers`, it requires the token `ada:lovelace`. */
 export async function startTestEndpoint(
   t: Teardown,
-  { hasUsers = false, strictTransactions = false, clockErrorMs = 0, uploads = new UploadBudget(systemClock) } = {},
+  { hasUsers = false, clockErrorMs = 0, uploads = new UploadBudget(systemClock) } = {},
 ): Promise<TestEndpoint> {
   const clock = new FrozenClock();
   const store = new MemoryStore(clock);
-  const warnings: string[] = [];
   const users = {
     use: async <T>(token: string, run: (client: Client, keepOpen: () => void) => Promise<T>): Promise<T> => {
       if (token === 'ada:lovelace') return run(store as unknown as Client, silent);
@@ -69,12 +66,11 @@ export async function startTestEndpoint(
     version: '0.0.0',
     host: '127.0.0.1',
     port: 0,
-    log: { ...log, warn: (_, message) => void warnings.push(message) },
-    strictTransactions,
+    log,
     uploads,
   });
   const another = (): Promise<RawRedis> => RawRedis.connect(t, server.port);
   const redis = await another();
   t.teardown(() => server.close());
-  return { clock, store, server, redis, another, warnings };
+  return { clock, store, server, redis, another };
 }

@@ -1,24 +1,17 @@
 /** Tests MULTI, EXEC and DISCARD. */
 import test from 'ava';
-import type { CommandCall } from '../../../src/edge/redis/commands/command.js';
-import { execInOrder } from '../../../src/edge/redis/commands/exec.js';
-import { StatusReply, type ErrorReply, type RespReply } from '../../../src/edge/redis/resp/reply.js';
-import { RedisSession } from '../../../src/edge/redis/session.js';
-import { Transaction, type QueuedCommandResult } from '../../../src/edge/redis/transaction.js';
+import { StatusReply, type ErrorReply } from '../../../src/edge/redis/resp/reply.js';
+import { Transaction, type QueuedCommand } from '../../../src/edge/redis/transaction.js';
 import { encoded, replyText, type DecodedReply } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
-
-const toEdit = (): never => {
-  throw new Error('unexpected atomic execution');
-};
 
 test('EXEC runs the queued commands and returns one reply for each', async (t) => {
   const { redis, store } = await startTestEndpoint(t);
   t.is(await redis.say('MULTI'), 'OK');
-  for (const line of ['SET a 1 EX 100', 'INCR a', 'GET a', 'SETRANGE a -1 x', 'KEYS *', 'DEL a none', 'PING'])
+  for (const line of ['SET a 1 EX 100', 'INCR a', 'GET a', 'SETRANGE a -1 x', 'DEL a none', 'PING'])
     t.is(await redis.say(line), 'QUEUED');
   t.deepEqual(store.calls, []);
-  t.deepEqual(await redis.say('EXEC'), ['OK', 2, '2', '-ERR offset is out of range', ['a'], 1, 'PONG']);
+  t.deepEqual(await redis.say('EXEC'), ['OK', 2, '2', '-ERR offset is out of range', 1, 'PONG']);
   t.is(await redis.say('WAIT 1 0'), 1);
   t.deepEqual(await redis.say('EXEC'), '-ERR EXEC without MULTI');
   await redis.say('MULTI');
@@ -27,12 +20,12 @@ test('EXEC runs the queued commands and returns one reply for each', async (t) =
 
 test('a transaction can be pipelined between other commands', async (t) => {
   const { redis } = await startTestEndpoint(t);
-  const sets = Array.from({ length: 300 }, (_, index) => `SET k${index} ${index}`);
-  const lines = ['SET k0 before', 'MULTI', ...sets, 'GET k299', 'EXEC', 'GET k0'];
+  const sets = Array.from({ length: 300 }, (_, index) => `SET k${index % 100} ${index}`);
+  const lines = ['SET k0 before', 'MULTI', ...sets, 'GET k99', 'EXEC', 'GET k0'];
   redis.socket.write(Buffer.concat(lines.map((line) => encoded(line.split(' ')))));
   const replies: DecodedReply[] = [];
   for (const _ of lines) replies.push(await redis.next());
-  t.deepEqual(replies.slice(-2), [[...sets.map(() => 'OK'), '299'], '0']);
+  t.deepEqual(replies.slice(-2), [[...sets.map(() => 'OK'), '299'], '200']);
 });
 
 test('nothing is executed after a queuing error, DISCARD or RESET', async (t) => {
@@ -54,30 +47,14 @@ test('nothing is executed after a queuing error, DISCARD or RESET', async (t) =>
   t.deepEqual(store.calls, []);
 });
 
-test('EXEC skips the remaining commands once its replies exceed the size limit', async (t) => {
-  const large = Buffer.alloc(1024 * 1024);
-  const session = new RedisSession(1, 'here', 0);
-  session.transaction = new Transaction(0);
-  let done = 0;
-  const execute = async (): Promise<QueuedCommandResult> => ({ reply: [large, (done += 1)], receipt: undefined });
-  for (let i = 0; i < 200; i += 1)
-    session.transaction.enqueue({ bytes: 1, scope: 'k', isWrite: false, execute, toEdit });
-  const replies = (await execInOrder({ session } as CommandCall, session.transaction)) as readonly RespReply[];
-  t.is(done, 128);
-  t.deepEqual(replies[127], [large, 128]);
-  t.regex((replies[128] as ErrorReply).message, /^ERR This command was not executed/);
-  t.is(replies.length, 200);
-});
-
 test('the MULTI queue is limited to 64 MiB', (t) => {
   const transaction = new Transaction(0);
-  const execute = async (): Promise<QueuedCommandResult> => ({ reply: null, receipt: undefined });
-  const command = { bytes: 1024 * 1024, scope: 'k', isWrite: true, execute, toEdit };
+  const command = { bytes: 1024 * 1024 } as QueuedCommand;
   for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.enqueue(command), new StatusReply('QUEUED'));
   t.regex(
     (transaction.enqueue(command) as ErrorReply).message,
     /^ERR The commands between MULTI and EXEC exceed 64 MiB/,
   );
   t.true(transaction.isAborted);
-  t.deepEqual([...transaction.groups()], []);
+  t.deepEqual(transaction.commands, []);
 });

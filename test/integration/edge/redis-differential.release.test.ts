@@ -16,7 +16,7 @@ import { until } from '../../until.js';
 const HAS_REDIS_7 = Number(/v=(\d+)/.exec(String(spawnSync('redis-server', ['--version']).stdout))?.[1]) >= 7;
 const withRedis = HAS_REDIS_7 ? test.serial : test.serial.skip;
 
-async function startRealRedis(t: ExecutionContext): Promise<RawRedis> {
+async function startRealRedis(t: ExecutionContext): Promise<number> {
   const [port] = await randomFreePorts(1);
   const server = spawn('redis-server', ['--bind', '127.0.0.1', '--port', String(port), '--save', '']);
   const exited = once(server, 'exit');
@@ -30,7 +30,7 @@ async function startRealRedis(t: ExecutionContext): Promise<RawRedis> {
     if (server.exitCode !== null) throw new Error(`redis-server did not start: ${output}`);
     return output.includes('Ready to accept');
   }, 'redis-server is ready');
-  return RawRedis.connect(t, port!);
+  return port!;
 }
 
 /** Removes what may differ: the order of KEYS, and the time that passes during the test. */
@@ -54,7 +54,7 @@ async function repliesTo(redis: RawRedis, step: readonly Words[]): Promise<Decod
 
 /** Pipelines `batch` steps at a time, because round trips cost more than the commands. */
 async function compare(t: ExecutionContext, fulcrum: RawRedis, count: number, batch: number): Promise<void> {
-  const real = await startRealRedis(t);
+  const real = await RawRedis.connect(t, await startRealRedis(t));
   const steps = await fc.sample(fc.noBias(randomSteps(Date.now())), { numRuns: count });
   for (let first = 0; first < count; first += batch) {
     const some = steps.slice(first, first + batch);
@@ -78,4 +78,34 @@ withRedis('random commands get the same replies as from redis-server, on a clust
   const fulcrum = await RawRedis.connect(t, port);
   t.is(await fulcrum.say('FULCRUM LEVEL ALL'), 'OK');
   await compare(t, fulcrum, 500, 1);
+});
+
+/** Commands on KEY whose events have the same names as in Redis. `#` is a value that no other command writes. */
+const NOTIFYING_COMMANDS =
+  `SET KEY #, SET KEY # NX, SET KEY # XX, SET KEY # KEEPTTL, SET KEY same, SET KEY same EX 1000,
+  SETEX KEY 2000 #, GETSET KEY #, SETNX KEY #, MSET KEY # other #, MSETNX KEY # never #, EXPIRE KEY 3000, EXPIRE KEY 4000 NX,
+  EXPIRE KEY -1, PERSIST KEY, GETEX KEY EX 5000, GETEX KEY PERSIST, GETDEL KEY, DEL KEY, UNLINK KEY never, GET KEY,
+  MGET KEY other, PSETEX KEY 1 #`.split(/,\s+/);
+
+withRedis('random commands cause the same keyspace events as in redis-server', async (t) => {
+  const lines = await fc.sample(fc.noBias(fc.constantFrom(...NOTIFYING_COMMANDS)), { numRuns: 300 });
+  const eventsAt = async (port: number): Promise<string[]> => {
+    const [redis, listener] = [await RawRedis.connect(t, port), await RawRedis.connect(t, port)];
+    await redis.say('CONFIG SET notify-keyspace-events KA');
+    await listener.say('PSUBSCRIBE __keyspace@0__:heard*');
+    const events: string[] = [];
+    for (const [index, line] of lines.entries()) {
+      await redis.say(line.replace('KEY', 'heard').replaceAll('#', `v${index}`));
+      if (line.startsWith('PSETEX')) await until(async () => (await redis.say('GET heard')) === null);
+      // A read at ALL puts the change before the marker on every node. Redis ignores the unknown command.
+      for (const next of ['FULCRUM LEVEL ALL', 'GET heard', `SET heard-end ${index}`]) await redis.say(next);
+      for (let [, , channel, event] = (await listener.next()) as string[]; !channel!.endsWith('-end');) {
+        events.push(`${index} ${line}: ${event}`);
+        [, , channel, event] = (await listener.next()) as string[];
+      }
+    }
+    return events;
+  };
+  const { port } = await startRedisProcess(t, await sharedCluster());
+  t.deepEqual(await eventsAt(port), await eventsAt(await startRealRedis(t)));
 });

@@ -61,10 +61,11 @@ export function randomSteps(nowMs: number): fc.Arbitrary<readonly Words[]> {
   const anyCommand = fc.oneof(
     { weight: 12, arbitrary: keyCommands(KEY, nowMs) },
     { weight: 1, arbitrary: command(anyOf('MGET', 'DEL', 'EXISTS'), KEY, KEY) },
-    { weight: 1, arbitrary: command('MSET', KEY, VALUE, KEY, fc.oneof(VALUE, anyOf([]))) },
+    { weight: 1, arbitrary: command(anyOf('MSET', 'MSETNX'), KEY, VALUE, KEY, fc.oneof(VALUE, anyOf([]))) },
+    { weight: 1, arbitrary: command(anyOf('RENAME', 'RENAMENX'), KEY, KEY) },
     { weight: 1, arbitrary: command('INCRBYFLOAT', 'float', FLOAT) },
     { weight: 1, arbitrary: command('SELECT', anyOf(0, 0, 1, 1, 15, 16, -1, 'x')) },
-    { weight: 1, arbitrary: command(anyOf('PING', ['KEYS', '*'], ['KEYS', 'a*'], ['KEYS', 'db?:*'])) },
+    { weight: 1, arbitrary: command('PING') },
   );
   const transaction = (commands: fc.Arbitrary<Words>): fc.Arbitrary<Words[]> =>
     fc
@@ -78,11 +79,16 @@ export function randomSteps(nowMs: number): fc.Arbitrary<readonly Words[]> {
       )
       .map(([between, rest]) => [['WATCH', key], between, ...rest]),
   );
+  const watchedPair = fc
+    .tuple(command('WATCH', KEY, KEY), command(anyOf('GETSET', 'APPEND'), KEY, '1'), transaction(anyCommand))
+    .map(([watch, between, rest]) => [watch, between, ...rest]);
   return fc.oneof(
     { weight: 60, arbitrary: anyCommand.map((words) => [words]) },
     { weight: 10, arbitrary: transaction(anyCommand) },
     { weight: 10, arbitrary: KEY.chain((key) => transaction(keyCommands(key, nowMs))) },
     { weight: 10, arbitrary: watched },
+    { weight: 10, arbitrary: watchedPair },
+    { weight: 3, arbitrary: command('KEYS', anyOf('*', 'a*', 'db?:*')).map((words) => [words]) },
     // Redis counts an expired key until a command accesses it.
     { weight: 2, arbitrary: fc.constant([['EXISTS', ...KEYS], ['DBSIZE']]) },
     { weight: 1, arbitrary: command(anyOf('FLUSHDB', 'FLUSHALL')).map((words) => [words]) },

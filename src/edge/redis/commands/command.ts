@@ -4,6 +4,7 @@ import type { ServerContext } from '../server-context.js';
 import { ErrorReply, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
 import type { RedisSession } from '../session.js';
+import type { KeyValues } from '../store/key-transaction.js';
 import type { AsyncEdit, Edit, KnownValue } from '../store/read-modify-write.js';
 
 export interface CommandCall {
@@ -45,8 +46,12 @@ export interface Command {
    * it is queued.
    */
   readonly duringMulti?: 'atOnce' | 'refused';
-  /** The command's effect if it names one distinct key. Transactions and scripts combine these into one write. */
+  /** The command's effect if it names one distinct key. Transactions and scripts combine these. */
   readonly edit?: EditParser;
+  /** The effect of a command that may name several keys. `keys` has the stored key of each key argument. */
+  readonly editKeys?: (values: KeyValues, keys: readonly string[], words: CommandArgs) => RespReply;
+  /** Whether the effect and the reply do not depend on the keys' values, so that a transaction need not read them. */
+  readonly isBlind?: (words: CommandArgs) => boolean;
   /** Replaces `keys` and `edit` in a transaction for a script, whose arguments state how many keys it has. */
   readonly script?: {
     readonly keyPositions: (words: CommandArgs) => number[];
@@ -94,7 +99,7 @@ async function runReadCommand(call: CommandCall, parse: EditParser): Promise<Res
 }
 
 /** The argument positions of a command's keys. */
-export function keyPositions({ keys }: Command, words: CommandArgs): number[] {
+export function keyPositions({ keys }: Pick<Command, 'keys'>, words: CommandArgs): number[] {
   if (keys === undefined) return [];
   const [first, last, step] = keys;
   const positions: number[] = [];

@@ -1,36 +1,34 @@
-/** Generic key commands: existence, deletion and expiry. */
+/** Generic key commands: existence, deletion, renaming and expiry. */
 import type { GetResult } from '../../../client/results.js';
 import { parseConditions, EXPIRY_UNITS, mayExpireAt, toExpiryTimeMs, type ExpiryUnit } from '../rules/expiry-rules.js';
 import { parseInteger } from '../rules/numbers.js';
 import type { CommandArgs } from '../resp/command-args.js';
-import { StatusReply, type RespReply } from '../resp/reply.js';
+import { ErrorReply, OK, StatusReply, type RespReply } from '../resp/reply.js';
+import type { KeyValues } from '../store/key-transaction.js';
 import type { Edit } from '../store/read-modify-write.js';
 import { readCommand, writeCommand, type Command, type CommandCall } from './command.js';
-import { runInBatches } from './multi-key.js';
+import { multiKeyCommand, runInBatches, type KeyAccess } from './multi-key.js';
 
 const NO_KEY = -2;
 const NO_EXPIRY = -1;
+const NO_SUCH_KEY = new ErrorReply('ERR no such key');
+
+const DELETING = { arity: -2, keys: [1, -1, 1], isWrite: true, editKeys: del, runKeyByKey: delKeyByKey } as const;
+const COUNTING = { arity: -2, keys: [1, -1, 1], editKeys: exists, runKeyByKey: existsKeyByKey } as const;
+const RENAMING = { arity: 3, keys: [1, 2, 1], isWrite: true } as const;
 
 export const GENERIC_KEY_COMMANDS: readonly Command[] = [
-  {
-    name: 'DEL',
-    arity: -2,
-    keys: [1, -1, 1],
-    isWrite: true,
-    summary: 'Deletes one or more keys, not atomically.',
-    edit: delOneKey,
-    run: del,
-  },
-  { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Alias of DEL.', edit: delOneKey, run: del },
-  {
-    name: 'EXISTS',
-    arity: -2,
-    keys: [1, -1, 1],
-    summary: 'Counts how many of the keys exist.',
-    edit: existsOneKey,
-    run: exists,
-  },
-  { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', edit: existsOneKey, run: exists },
+  multiKeyCommand({ ...DELETING, name: 'DEL', summary: 'Deletes one or more keys.' }),
+  multiKeyCommand({ ...DELETING, name: 'UNLINK', summary: 'Alias of DEL.' }),
+  multiKeyCommand({ ...COUNTING, name: 'EXISTS', summary: 'Counts how many of the keys exist.' }),
+  multiKeyCommand({ ...COUNTING, name: 'TOUCH', summary: 'Alias of EXISTS.' }),
+  multiKeyCommand({ ...RENAMING, name: 'RENAME', summary: 'Renames a key.', editKeys: rename }),
+  multiKeyCommand({
+    ...RENAMING,
+    name: 'RENAMENX',
+    summary: 'Renames a key if the new name is free.',
+    editKeys: renamenx,
+  }),
   readCommand('TYPE', 2, 'Returns the type of a key: "string", or "none" if the key does not exist.', type),
   expireCommand('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
   expireCommand('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
@@ -43,33 +41,40 @@ export const GENERIC_KEY_COMMANDS: readonly Command[] = [
   ttlCommand('PEXPIRETIME', 'Returns the expiry time in Unix milliseconds.', (_, atMs) => atMs),
 ];
 
-async function del(call: CommandCall): Promise<RespReply> {
-  const { session } = call;
-  const results = await runInBatches(call, [...new Set(keysOf(call))], (key) =>
-    session.turns.delete(key, session.level),
-  );
+function del(values: KeyValues, keys: readonly string[]): RespReply {
+  const existed = exists(values, [...new Set(keys)]);
+  for (const key of keys) values.set(key, null);
+  return existed;
+}
+
+async function delKeyByKey(call: CommandCall, { keys, turns, level }: KeyAccess): Promise<RespReply> {
+  const results = await runInBatches(call, [...new Set(keys)], (key) => turns.delete(key, level));
   return results.filter(({ existed }) => existed === true).length;
 }
 
-async function exists(call: CommandCall): Promise<RespReply> {
-  const { session } = call;
+function exists(values: KeyValues, keys: readonly string[]): number {
+  return keys.filter((key) => values.get(key) !== null).length;
+}
+
+async function existsKeyByKey(call: CommandCall, { keys, turns, level }: KeyAccess): Promise<RespReply> {
   const read = async (key: string): Promise<Pick<GetResult, 'found' | 'receipt'>> => {
-    const { found, receipt } = await session.turns.read(key, session.level);
+    const { found, receipt } = await turns.read(key, level);
     return { found, receipt };
   };
-  return (await runInBatches(call, keysOf(call), read)).filter(({ found }) => found).length;
+  return (await runInBatches(call, keys, read)).filter(({ found }) => found).length;
 }
 
-function keysOf({ words, session }: CommandCall): string[] {
-  return Array.from({ length: words.count - 1 }, (_, index) => session.storedKey(words, index + 1));
+function rename(values: KeyValues, [from, to]: readonly string[]): RespReply {
+  const held = values.get(from!);
+  if (!held) throw NO_SUCH_KEY;
+  values.set(from!, null).set(to!, held);
+  return OK;
 }
 
-function delOneKey(): Edit {
-  return (held) => ({ reply: held === null ? 0 : 1, next: null });
-}
-
-function existsOneKey(words: CommandArgs): Edit {
-  return (held) => ({ reply: held === null ? 0 : words.count - 1, next: held });
+function renamenx(values: KeyValues, keys: readonly string[]): RespReply {
+  if (exists(values, keys) === keys.length) return 0;
+  rename(values, keys);
+  return 1;
 }
 
 function type(): Edit {

@@ -1,9 +1,16 @@
-/** Runs multi-key commands as concurrent, independent single-key operations. */
+/** Runs commands that name several keys: as one transaction, or as concurrent, independent single-key operations. */
 import { FulcrumError } from '../../../core/errors.js';
+import type { Level } from '../../../core/level.js';
+import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import type { Receipt } from '../../../core/receipt.js';
+import { TRANSACTION_KEYS_MAX } from '../../../core/register/transaction.js';
 import { toErrorReply } from '../error-replies.js';
-import { ErrorReply } from '../resp/reply.js';
-import type { CommandCall } from './command.js';
+import type { CommandArgs } from '../resp/command-args.js';
+import { ErrorReply, LimitError, type RespReply } from '../resp/reply.js';
+import type { KeyQueues } from '../store/key-queues.js';
+import type { KeyValues, TransactionPlan, TransactionResult } from '../store/key-transaction.js';
+import type { Edit } from '../store/read-modify-write.js';
+import { keyPositions, modifyKey, type Command, type CommandCall } from './command.js';
 
 /** Maximum total size of the values in one reply. */
 export const REPLY_BYTES_MAX = 64 * 1024 * 1024;
@@ -14,6 +21,69 @@ const IN_FLIGHT_BYTES = 16 * 1024 * 1024;
 
 interface WithReceipt {
   readonly receipt: Receipt;
+}
+
+/** The stored keys of a command, one per key argument, and the queues and level with which to access them. */
+export interface KeyAccess {
+  readonly keys: readonly string[];
+  readonly turns: KeyQueues;
+  readonly level: Level | undefined;
+}
+
+interface MultiKeyCommand
+  extends
+    Pick<Command, 'name' | 'arity' | 'summary' | 'isWrite' | 'isBlind'>,
+    Required<Pick<Command, 'keys' | 'editKeys'>> {
+  /** Omitted if the command has no meaning unless it is atomic. */
+  readonly runKeyByKey?: (call: CommandCall, access: KeyAccess) => Promise<RespReply>;
+}
+
+export function multiKeyCommand(command: MultiKeyCommand): Command {
+  return { ...command, edit: (words) => editOfOneKey(command, words), run: (call) => runMultiKey(command, call) };
+}
+
+function editOfOneKey(command: MultiKeyCommand, words: CommandArgs): Edit {
+  const keys = keyPositions(command, words).map(() => '');
+  return (held) => {
+    const values: KeyValues = new Map([['', held]]);
+    return { reply: command.editKeys(values, keys, words), next: values.get('') ?? null };
+  };
+}
+
+function runMultiKey(command: MultiKeyCommand, call: CommandCall): Promise<RespReply> {
+  const { words, session } = call;
+  const { runKeyByKey } = command;
+  const { turns, level, store } = session;
+  const keys = keyPositions(command, words).map((at) => session.storedKey(words, at));
+  const distinct = [...new Set(keys)];
+  // At ONE and under the other policies, the user has chosen latency or availability over a single order of writes.
+  const isAtomic = store.cluster.policy === 'PC/EC' && level !== 'ONE' && distinct.length <= TRANSACTION_KEYS_MAX;
+  if (runKeyByKey !== undefined && (distinct.length === 1 || !isAtomic))
+    return runKeyByKey(call, { keys, turns, level });
+  if (distinct.length === 1) return modifyKey(call, editOfOneKey(command, words));
+  const problem = distinct.map(keyProblem).find((one) => one !== undefined);
+  if (problem !== undefined) throw new ErrorReply(`ERR ${problem}`);
+  if (distinct.length > TRANSACTION_KEYS_MAX)
+    throw new ErrorReply(
+      `ERR ${command.name} is atomic, and takes at most ${TRANSACTION_KEYS_MAX} keys. Nothing was done.`,
+    );
+  const plan: TransactionPlan = {
+    keys: distinct,
+    readKeys: command.isBlind?.(words) === true ? [] : distinct,
+    isWrite: command.isWrite === true,
+    level,
+    edit: (values) => command.editKeys(values, keys, words),
+  };
+  const instead =
+    runKeyByKey &&
+    (async (own: KeyQueues): Promise<TransactionResult> => ({
+      reply: await runKeyByKey(call, { keys, turns: own, level }),
+      receipt: call.receipt,
+    }));
+  return turns.transact(plan, session, instead).then(({ reply, receipt }) => {
+    call.receipt = receipt;
+    return reply;
+  });
 }
 
 /**
@@ -60,5 +130,5 @@ function partialFailure(reason: unknown, failed: number, all: number, tried: num
 }
 
 export function replyTooLarge(): ErrorReply {
-  return new ErrorReply(`ERR The values exceed ${REPLY_BYTES_MAX} bytes in total. Request fewer keys per command.`);
+  return new LimitError(`ERR The values exceed ${REPLY_BYTES_MAX} bytes in total. Request fewer keys per command.`);
 }

@@ -1,6 +1,7 @@
 /** Pub/sub commands for keyspace notifications, and CLIENT TRACKING for client-side caches. */
+import { KEY_EVENT_NAMES } from '../../../core/watch/key-events.js';
 import type { RedisSession } from '../session.js';
-import { INVALIDATION_CHANNEL, Subscriptions } from '../pubsub/subscriptions.js';
+import { canPublishOn, canPublishOnMatch, INVALIDATION_CHANNEL, Subscriptions } from '../pubsub/subscriptions.js';
 import { ClientCacheTracker, type Invalidate } from '../pubsub/tracking.js';
 import { ErrorReply, OK, PushReply, MultiReply, type RespReply } from '../resp/reply.js';
 import type { CommandArgs } from '../resp/command-args.js';
@@ -44,10 +45,11 @@ export const PUBSUB_COMMANDS: readonly Command[] = [
 /** Subscribes, and replies only once the change feed is active, so that no later write is missed. */
 async function runSubscribe({ words, session }: CommandCall, how: 'subscribe' | 'psubscribe'): Promise<RespReply> {
   const names = latin1ArgsFrom(words, 1);
-  const unknown = names.find((name) => how === 'subscribe' && !Subscriptions.isChannel(name));
+  const unknown = names.find((name) => !(how === 'subscribe' ? canPublishOn(name) : canPublishOnMatch(name)));
   if (unknown !== undefined)
     throw new ErrorReply(
-      `ERR Cannot subscribe to '${unknown}': PUBLISH is not supported. For key changes, use __keyspace@0__:KEY.`,
+      `ERR Cannot subscribe to '${unknown}': nothing is published there, and PUBLISH is not supported. For key changes, ` +
+        `use __keyspace@0__:KEY, or __keyevent@0__:EVENT with one of ${KEY_EVENT_NAMES.join(', ')}.`,
     );
   const subscriptions = session.subscriptions ?? createSubscriptions(session);
   if (subscriptions.count + names.length > CHANNELS_MAX)
@@ -76,7 +78,7 @@ function runUnsubscribe({ words, session }: CommandCall, how: 'unsubscribe' | 'p
 
 function createSubscriptions(session: RedisSession): Subscriptions {
   const told = (text: string): Uint8Array => Buffer.from(text, 'latin1');
-  const subscriptions = new Subscriptions((channel, payload, pattern) => {
+  const subscriptions = new Subscriptions(session.eventFilter, (channel, payload, pattern) => {
     const found = pattern === undefined ? ['message'] : ['pmessage', told(pattern)];
     session.push(new PushReply([...found, told(channel), told(payload)]));
   });

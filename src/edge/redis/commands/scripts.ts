@@ -1,6 +1,7 @@
 /** EVAL and related commands. A script is an edit of its one key: atomic, and rerun if the key changed meanwhile. */
+import { messageOf } from '../../../core/errors.js';
 import type { CommandArgs } from '../resp/command-args.js';
-import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
+import { ErrorReply, LimitError, OK, type RespReply } from '../resp/reply.js';
 import { NOT_AN_INTEGER, parseInt64 } from '../rules/numbers.js';
 import { replyOf, type ScriptJob } from '../scripting/messages.js';
 import { scriptOf, type Script } from '../scripting/script-cache.js';
@@ -10,8 +11,8 @@ import { recordReceipt, type Command, type CommandCall } from './command.js';
 
 const FIRST_KEY_INDEX = 3;
 const NO_SCRIPT = new ErrorReply('NOSCRIPT No matching script. Please use EVAL.');
-const MULTI_KEY_ERROR = new ErrorReply(
-  'ERR A script can use only one key. The script was not run. Store data that must change together in one value.',
+const MULTI_KEY_ERROR = new LimitError(
+  'ERR A script can use only one key. The script was not run. Use WATCH, MULTI and EXEC for several keys.',
 );
 
 const EVAL_HANDLERS: Pick<Command, 'run' | 'script'> = { run: evaluate, script: { keyPositions, toEdit: queuedEdit } };
@@ -68,8 +69,9 @@ function scriptEdit(words: CommandArgs, endpoint: ServerContext, user: string | 
 
 async function run({ scripts, scriptRunner }: ServerContext, job: ScriptJob): Promise<Awaited<ReturnType<AsyncEdit>>> {
   const { held } = job;
-  const { reply, next, isInvalid } = await scriptRunner.run({ ...job, held: copyForWorker(held) });
+  const { reply, next, isInvalid, isFatal, isRefused } = await scriptRunner.run({ ...job, held: copyForWorker(held) });
   if (isInvalid === true) scripts.delete(job.user, job.sha);
+  if (isFatal === true || isRefused === true) throw new LimitError(messageOf(replyOf(reply)));
   return { reply: replyOf(reply), next: next === undefined ? held : next && { value: held?.value, ...next } };
 }
 

@@ -13,7 +13,6 @@ const SETTINGS: Readonly<Record<string, string>> = {
   databases: String(DATABASE_COUNT),
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
-  'notify-keyspace-events': 'AKE',
   save: '',
   timeout: '0',
 };
@@ -61,16 +60,20 @@ function linesOf(fields: Readonly<Record<string, string | number>>): string {
     .join('');
 }
 
-function config({ words }: CommandCall): RespReply {
-  // Many clients enable notifications before subscribing. They are always on, so accept the command.
-  if (words.name(1) === 'SET' && words.count === 4 && words.name(2) === 'NOTIFY-KEYSPACE-EVENTS') return OK;
+function config({ words, session: { eventFilter } }: CommandCall): RespReply {
+  if (words.name(1) === 'SET' && words.count === 4 && words.name(2) === 'NOTIFY-KEYSPACE-EVENTS') {
+    eventFilter.set(words.text(3));
+    return OK;
+  }
   if (words.name(1) !== 'GET' || words.count < 3)
     throw new ErrorReply(
-      'ERR Only CONFIG GET is supported. Change settings in the cluster file or with the options of `fulcrum redis`.',
+      'ERR Only CONFIG GET and CONFIG SET notify-keyspace-events are supported. Change other settings in the cluster file or with the options of `fulcrum redis`.',
     );
   const patterns = Array.from({ length: words.count - 2 }, (_, index) => words.text(index + 2).toLowerCase());
   return new MapReply(
-    Object.entries(SETTINGS).filter(([name]) => patterns.some((pattern) => matchesGlob(pattern, name))),
+    Object.entries({ ...SETTINGS, 'notify-keyspace-events': eventFilter.text }).filter(([name]) =>
+      patterns.some((pattern) => matchesGlob(pattern, name)),
+    ),
   );
 }
 

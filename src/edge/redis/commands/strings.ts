@@ -7,15 +7,15 @@ import { parseInteger, parseSafeInteger } from '../rules/numbers.js';
 import { parseSetOptions, DEFAULT_SET_OPTIONS, SYNTAX_ERROR, type SetOptions } from '../rules/set-options.js';
 import { bytesOfValue, changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
 import type { CommandArgs } from '../resp/command-args.js';
-import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
+import { ErrorReply, LimitError, OK, type RespReply } from '../resp/reply.js';
 import type { Edit, ExpiringValue, KnownValue } from '../store/read-modify-write.js';
+import type { KeyValues } from '../store/key-transaction.js';
 import type { KeyRead } from '../store/key-queues.js';
 import { modifyKey, readCommand, writeCommand, type Command, type CommandCall } from './command.js';
-import { runInBatches, REPLY_BYTES_MAX, replyTooLarge } from './multi-key.js';
+import { multiKeyCommand, runInBatches, REPLY_BYTES_MAX, replyTooLarge, type KeyAccess } from './multi-key.js';
 
 const EMPTY_BYTES = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
-const MSET_ARITY_ERROR = new ErrorReply("ERR wrong number of arguments for 'mset' command");
 const GET_EDIT: Edit = (held) => ({ reply: bytesOrNull(held), next: held });
 
 type OptionsParser = (words: CommandArgs, nowMs: number) => SetOptions;
@@ -37,23 +37,32 @@ export const STRING_COMMANDS: readonly Command[] = [
   writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex, (call) =>
     call.words.count === 2 ? get(call) : modifyKey(call, getex(call.words, call.session.nowMs())),
   ),
-  {
+  multiKeyCommand({
     name: 'MGET',
     arity: -2,
     keys: [1, -1, 1],
-    summary: 'Reads several keys, not atomically.',
-    edit: mgetOneKey,
-    run: mget,
-  },
-  {
+    summary: 'Reads several keys.',
+    editKeys: mget,
+    runKeyByKey: mgetKeyByKey,
+  }),
+  multiKeyCommand({
     name: 'MSET',
     arity: -3,
     keys: [1, -1, 2],
     isWrite: true,
-    summary: 'Writes several keys, not atomically.',
-    edit: msetOneKey,
-    run: mset,
-  },
+    isBlind: () => true,
+    summary: 'Writes several keys.',
+    editKeys: mset,
+    runKeyByKey: msetKeyByKey,
+  }),
+  multiKeyCommand({
+    name: 'MSETNX',
+    arity: -3,
+    keys: [1, -1, 2],
+    isWrite: true,
+    summary: 'Writes several keys only if none of them exists.',
+    editKeys: msetnx,
+  }),
   writeCommand('APPEND', 3, 'Adds to the end of a value.', append),
   readCommand('STRLEN', 2, 'Returns the length of a value in bytes.', strlen),
   readCommand('GETRANGE', 4, 'Returns a substring of a value.', getrange),
@@ -78,22 +87,35 @@ function toGetReply(call: CommandCall, result: KeyRead): RespReply {
 
 /** Defines a variant of SET whose value is the argument at `valueAt`. */
 function setCommand(name: string, arity: number, summary: string, valueAt: number, optionsOf: OptionsParser): Command {
-  return writeCommand(
+  const command = writeCommand(
     name,
     arity,
     summary,
     (words, nowMs) => buildSetEdit(words.bytes(valueAt), optionsOf(words, nowMs)),
     (call) => runSet(call, call.words.bytes(valueAt), optionsOf(call.words, call.session.nowMs())),
   );
+  const isBlind = (words: CommandArgs): boolean => {
+    try {
+      return !readsValue(optionsOf(words, 0));
+    } catch {
+      // The error is reported when the command runs.
+      return true;
+    }
+  };
+  return { ...command, isBlind };
+}
+
+function readsValue({ condition, get: isAsked, expiry }: SetOptions): boolean {
+  return condition !== undefined || isAsked || expiry === 'keep';
 }
 
 function runSet(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
   const { words, session } = call;
-  const { condition, get: isAsked, expiry } = options;
-  if (condition !== undefined || isAsked || expiry === 'keep')
+  const { condition, expiry } = options;
+  if (readsValue(options))
     return modifyKey(call, buildSetEdit(value, options), condition === 'absent' ? ABSENT : undefined);
   const key = session.storedKey(words, 1);
-  const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - session.nowMs());
+  const ttlMs = typeof expiry === 'object' ? Math.ceil(expiry.atMs - session.nowMs()) : undefined;
   const done =
     ttlMs !== undefined && ttlMs <= 0
       ? session.turns.delete(key, session.level)
@@ -162,18 +184,6 @@ function bytesOrNull(held: ExpiringValue | null): Uint8Array | null {
   return held && bytesOfValue(held.value);
 }
 
-function mgetOneKey(words: CommandArgs): Edit {
-  return (held) => {
-    const bytes = bytesOrNull(held);
-    return { reply: Array.from({ length: words.count - 1 }, () => bytes), next: held };
-  };
-}
-
-function msetOneKey(words: CommandArgs): Edit {
-  if (words.count % 2 === 0) throw MSET_ARITY_ERROR;
-  return buildSetEdit(words.bytes(words.count - 1), DEFAULT_SET_OPTIONS);
-}
-
 /**
  * Converts the values of one reply, and stops at the first failure or once they are too large. A check after each batch
  * would come too late, because JSON can be thousands of times larger than the stored value.
@@ -194,25 +204,44 @@ function replyConverter(): (value: unknown) => Uint8Array {
   };
 }
 
-async function mget(call: CommandCall): Promise<RespReply> {
-  const { words, session } = call;
-  const keys = Array.from({ length: words.count - 1 }, (_, index) => session.storedKey(words, index + 1));
+function mget(values: KeyValues, keys: readonly string[]): RespReply {
+  const convert = replyConverter();
+  return keys.map((key) => values.get(key) ?? null).map((held) => held && convert(held.value));
+}
+
+async function mgetKeyByKey(call: CommandCall, { keys, turns, level }: KeyAccess): Promise<RespReply> {
   const convert = replyConverter();
   const read = async (key: string): Promise<{ bytes: Uint8Array | null; receipt: GetResult['receipt'] }> => {
-    const { found, value, receipt } = await session.turns.read(key, session.level);
+    const { found, value, receipt } = await turns.read(key, level);
     return { bytes: found ? convert(value) : null, receipt };
   };
   return (await runInBatches(call, keys, read, ({ bytes }) => bytes?.length ?? 0)).map(({ bytes }) => bytes);
 }
 
-async function mset(call: CommandCall): Promise<RespReply> {
-  const { words, session } = call;
-  if (words.count % 2 === 0) throw MSET_ARITY_ERROR;
-  const indexes = Array.from({ length: (words.count - 1) / 2 }, (_, index) => 1 + index * 2);
-  await runInBatches(call, indexes, (at) =>
-    session.turns.put(session.storedKey(words, at), { value: words.bytes(at + 1), ttlMs: undefined }, session.level),
-  );
+/** Returns the last value that MSET or MSETNX gives each key. Throws if any argument is invalid. */
+function parsePairs(keys: readonly string[], words: CommandArgs): [key: string, value: Uint8Array][] {
+  if (words.count % 2 === 0)
+    throw new ErrorReply(`ERR wrong number of arguments for '${words.name(0).toLowerCase()}' command`);
+  const pairs = new Map(keys.map((key, index) => [key, words.bytes(2 + 2 * index)]));
+  for (const value of pairs.values()) checkSize(value);
+  return [...pairs];
+}
+
+function mset(values: KeyValues, keys: readonly string[], words: CommandArgs): RespReply {
+  for (const [key, value] of parsePairs(keys, words)) values.set(key, { value, expiresAtMs: undefined });
   return OK;
+}
+
+async function msetKeyByKey(call: CommandCall, { keys, turns, level }: KeyAccess): Promise<RespReply> {
+  const pairs = parsePairs(keys, call.words);
+  await runInBatches(call, pairs, ([key, value]) => turns.put(key, { value, ttlMs: undefined }, level));
+  return OK;
+}
+
+function msetnx(values: KeyValues, keys: readonly string[], words: CommandArgs): RespReply {
+  if (parsePairs(keys, words).some(([key]) => values.get(key) !== null)) return 0;
+  mset(values, keys, words);
+  return 1;
 }
 
 function append(words: CommandArgs): Edit {
@@ -272,5 +301,5 @@ function withNewBytes(held: ExpiringValue | null, bytes: Buffer): ExpiringValue 
  */
 function checkSize(bytes: { readonly length: number }): void {
   const problem = valueProblem(bytes, 'bytes');
-  if (problem !== undefined) throw new ErrorReply(`ERR ${problem}`);
+  if (problem !== undefined) throw new LimitError(`ERR ${problem}`);
 }

@@ -54,10 +54,9 @@ export const UNSUPPORTED_GROUPS: readonly UnsupportedGroup[] = [
     instead: 'Store the value as bytes, and modify it atomically with `update` in the SDK',
   },
   {
-    what: 'multi-key transactions',
-    names: 'MSETNX RENAME RENAMENX COPY MOVE SWAPDB',
-    instead:
-      'Use SET key new IFEQ old for compare-and-set, or `transaction` in the SDK to change several keys atomically',
+    what: 'commands that copy keys or move them between databases',
+    names: 'COPY MOVE SWAPDB',
+    instead: 'WATCH and GET the key, then write it between MULTI and EXEC',
   },
   {
     what: 'functions',

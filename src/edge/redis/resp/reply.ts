@@ -31,6 +31,9 @@ export class ErrorReply extends Error {
   }
 }
 
+/** The error of a command that Redis would have run, but that exceeds a limit of Fulcrum. It has written nothing. */
+export class LimitError extends ErrorReply {}
+
 /** Name-value pairs: a map in RESP3, a flat array in RESP2. */
 export class MapReply {
   constructor(readonly entries: readonly (readonly [string, RespReply])[]) {}

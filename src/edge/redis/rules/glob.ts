@@ -1,7 +1,10 @@
 /** Redis glob patterns: `*`, `?`, `[a-c]`, `[^a]` and backslash escapes. */
 
-/** Matches a text against a pattern. Backtracks only to the last `*`, which avoids exponential running time. */
-export function matchesGlob(pattern: string, text: string): boolean {
+/**
+ * Matches a text against a pattern. With `isPrefix`, the text only has to be the start of a match. Backtracks only to
+ * the last `*`, which avoids exponential running time.
+ */
+export function matchesGlob(pattern: string, text: string, { isPrefix = false } = {}): boolean {
   let [at, from] = [0, 0];
   let [starAt, starFrom] = [-1, 0];
   while (from < text.length) {
@@ -21,7 +24,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
     }
   }
   while (pattern[at] === '*') at += 1;
-  return at === pattern.length;
+  return isPrefix || at === pattern.length;
 }
 
 /** Returns the part of the pattern before its first wildcard, unescaped. */

@@ -51,10 +51,10 @@ function fatal(cause: string): ScriptOutcome {
 }
 
 function outcomeOf(result: Lua.ReplyValue, { sha }: ScriptJob, key: ScriptKeyState): ScriptOutcome {
-  if (key.refusal !== undefined) return { reply: { error: key.refusal } };
+  if (key.refusal !== undefined) return { reply: { error: key.refusal }, isRefused: true };
   if (!Array.isArray(result)) {
     const { error } = plainReplyOf(result, 2) as { readonly error: string };
-    return { reply: { error: `${error.replace('\0', '')}. Nothing was written.` } };
+    return { reply: { error: `${error.replace('\0', '')}. Nothing was written.` }, isRefused: true };
   }
   const [kind, detail, value = null] = result as [Buffer, number, Lua.ReplyValue?];
   if (kind.toString() === 'returned') return { reply: plainReplyOf(value, detail as Protocol), next: key.next };

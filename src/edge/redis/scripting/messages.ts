@@ -29,6 +29,8 @@ export type PlainReply =
 
 export interface ScriptOutcome {
   readonly reply: PlainReply;
+  /** Set if the script exceeded a limit or did something that only Redis supports. It has written nothing. */
+  readonly isRefused?: true;
   /** The key's new state, or undefined if it is unchanged. It has no `value` if only the expiry changed. */
   readonly next?: { readonly value?: unknown; readonly expiresAtMs: number | undefined } | null;
   /** Whether the source does not compile. */

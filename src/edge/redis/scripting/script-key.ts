@@ -1,6 +1,6 @@
 /** The state of a script's key while the script runs. Implements `redis.call`. */
 import { CommandArgs } from '../resp/command-args.js';
-import { ErrorReply, StatusReply, type RespReply } from '../resp/reply.js';
+import { ErrorReply, LimitError, StatusReply, type RespReply } from '../resp/reply.js';
 import { unlessExpired, type Edit, type ExpiringValue } from '../store/read-modify-write.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
 
@@ -9,7 +9,7 @@ export type EditLookup = (
 ) => { readonly key: Uint8Array; readonly isWrite: boolean; readonly edit: Edit } | undefined;
 
 export class ScriptKeyState {
-  /** Set once the script has used an unsupported command or another key. `pcall` cannot undo that. */
+  /** Set once the script has used an unsupported command, another key or too large a value. `pcall` cannot undo that. */
   refusal: string | undefined;
   #currentValue: ExpiringValue | null;
 
@@ -31,6 +31,7 @@ export class ScriptKeyState {
     try {
       return this.#run(CommandArgs.of(words));
     } catch (error) {
+      if (error instanceof LimitError) this.refusal ??= error.message;
       if (error instanceof ErrorReply) return error;
       throw error;
     }

@@ -6,22 +6,22 @@
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../../core/errors.js';
 import type { Clock, Timer } from '../../../ports/clock.js';
-import { ErrorReply } from '../resp/reply.js';
+import { LimitError } from '../resp/reply.js';
 import type { ScriptJob, ScriptOutcome } from './messages.js';
 
 const TIME_LIMIT_MS = 1_000;
 /** Limit of the worker's JavaScript heap. Lua has a separate, fixed memory of 64 MiB. */
 const HEAP_MB = 128;
 
-const TIMEOUT_ERROR = new ErrorReply(
+const TIMEOUT_ERROR = new LimitError(
   `ERR The script was stopped after ${TIME_LIMIT_MS} ms. Nothing was written. Do less work in one script.`,
 );
-const CLOSED = new ErrorReply('TRYAGAIN The endpoint is shutting down. The script was not run.');
+const CLOSED = new LimitError('TRYAGAIN The endpoint is shutting down. The script was not run.');
 
 interface QueuedJob {
   readonly job: ScriptJob;
   readonly resolve: (outcome: ScriptOutcome) => void;
-  readonly reject: (error: ErrorReply) => void;
+  readonly reject: (error: LimitError) => void;
 }
 
 export class ScriptRunner {
@@ -94,7 +94,7 @@ export class ScriptRunner {
     worker.on('exit', (code) => lost(`exit code ${code}`));
   }
 
-  #fail(error: ErrorReply): void {
+  #fail(error: LimitError): void {
     this.#discardWorker();
     this.#finish(({ reject }) => reject(error));
   }
@@ -116,6 +116,6 @@ export class ScriptRunner {
   }
 }
 
-function workerFailureError(error: unknown): ErrorReply {
-  return new ErrorReply(`ERR The script worker failed (${messageOf(error)}). Nothing was written.`);
+function workerFailureError(error: unknown): LimitError {
+  return new LimitError(`ERR The script worker failed (${messageOf(error)}). Nothing was written.`);
 }

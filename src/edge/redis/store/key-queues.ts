@@ -9,6 +9,12 @@ import type { Level } from '../../../core/level.js';
 import { defaultLevel, isConsensus } from '../../../core/policy.js';
 import type { Clock } from '../../../ports/clock.js';
 import type { Random } from '../../../ports/random.js';
+import {
+  isBeyondTransactions,
+  KeyTransaction,
+  type TransactionPlan,
+  type TransactionResult,
+} from './key-transaction.js';
 import { RecentKeys } from './recent-keys.js';
 import { resolveUnknownOutcome } from './unknown-outcomes.js';
 import { retryTransient } from './transient-retry.js';
@@ -34,6 +40,9 @@ export type KeyStore = Pick<
   | 'compareAndSet'
   | 'increment'
   | 'resolve'
+  | 'snapshot'
+  | 'transaction'
+  | 'resolveTransaction'
   | 'listKeys'
   | 'pageKeys'
   | 'subscribeToKeys'
@@ -62,6 +71,13 @@ export type KeyRead = Pick<GetResult, 'found' | 'value' | 'receipt'>;
 /** Result of a SET. */
 type WriteResult = Pick<MutateResult, 'receipt'>;
 
+/** Adjacent snapshots in a key's queue. They come from different connections, so they may run concurrently. */
+interface SnapshotGroup {
+  /** The batch before the group. */
+  readonly after: Promise<unknown> | undefined;
+  readonly connections: Set<object>;
+}
+
 class KeyBatch {
   /** The batch's result. Its type depends on `kind`. */
   done!: Promise<unknown>;
@@ -71,9 +87,11 @@ class KeyBatch {
   put: PendingPut | undefined;
   /** The read-modify-write commands in this batch. Used only if `kind` is `change`. */
   waiting: PendingEdit[] = NO_EDITS;
+  /** Set if the batch is a snapshot. */
+  snapshots: SnapshotGroup | undefined;
 
   constructor(
-    readonly kind: 'read' | 'put' | 'delete' | 'change',
+    readonly kind: 'read' | 'put' | 'delete' | 'change' | 'transaction',
     readonly level: RequestedLevel,
   ) {}
 
@@ -87,7 +105,7 @@ const NO_EDITS: PendingEdit[] = [];
 export class KeyQueues {
   /** The last batch in each key's queue. */
   readonly #lastBatchByKey = new Map<string, KeyBatch>();
-  /** Recently written keys for which the cluster node in this process may still hold an older value. */
+  /** Recently written keys for which a read at ONE may still return an older value. */
   readonly #remoteWrites: RecentKeys;
   /** Read batches started in this event loop iteration. They are sent when it ends. */
   #unsentReadBatches: KeyBatch[] = [];
@@ -178,6 +196,41 @@ export class KeyQueues {
     });
   }
 
+  /**
+   * Runs a transaction after the earlier commands on its keys, and before the later ones. It enters all its queues at
+   * once, so transactions cannot deadlock. If the cluster cannot run it, `instead` takes its place in that order.
+   */
+  transact(
+    plan: TransactionPlan,
+    connection: object,
+    instead?: (queues: KeyQueues) => Promise<TransactionResult>,
+  ): Promise<TransactionResult> {
+    const places = plan.keys.map((key) => {
+      const before = this.#lastBatchByKey.get(key);
+      const isJoining = !plan.isWrite && before?.snapshots?.connections.has(connection) === false;
+      const group = isJoining ? before.snapshots! : { after: before?.done, connections: new Set<object>() };
+      group.connections.add(connection);
+      return { key, before, group };
+    });
+    const done = Promise.allSettled(places.flatMap(({ group }) => group.after ?? [])).then(async () => {
+      try {
+        return await new KeyTransaction(this.deps, plan).run();
+      } catch (error) {
+        if (instead === undefined || !isBeyondTransactions(error)) throw error;
+        return await instead(new KeyQueues(this.deps));
+      } finally {
+        // A commit is acknowledged before its values are visible to reads at ONE.
+        if (plan.isWrite) for (const key of plan.keys) this.#remoteWrites.add(key);
+      }
+    });
+    for (const { key, before, group } of places) {
+      const turn = new KeyBatch('transaction', undefined);
+      if (!plan.isWrite) turn.snapshots = group;
+      void this.#enqueue(key, turn, before, () => done);
+    }
+    return done;
+  }
+
   /** Appends a batch to the key's queue, starting it immediately if the queue is empty. */
   #enqueue<T>(key: string, turn: KeyBatch, before: KeyBatch | undefined, begin: () => Promise<T>): Promise<T> {
     this.#lastBatchByKey.set(key, turn);
@@ -185,7 +238,8 @@ export class KeyQueues {
     turn.done = done;
     const leave = (result: unknown): void => {
       if (this.#lastBatchByKey.get(key) === turn) this.#lastBatchByKey.delete(key);
-      if (turn.kind !== 'read') this.#trackRemoteWrite(key, result as Partial<WriteResult> | undefined);
+      if (turn.kind !== 'read' && turn.kind !== 'transaction')
+        this.#trackRemoteWrite(key, result as Partial<WriteResult> | undefined);
     };
     done.then(leave, leave);
     return done;
@@ -222,7 +276,7 @@ export class KeyQueues {
 
   /** Retries a put only if it was definitely not applied. A duplicate could overwrite a later write. */
   async #putAgain(key: string, put: PendingPut, level: RequestedLevel, error: unknown): Promise<WriteResult> {
-    const found = await resolveUnknownOutcome(this.deps, key, error);
+    const found = await resolveUnknownOutcome(this.deps, (id) => this.deps.store.resolve(key, id), error);
     return found?.receipt === undefined ? this.#put(key, put, level) : { receipt: found.receipt };
   }
 

@@ -80,7 +80,7 @@ export async function sendIncrement(
     return await retryTransient(deps.clock, () => deps.store.increment(key, by, { ...options(), min, max }));
   } catch (error) {
     if (error instanceof FulcrumError && error.definite && REFUSAL_CODES.includes(error.code)) return undefined;
-    if ((await resolveUnknownOutcome(deps, key, error)) === undefined) return undefined;
+    if ((await resolveUnknownOutcome(deps, (id) => deps.store.resolve(key, id), error)) === undefined) return undefined;
     const message =
       `the increment of ${JSON.stringify(key)} was applied once, but the response with its value was lost. ` +
       'Do not repeat it; read the key for its current value';

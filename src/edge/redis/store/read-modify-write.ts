@@ -169,14 +169,11 @@ class ReadModifyWrite {
       return await retryTransient(clock, () => {
         const terms = { expect, level, timeoutMs: this.#remainingMs() };
         if (next === null) return store.delete(key, terms);
-        if (before !== null && next.expiresAtMs === before.expiresAtMs)
-          return store.compareAndSet(key, next.value, { ...terms, keepExpiry: true });
-        const ttlMs = next.expiresAtMs === undefined ? undefined : Math.max(1, next.expiresAtMs - this.#nowMs());
-        return store.compareAndSet(key, next.value, { ...terms, ttlMs });
+        return store.compareAndSet(key, next.value, { ...terms, ...expiryOptions(before, next, this.#nowMs()) });
       });
     } catch (error) {
       if (error instanceof FulcrumError && RETRY_CODES.includes(error.code)) return undefined;
-      return resolveUnknownOutcome(this.deps, key, error);
+      return resolveUnknownOutcome(this.deps, (id) => store.resolve(key, id), error);
     }
   }
 
@@ -216,4 +213,14 @@ async function applyEdits(
 /** Returns null for a value that has expired. Apply it to the result of an edit before running the next edit. */
 export function unlessExpired(value: ExpiringValue | null, nowMs: number): ExpiringValue | null {
   return value?.expiresAtMs !== undefined && value.expiresAtMs <= nowMs ? null : value;
+}
+
+/** Returns the options that give a write the expiry of `next`. An unchanged expiry is kept exactly. */
+export function expiryOptions(
+  before: ExpiringValue | null,
+  { expiresAtMs }: ExpiringValue,
+  nowMs: number,
+): { readonly keepExpiry?: true; readonly ttlMs?: number } {
+  if (expiresAtMs === undefined) return {};
+  return expiresAtMs === before?.expiresAtMs ? { keepExpiry: true } : { ttlMs: Math.max(1, expiresAtMs - nowMs) };
 }
