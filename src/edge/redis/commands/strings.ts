@@ -176,7 +176,8 @@ function getex(words: CommandArgs, nowMs: number): Edit {
     // As in Redis, the time is checked only if the key exists.
     if (held === null) return { reply: null, next: null };
     const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, nowMs, 'getex');
-    return { reply: bytesOfValue(held.value), next: withExpiry(held.value, expiry, held) };
+    const isUnchanged = expiry === 'never' && held.expiresAtMs === undefined;
+    return { reply: bytesOfValue(held.value), next: isUnchanged ? held : withExpiry(held.value, expiry, held) };
   };
 }
 
