@@ -166,6 +166,8 @@ export class MemoryStore implements KeyStore {
     return expect === undefined ? this.#remove(key) : this.#conditional(key, expect, () => this.#remove(key));
   };
 
+  deleteUnlessLock: KeyStore['deleteUnlessLock'] = (key) => this.delete(key);
+
   #remove(key: string): MutateResult {
     const existed = this.#live(key) !== undefined;
     this.#kept.delete(key);

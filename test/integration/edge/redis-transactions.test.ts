@@ -165,3 +165,16 @@ test.serial('the limits and levels of transactions, and the events of a real clu
       t.deepEqual(((await listener.next()) as string[]).slice(2), ['__keyspace@0__:event:a', event], line);
   }
 });
+
+test.serial('a flush leaves a held lock, and the keys of other databases', async (t) => {
+  const redis = await endpoint(t);
+  await using client = await (await sharedCluster()).connect();
+  await using lease = await client.lock('job', { ttlMs: 60_000 });
+  for (const line of ['SET a 1', 'SELECT 1', 'SET a 1', 'SELECT 0', 'FLUSHDB']) t.is(await redis.say(line), 'OK');
+  t.deepEqual(await redis.say('KEYS *'), [lease.key]);
+  await redis.say('SELECT 1');
+  t.is(await redis.say('GET a'), '1');
+  t.is(await redis.say('FLUSHALL'), 'OK');
+  t.is(await redis.say('GET a'), null);
+  t.true((await client.get('job')).found);
+});

@@ -117,7 +117,7 @@ function flushCommand(name: string, scope: string, list: KeyLister): Command {
   };
 }
 
-/** Deletes every listed key that the client may read. Deletes nothing if there are more than `KEYS_MAX`. */
+/** Deletes every listed key that the client may read, except locks in use. Deletes nothing if there are more than `KEYS_MAX`. */
 async function flush(call: CommandCall, list: KeyLister): Promise<RespReply> {
   const { words, session } = call;
   if (words.count > 2 || (words.count === 2 && !['ASYNC', 'SYNC'].includes(words.name(1)))) throw SYNTAX_ERROR;
@@ -129,7 +129,7 @@ async function flush(call: CommandCall, list: KeyLister): Promise<RespReply> {
         `ERR There are more than ${KEYS_MAX} keys, and none was removed. Delete them in batches with SCAN and UNLINK.`,
       );
   }
-  await runInBatches(call, found, (key) => session.turns.delete(key, session.level));
+  await runInBatches(call, found, (key) => session.turns.deleteUnlessLock(key, session.level));
   return OK;
 }
 

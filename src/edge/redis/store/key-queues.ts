@@ -37,6 +37,7 @@ export type KeyStore = Pick<
   | 'get'
   | 'put'
   | 'delete'
+  | 'deleteUnlessLock'
   | 'compareAndSet'
   | 'increment'
   | 'resolve'
@@ -153,11 +154,18 @@ export class KeyQueues {
    * is read first.
    */
   delete(key: string, level: RequestedLevel): Promise<MutateResult> {
+    return this.#enqueueDelete(key, level, () => this.#delete(key, level));
+  }
+
+  /** Deletes a key for a flush, which leaves locks in use alone. */
+  deleteUnlessLock(key: string, level: RequestedLevel): Promise<WriteResult> {
+    return this.#enqueueDelete(key, level, () => this.deps.store.deleteUnlessLock(key, { level }));
+  }
+
+  #enqueueDelete<T>(key: string, level: RequestedLevel, send: () => Promise<T>): Promise<T> {
     const turn = new KeyBatch('delete', level);
     turn.isOpen = false;
-    return this.#enqueue(key, turn, this.#lastBatchByKey.get(key), () =>
-      retryTransient(this.deps.clock, () => this.#delete(key, level)),
-    );
+    return this.#enqueue(key, turn, this.#lastBatchByKey.get(key), () => retryTransient(this.deps.clock, send));
   }
 
   /**
