@@ -9,7 +9,7 @@ import { isIPv6, SocketAddress } from 'node:net';
 import { dirname, join } from 'node:path';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { ignoreInGit } from '../disk/git-ignore.js';
-import { PRIVATE_FILE, PRIVATE_FOLDER } from '../disk/private-files.js';
+import { PRIVATE_FOLDER } from '../disk/private-files.js';
 import { readText } from '../disk/text-files.js';
 import { writeUserFile } from '../disk/user-files.js';
 import {
@@ -200,8 +200,8 @@ export class CertificateFolder {
   async #write(name: string, cert: string, key?: string): Promise<void> {
     // The manual keeps the tokens of users in this folder too.
     await ignoreInGit(this.path, '*.key', '*.token');
-    if (key !== undefined) await writeUserFile(this.#filePath(name, 'key'), key, PRIVATE_FILE);
-    await writeUserFile(this.#filePath(name, 'pem'), cert, PRIVATE_FILE);
+    if (key !== undefined) await writeUserFile(this.#filePath(name, 'key'), key);
+    await writeUserFile(this.#filePath(name, 'pem'), cert);
   }
 
   #filePath(name: string, extension: Extension): string {

@@ -5,7 +5,6 @@ import { dirname, resolve } from 'node:path';
 import type { NodeTopology, Topology } from '../../core/cluster-file/topology.js';
 import { formatTopology, parseClusterFile } from './cluster-json.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { PRIVATE_FILE } from '../disk/private-files.js';
 import { decodeText, readText } from '../disk/text-files.js';
 import { writeUserFile } from '../disk/user-files.js';
 import { clusterSecret } from './cluster-secret.js';
@@ -46,7 +45,7 @@ export async function writeClusterFile(path: string, topology: Topology): Promis
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   const previous = await readTextIfExists(file);
-  await writeUserFile(file, formatTopology(topology, previous), PRIVATE_FILE);
+  await writeUserFile(file, formatTopology(topology, previous));
   await clusterSecret(file);
   return { file, topology };
 }

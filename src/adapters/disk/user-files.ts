@@ -1,6 +1,7 @@
 /**
  * Writes a file whose path a user chose or may have prepared, such as an export, the cluster file or a key. The result
- * is that of a shell's `>`, except that a regular file changes only once the new content is complete.
+ * is that of a shell's `>`, except that a new file is private, and a regular file changes only once the new content is
+ * complete.
  */
 import { randomInt } from 'node:crypto';
 import { constants, createReadStream, createWriteStream, type Stats } from 'node:fs';
@@ -11,16 +12,13 @@ import { pipeline } from 'node:stream/promises';
 import { isDiskError } from './disk-errors.js';
 import { PRIVATE_FILE } from './private-files.js';
 
-/** The mode that a shell gives a new file, before the umask. */
-const ORDINARY_FILE = 0o666;
-
 type Content = string | AsyncIterable<string>;
 
 /**
  * Follows symbolic links, also dangling ones, and writes directly into a pipe or device. An existing file keeps its
- * mode and owner, and a new one gets `mode`.
+ * mode and owner, and a new one is private.
  */
-export async function writeUserFile(path: string, content: Content, mode = ORDINARY_FILE): Promise<void> {
+export async function writeUserFile(path: string, content: Content): Promise<void> {
   const old = await stat(path).catch((error: unknown) => {
     if (!isDiskError(error, 'missing')) throw error;
     return undefined;
@@ -32,7 +30,7 @@ export async function writeUserFile(path: string, content: Content, mode = ORDIN
   const canOverwrite = old !== undefined && (await succeeds(access(target, constants.W_OK)));
   const canRename = !canOverwrite || (await succeeds(access(dirname(target), constants.W_OK)));
   const draft = `${canRename ? target : join(tmpdir(), basename(target))}.${randomInt(2 ** 47)}.tmp`;
-  const handle = await open(draft, 'wx', old === undefined ? mode : PRIVATE_FILE);
+  const handle = await open(draft, 'wx', PRIVATE_FILE);
   try {
     let isAlike = false;
     try {

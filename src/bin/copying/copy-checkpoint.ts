@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { PRIVATE_FILE } from '../../adapters/disk/private-files.js';
 import { writeUserFile } from '../../adapters/disk/user-files.js';
 
 export class CopyCheckpoint {
@@ -27,7 +26,7 @@ export class CopyCheckpoint {
   }
 
   async write(cursor: string): Promise<void> {
-    await writeUserFile(this.file, cursor, PRIVATE_FILE);
+    await writeUserFile(this.file, cursor);
   }
 
   /** Deletes the checkpoint after a completed copy. */

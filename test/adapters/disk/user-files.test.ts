@@ -52,7 +52,7 @@ test('a write through any chain of links changes only the content, and a failed 
       if (fails) throw new Error('the source failed');
       yield 'content';
     }
-    const writing = writeUserFile(join(volume, `${kinds.length}`), content(), 0o600);
+    const writing = writeUserFile(join(volume, `${kinds.length}`), content());
     if (fails) {
       await t.throwsAsync(writing, { message: 'the source failed' });
       t.deepEqual([stateOf(file), fs.readdirSync(volume)], [before, names]);

@@ -7,17 +7,20 @@ import test from 'ava';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { cliIn, workFolder } from './run-cli.js';
 
-test('export keeps a mode, a link and a named pipe, and writes only data to standard output', async (t) => {
+test('export creates a private file, keeps a mode, a link and a named pipe, and writes only data to standard output', async (t) => {
   const cluster = await sharedCluster({ nodes: 1 });
   await (await clientOf(t, cluster)).put('k', 'v');
   const line = '{"key":"k","value":"v"}\n';
   const folder = await workFolder(t);
   const exportTo = (file: string) => cliIn(folder)('export', file, '--cluster', cluster.file);
   const [file, link, pipe] = [join(folder, 'file'), join(folder, 'link'), join(folder, 'pipe')];
-  writeFileSync(file, 'old', { mode: 0o600 });
+  await exportTo(file);
+  t.is(statSync(file).mode & 0o777, 0o600);
+  writeFileSync(file, 'old');
+  chmodSync(file, 0o640);
   symlinkSync('file', link);
   await exportTo(link);
-  t.deepEqual([readFileSync(file, 'utf8'), statSync(file).mode & 0o777], [line, 0o600]);
+  t.deepEqual([readFileSync(file, 'utf8'), statSync(file).mode & 0o777], [line, 0o640]);
 
   execFileSync('mkfifo', [pipe]);
   t.is((await Promise.all([readFile(pipe, 'utf8'), exportTo(pipe)]))[0], line);
