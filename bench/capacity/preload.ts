@@ -39,6 +39,7 @@ type Preload = Pick<StepPlan, 'data' | 'keys' | 'valueBytes' | 'seed'>;
 export async function preload(plan: Preload): Promise<void> {
   const now = Date.now() * 1_000;
   const files = generateBackupFiles({
+    hasIdempotencyRecords: () => true,
     cluster: 'generated',
     entries: entriesOf(plan, now),
     clock: () => now,

@@ -155,7 +155,7 @@ export function toReceipt(shape: ReceiptShape, version: string | undefined, serv
   return shape.local === undefined ? receipt : { ...receipt, local: shape.local };
 }
 
-function undecodableValueError(key: string, cause: unknown): FulcrumError {
+export function undecodableValueError(key: string, cause: unknown): FulcrumError {
   const reason = messageOf(cause);
   const message =
     `the value of ${JSON.stringify(key)} was read but cannot be decoded as MessagePack: ${reason}. ` +

@@ -74,7 +74,8 @@ export class Coordinator {
 
   /** Whether a read uses consensus. The cluster's own reads always do, so it never acts on an uncommitted write. */
   #isConsistent({ key, level, request }: PendingRequest<GetRequest>): boolean {
-    return isConsensus(this.#policy, level) || isReservedKey(key) || request.validation !== undefined;
+    const isInternal = isReservedKey(key) || request.validation !== undefined || request.includesState === true;
+    return isInternal || isConsensus(this.#policy, level);
   }
 
   #createReadBatch(level: Level, replicas: number): ReadBatch {

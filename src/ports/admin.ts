@@ -47,7 +47,7 @@ export interface RefusedChange {
 }
 
 /**
- * Receives the records read for a backup (null for a key with no value), and the replicas that missed any of the reads.
+ * Receives the records read for a backup (null for a key without one), and the replicas that missed any of the reads.
  */
 export type RecordsCallback = (
   error: Error | null,
@@ -95,6 +95,10 @@ export interface RecordsRequest {
   readonly ballots: readonly string[];
   /** Whether the node first gives the cluster an identity, unless it has one. */
   readonly createsIdentity?: boolean | undefined;
+  /** Whether a deleted key has a record too. */
+  readonly withTombstones?: boolean | undefined;
+  /** Whether the records keep their retained outcomes. */
+  readonly withRetained?: boolean | undefined;
 }
 
 /** How long a backup waits for a slow node to list its keys. That node may hold the only copy of a write at ONE. */
@@ -106,6 +110,12 @@ export interface BallotPage extends RecordsRequest {
   readonly through: string;
   /** The nodes that did not list their keys. */
   readonly missing: readonly string[];
+  /** The keys that have a tombstone. */
+  readonly deletedKeys: readonly string[];
+  readonly deletedBallots: readonly string[];
+  readonly clock: Micros;
+  /** False for a page of user keys, and if a node of release 0.6.0 took part. */
+  readonly listsIdempotencyRecords: boolean;
 }
 
 export interface RecordReport {

@@ -86,7 +86,16 @@ class FakeNode implements AdminCalls {
   }
 
   ballots(): ReturnType<AdminCalls['ballots']> {
-    return this.#unlessDown({ keys: [], ballots: [], through: '', missing: [] });
+    return this.#unlessDown({
+      keys: [],
+      ballots: [],
+      through: '',
+      missing: [],
+      deletedKeys: [],
+      deletedBallots: [],
+      clock: 0,
+      listsIdempotencyRecords: false,
+    });
   }
 
   records(): ReturnType<AdminCalls['records']> {

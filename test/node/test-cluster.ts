@@ -3,6 +3,7 @@ import { UNLIMITED_SPACE } from '../../src/ports/disk-space.js';
 import { HEARTBEAT_QUIET_MS } from '../../src/core/defaults.js';
 import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Level } from '../../src/core/level.js';
+import type { Ballot } from '../../src/core/register/ballot.js';
 import type { ReplicationForm, Operation } from '../../src/core/register/operation.js';
 import { defaultLevel, replicationFormOf, type Policy } from '../../src/core/policy.js';
 import type {
@@ -51,6 +52,8 @@ export interface ClusterOptions {
   /** False leaves it to the test to start the nodes. */
   readonly startsNodes?: boolean;
   readonly tombstoneGraceMs?: number;
+  /** The ballot floor that the nodes start with, as after a restore. */
+  readonly floor?: Ballot;
   /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
   /** The nodes' source of random numbers. Default: always 0.5. */
@@ -212,6 +215,7 @@ export class TestCluster {
     {
       cacheBytesMax = CACHE_BYTES,
       tombstoneGraceMs,
+      floor,
       counterfactualShare,
       transferLimits,
       zones,
@@ -241,6 +245,7 @@ export class TestCluster {
       recordCodec,
       memory: {
         ...decodeMetadata([], cluster.policy),
+        ...(floor && { floor }),
         membershipConfig: initialConfigOf({ ...cluster, zones, addresses: addressesOf(cluster.nodes) }),
       },
       isWalIntact: true,

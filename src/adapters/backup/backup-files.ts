@@ -1,5 +1,5 @@
 /** Produces and reads a backup as a sequence of files: the part files first, then the manifest. */
-import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
+import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import {
@@ -40,12 +40,14 @@ interface BackupContents extends Pick<Manifest, 'cluster' | 'identity'> {
   readonly overrides?: AsyncIterable<readonly BackupEntry[]> | undefined;
   /** Returns the highest clock value that any node has reported. */
   readonly clock: () => Micros;
+  /** Is asked after the last entry. */
+  readonly hasIdempotencyRecords: () => boolean;
   /** Replicas that did not respond for some keys. The set grows while `entries` is consumed. */
   readonly missing: ReadonlySet<string>;
 }
 
 export async function* generateBackupFiles(
-  { cluster, identity, entries, overrides, clock, missing }: BackupContents,
+  { cluster, identity, entries, overrides, clock, hasIdempotencyRecords, missing }: BackupContents,
   partBytes = PART_BYTES,
 ): AsyncGenerator<BackupFile, void, undefined> {
   const begunAt = new Date().toISOString();
@@ -70,10 +72,11 @@ export async function* generateBackupFiles(
   const sum = (count: (part: ManifestPart) => number): number => parts.reduce((all, part) => all + count(part), 0);
   yield* pack(entries, false);
   const copied = sum(({ keys }) => keys);
+  const copiedParts = parts.length;
   if (overrides !== undefined) yield* pack(overrides, true);
   const overriding = sum(({ keys }) => keys) - copied;
   yield packManifest({
-    format: overriding > 0 ? FORMAT_WITH_OVERRIDES : FORMAT,
+    format: parts.length > copiedParts ? FORMAT_WITH_OVERRIDES : FORMAT,
     cluster,
     identity,
     begunAt,
@@ -82,6 +85,7 @@ export async function* generateBackupFiles(
     missing: [...missing].sort(),
     keys: copied,
     ...(overriding > 0 && { overrides: overriding }),
+    hasIdempotencyRecords: hasIdempotencyRecords(),
     bytes: sum(({ bytes }) => bytes),
     parts,
   });
@@ -89,9 +93,12 @@ export async function* generateBackupFiles(
 
 async function packAndDescribePart(entries: readonly BackupEntry[], position?: number): Promise<PackedPart> {
   const file = await packPart({ entries, position });
-  const keys = entries.filter(({ key }) => !isReservedKey(key)).length;
   const [first, last] = [entries[0]!.key, entries.at(-1)!.key];
-  return { file, listed: { file: file.name, bytes: file.bytes.length, keys, first, last } };
+  return { file, listed: { file: file.name, bytes: file.bytes.length, keys: countUserKeys(entries), first, last } };
+}
+
+export function countUserKeys(entries: readonly BackupEntry[]): number {
+  return entries.filter(({ key }) => !isReservedKey(key)).length;
 }
 
 function lastOfEachKey(entries: readonly BackupEntry[]): BackupEntry[] {
@@ -153,5 +160,6 @@ export async function readBackup(
 }
 
 function describePartKeys({ keys, first, last }: ManifestPart): string {
+  if (isIdempotencyRecordKey(last)) return 'idempotency records';
   return `${keys} keys from ${JSON.stringify(first)} to ${JSON.stringify(last)}`;
 }

@@ -1,9 +1,6 @@
 /** Reads the records of a backup's listed keys in order, with several requests in flight. */
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
-import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
-import { USERS_KEY } from '../../core/access/permissions.js';
 import type { RecordsRequest } from '../../ports/admin.js';
-import { viewRecord } from '../disk/record-codec.js';
 import type { BackupEntry } from './part-files.js';
 import type { RecordReader } from './record-reader.js';
 
@@ -17,23 +14,25 @@ const FIRST_REQUEST_KEYS = 32;
 
 type EntryBatches = AsyncGenerator<readonly BackupEntry[], void>;
 
-/** Yields the user accounts, and then the listed keys that have a value and are not the wait queue of a lock. */
-export async function* readBackupEntries(pages: AsyncIterable<RecordsRequest>, reader: RecordReader): EntryBatches {
-  const users = prefetchFirstBatch(reader.batches({ keys: [USERS_KEY], ballots: [] }));
-  const inFlight = [users];
+/** Yields the records of the listed keys. */
+export async function* readListedEntries(pages: AsyncIterable<RecordsRequest>, reader: RecordReader): EntryBatches {
+  const inFlight: EntryBatches[] = [];
   let requestKeys = FIRST_REQUEST_KEYS;
+  // Only one request is sent before a reply has shown the size of the values.
+  let inFlightMax = 1;
   async function* oldest(): EntryBatches {
-    const batches = inFlight.shift()!;
-    for await (const entries of batches) {
-      if (batches !== users) requestKeys = keysPerRequest(entries);
-      yield entries.filter(({ key, record }) => !(mayBeLockQueue(key) && isLockQueue(key, viewRecord(record).state!)));
+    for await (const entries of inFlight.shift()!) {
+      requestKeys = keysPerRequest(entries);
+      inFlightMax = IN_FLIGHT_MAX;
+      yield entries;
     }
   }
-  for await (const { keys, ballots } of pages) {
+  for await (const { keys, ballots, withTombstones } of pages) {
     for (let at = 0; at < keys.length;) {
-      if (inFlight.length === IN_FLIGHT_MAX) yield* oldest();
+      if (inFlight.length === inFlightMax) yield* oldest();
       const end = at + requestKeys;
-      inFlight.push(prefetchFirstBatch(reader.batches({ keys: keys.slice(at, end), ballots: ballots.slice(at, end) })));
+      const request = { keys: keys.slice(at, end), ballots: ballots.slice(at, end), withTombstones };
+      inFlight.push(prefetchFirstBatch(reader.batches(request)));
       at = end;
     }
   }

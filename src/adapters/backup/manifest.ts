@@ -24,8 +24,10 @@ export interface Manifest {
   readonly missing?: readonly string[];
   /** The number of keys in the copy, before any overriding parts. */
   readonly keys: number;
-  /** The number of entries in overriding parts, which are the last of `parts`. Absent in format 1. */
+  /** The number of user keys in overriding parts, which are the last of `parts`. Absent if there is none. */
   readonly overrides?: number;
+  /** False if a node could not list them. Absent in the backups of older releases, which have none. */
+  readonly hasIdempotencyRecords?: boolean;
   /** Total size of the backup's part files, in bytes. */
   readonly bytes: number;
   readonly parts: readonly ManifestPart[];

@@ -15,6 +15,8 @@ export interface BackupEntry {
   readonly record: Uint8Array;
 }
 
+export type BackupPages = AsyncIterable<readonly BackupEntry[]>;
+
 /** In an overriding part, the record of a key that has no value any more. */
 export const DELETED_RECORD = new Uint8Array(0);
 

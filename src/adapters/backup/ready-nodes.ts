@@ -1,6 +1,6 @@
 /** Finds the nodes that can serve a backup, and keeps an Admin connection to each. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { isAccessDenied, type FulcrumError } from '../../core/errors.js';
+import { isAccessDenied, retryableRefusal, type FulcrumError } from '../../core/errors.js';
 import { Ring } from '../../core/placement/ring.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
 
@@ -16,6 +16,10 @@ const STATUS_TIMEOUT_MS = 2_000;
 const RETRY_DELAY_MS = 250;
 /** How often to connect through a load balancer in search of the nodes, per node of the cluster. */
 const DIALS_PER_NODE = 6;
+
+export function noNodeReady(): FulcrumError {
+  return retryableRefusal('UNAVAILABLE', 'No node is ready and reachable. Run the command again when a majority is');
+}
 
 export class ReadyNodes {
   /** The connections to the nodes that were ready at the last refresh, by node name. */
@@ -50,6 +54,15 @@ export class ReadyNodes {
   /** Returns the key's ready replicas, in ring order. Until the next refresh, equal lists are the same object. */
   replicasOf(key: string): readonly string[] {
     return this.ready.size === 0 ? [] : this.#readyReplicas.get(this.#ring.replicasOf(key))!;
+  }
+
+  /** Returns the first success of a call to every address. Unlike {@link discover}, it needs no admin permission. */
+  askAny<Answer>(call: (node: AdminCalls) => Promise<Answer>): Promise<Answer> {
+    const addresses = [...new Set([...this.entries, ...this.addresses])];
+    return Promise.any(addresses.map((address) => call(this.#connectionTo(address)))).catch((error: unknown) => {
+      const errors: unknown[] = (error as AggregateError).errors;
+      throw errors.find(isAccessDenied) ?? errors[0];
+    });
   }
 
   /** Looks for the nodes, unless some are known. */

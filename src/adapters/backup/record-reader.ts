@@ -31,12 +31,12 @@ export class RecordReader {
   ) {}
 
   /**
-   * Returns the records in the given order, skipping keys without a value. Throws if a key stays unreadable for
+   * Returns the records in the given order, skipping keys that have none. Throws if a key stays unreadable for
    * `RETRY_TIMEOUT_MS`.
    */
   async read(
     keys: readonly string[],
-    options?: Pick<RecordsRequest, 'createsIdentity'>,
+    options?: Omit<RecordsRequest, 'keys' | 'ballots'>,
   ): Promise<readonly BackupEntry[]> {
     const entries: BackupEntry[] = [];
     for await (const batch of this.batches({ keys, ballots: [], ...options })) entries.push(...batch);
@@ -119,7 +119,7 @@ export class RecordReader {
 
 function noReplicaReady(key: string): FulcrumError {
   const message =
-    `No replica of ${JSON.stringify(key)} is ready and reachable. Nothing was changed; run the backup again when ` +
-    'the replicas are. Part files that were already saved are reused';
+    `No replica of ${JSON.stringify(key)} is ready and reachable. Nothing was changed; run the command again when ` +
+    'the replicas are. A backup reuses the part files that it has saved';
   return retryableRefusal('UNAVAILABLE', message);
 }

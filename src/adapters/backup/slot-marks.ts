@@ -5,10 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
-import { FIRST_SLOT, type MarkChange, type MarkResult } from '../../core/transaction/mark-change.js';
+import { FIRST_SLOT, type MarkChange, type MarkRequest, type MarkResult } from '../../core/transaction/mark-change.js';
 import { SLOT_COUNT, slotKey } from '../../core/transaction/slot.js';
 import type { AdminCalls } from '../../ports/admin.js';
-import { RETRY_TIMEOUT_MS, type ReadyNodes } from './ready-nodes.js';
+import { noNodeReady, RETRY_TIMEOUT_MS, type ReadyNodes } from './ready-nodes.js';
 
 const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 /**
@@ -17,12 +17,16 @@ const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
  */
 const TIMEOUT_MS = 8_000;
 
+/** Asks whether transactions are enabled, and changes nothing. Every user may send it. */
+export const TRANSACTIONS_QUESTION: MarkRequest = { action: 'take', backup: 'question', pauseMs: 0, slots: [] };
+export const ENABLED_DURING_COPY = 'Transactions were enabled during the copy';
+
 type SlotMarkChange = Omit<MarkChange, 'backup'>;
 
 /** Transactions may have committed without the backup learning their keys. Only a new backup can be consistent. */
 export class UntrackedTransactions extends FulcrumError {
   constructor(readonly why: string) {
-    const message = `${why}, so the backup could hold only part of a transaction. It was not completed, and any previous backup is unchanged. Run it again.`;
+    const message = `${why}, so the result could hold only part of a transaction. It was not completed, and any previous backup or export is unchanged. Run it again.`;
     super({ code: 'UNAVAILABLE', message, definite: true, retryable: true });
   }
 }
@@ -38,12 +42,11 @@ export class SlotMarks {
 
   /** Whether transactions had been enabled when this was called. Changes nothing. */
   async areNeeded(): Promise<boolean> {
-    const request = { action: 'take', backup: this.#backupId, pauseMs: 0, slots: [] } as const;
     const endMs = performance.now() + RETRY_TIMEOUT_MS;
     await this.nodes.discover();
     for (let tries = 0; ; tries += 1) {
       try {
-        return (await this.#nodeFor(FIRST_SLOT, tries).marks(request, TIMEOUT_MS)).isEnabled;
+        return (await this.#nodeFor(FIRST_SLOT, tries).marks(TRANSACTIONS_QUESTION, TIMEOUT_MS)).isEnabled;
       } catch (error) {
         if (performance.now() > endMs) throw error;
         await this.nodes.recoverFrom(error as Error);
@@ -71,11 +74,14 @@ export class SlotMarks {
 
   /** Tries once to remove the marks. Any that remain expire. */
   async remove(): Promise<void> {
-    if (this.#marksBySlot.size > 0) await this.#send({ action: 'remove', pauseMs: 0 }, new Set(ALL_SLOTS), 0);
+    if (this.#marksBySlot.size === 0) return;
+    // A removed mark must not count as lost.
+    this.#marksBySlot.clear();
+    await this.#send({ action: 'remove', pauseMs: 0 }, new Set(ALL_SLOTS), 0);
   }
 
   throwIfLost(): void {
-    if (this.#hasLostMark) throw new UntrackedTransactions('The backup lost contact with the cluster for too long');
+    if (this.#hasLostMark) throw new UntrackedTransactions('The command lost contact with the cluster for too long');
   }
 
   async #changeMarks(change: SlotMarkChange, slots: readonly number[], retryMs = RETRY_TIMEOUT_MS): Promise<void> {
@@ -129,13 +135,9 @@ export class SlotMarks {
   }
 }
 
-function noNodeReady(): FulcrumError {
-  return retryableRefusal('UNAVAILABLE', 'No node is ready and reachable. Run the backup again when a majority is');
-}
-
 function markingFailedError(cause: Error): FulcrumError {
   const message =
-    `The backup could not track transactions (${cause.message}). Any previous backup is unchanged. Run it again ` +
+    `The command could not track transactions (${cause.message}). Any previous backup or export is unchanged. Run it again ` +
     'when the cluster accepts writes, or add --no-atomic.';
   return retryableRefusal('UNAVAILABLE', message, cause);
 }

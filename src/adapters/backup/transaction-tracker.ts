@@ -4,7 +4,7 @@ import { compareKeys } from '../../core/scan/key-range.js';
 import { PAUSE_MAX_MS } from '../../core/transaction/mark-change.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { DELETED_RECORD, type BackupEntry } from './part-files.js';
-import { UntrackedTransactions, type SlotMarks } from './slot-marks.js';
+import { ENABLED_DURING_COPY, UntrackedTransactions, type SlotMarks } from './slot-marks.js';
 import type { RateLimit } from './rate-limit.js';
 
 const MARK_RENEW_INTERVAL_MS = 3_000;
@@ -69,7 +69,7 @@ export class TransactionTracker {
   async *overrides(limit?: RateLimit): AsyncGenerator<readonly BackupEntry[]> {
     const { marks } = this.deps;
     if (!this.#isTracking) {
-      if (await marks.areNeeded()) throw new UntrackedTransactions('Transactions were enabled during the backup');
+      if (await marks.areNeeded()) throw new UntrackedTransactions(ENABLED_DURING_COPY);
       return;
     }
     let previous = Infinity;
@@ -131,7 +131,7 @@ export class TransactionTracker {
 
 function backupTooSlowError(keys: number): Error {
   const message =
-    `The backup could not read the last ${keys} keys that transactions wrote within a pause of ${PAUSE_MAX_MS / 1_000} s. ` +
-    'Any previous backup is unchanged. Run it closer to the cluster or under less load, or add --no-atomic.';
+    `The command could not read the last ${keys} keys that transactions wrote within a pause of ${PAUSE_MAX_MS / 1_000} s. ` +
+    'Any previous backup or export is unchanged. Run it closer to the cluster or under less load, or add --no-atomic.';
   return retryableRefusal('TIMEOUT', message);
 }

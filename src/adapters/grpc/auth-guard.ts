@@ -73,7 +73,7 @@ export class AuthGuard {
       Object.entries(handlers).map(([method, handle]) => {
         const guarded = (call: Call & { request: unknown }, answer?: sendUnaryData<object>): void => {
           const who = this.identify(call);
-          const why = 'details' in who ? who : (this.#checkPermission(who, 'admin') ?? parseRequest(call));
+          const why = 'details' in who ? who : (this.checkPermission(who, 'admin') ?? parseRequest(call));
           if (why === undefined) {
             audit(method, who as Identity, call.request);
             if (answer === undefined) this.watch(call, () => this.#recheck(call, who as Identity));
@@ -101,11 +101,11 @@ export class AuthGuard {
   }
 
   #recheck(call: Call, who: Identity): void {
-    const why = this.#checkPermission(who, 'admin');
+    const why = this.checkPermission(who, 'admin');
     if (why !== undefined) call.emit('error', why);
   }
 
-  #checkPermission(who: Identity, right: Right): CallStatus | undefined {
+  checkPermission(who: Identity, right: Right): CallStatus | undefined {
     const why = this.access.refusal(who, right, '');
     return why && refusal(why.code, why.message);
   }

@@ -13,6 +13,7 @@ import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { adminHandlers, type AdminHandlerDeps } from './admin/admin-server.js';
 import { inspectHandler } from './admin/inspect-server.js';
+import { marksHandler } from './admin/marks-server.js';
 import { userHandlers } from './admin/user-server.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import { chaosHandlers } from './admin/chaos-server.js';
@@ -128,6 +129,7 @@ class RunningServer implements GrpcServer {
     this.#server.addService(withDeferredParsing(ADMIN_SERVICE), {
       ...guard.forAdmins(handlers, this.#audit),
       Inspect: inspectHandler(options, guard),
+      Marks: marksHandler(options.admin, guard),
     });
     this.#server.addService(withDeferredParsing(CHAOS_SERVICE), guard.forAdmins(chaosHandlers(options.chaos)));
     this.#health.addToServer(this.#server);

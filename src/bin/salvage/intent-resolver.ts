@@ -13,8 +13,8 @@ export class IntentResolver {
   constructor(private readonly isEmptySlotInDoubt: (slot: number) => boolean) {}
 
   /**
-   * Remembers the commits in a transaction slot, or returns false if the key is not a slot. Slots sort before every key
-   * that a transaction can write, so they are all known when such a key is resolved.
+   * Remembers the commits in a transaction slot, or returns false if the key is not a slot. Slots sort before every user
+   * key, so they are all known when such a key is resolved.
    */
   addSlot(key: string, { record, isInDoubt }: ChosenRecord): boolean {
     const number = slotNumber(key);

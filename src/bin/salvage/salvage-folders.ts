@@ -3,16 +3,18 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateBackupFiles } from '../../adapters/backup/backup-files.js';
 import { saveBackup } from '../../adapters/backup/backup-folder.js';
-import type { BackupEntry } from '../../adapters/backup/part-files.js';
+import type { BackupEntry, BackupPages } from '../../adapters/backup/part-files.js';
 import { encodeRecord } from '../../adapters/disk/record-codec.js';
 import { ALL_KEYS, SpanSet, textKey, type ByteKey, type KeySpan } from '../../adapters/salvage/byte-keys.js';
 import { KeySorter } from '../../adapters/salvage/key-sorter.js';
 import { StoredRecords } from '../../adapters/salvage/stored-records.js';
-import { isReservedKey } from '../../core/idempotency/idempotency-record.js';
+import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import { USERS_KEY } from '../../core/access/permissions.js';
 import type { Membership } from '../../core/placement/ring.js';
+import { IDEMPOTENCY_RECORDS } from '../../core/scan/key-range.js';
 import { slotKey, slotNumber } from '../../core/transaction/slot.js';
 import type { Progress } from '../terminal/progress.js';
+import { SalvagedIdempotency } from './salvaged-idempotency.js';
 import { IntentResolver } from './intent-resolver.js';
 import type { SalvagedCopy } from './salvaged-copy.js';
 import { CopySpool } from './copy-spool.js';
@@ -50,6 +52,8 @@ export interface SalvageResult {
   readonly membership: Membership | undefined;
   /** Whether the users and their permissions may be lost or outdated. */
   readonly areUsersInDoubt: boolean;
+  /** Whether idempotency records may be lost or outdated. */
+  readonly areOpIdsInDoubt: boolean;
 }
 
 interface SpooledSource extends SalvageSource {
@@ -64,9 +68,16 @@ export async function salvageFolders(options: SalvageOptions): Promise<SalvageRe
   for (const source of options.sources)
     sources.push(await spoolSource(source, join(options.scratch, `source${sources.length}`), options));
   const vote = new ReplicaVote(sources);
-  const merge = new SourceMerger(sources, vote, options.onListed);
+  using idempotency = new SalvagedIdempotency();
+  const merge = new SourceMerger(sources, vote, idempotency, options.onListed);
   const progress = options.progress(`write ${options.to}`, undefined, 'keys');
-  const contents = { cluster: options.cluster, entries: merge.pages(progress), clock: () => merge.clock };
+  const contents = {
+    cluster: options.cluster,
+    entries: merge.pages(progress),
+    overrides: merge.idempotencyRecords(),
+    clock: () => merge.clock,
+    hasIdempotencyRecords: () => true,
+  };
   await saveBackup(options.to, generateBackupFiles({ ...contents, missing: new Set() })).finally(() => progress.stop());
   const damage = options.sources.flatMap(({ folder }, index) => {
     const problem = vote.outdated[index];
@@ -75,7 +86,11 @@ export async function salvageFolders(options: SalvageOptions): Promise<SalvageRe
   });
   // Reserved keys sort first.
   const spans = vote.doubtfulSpans.filter(({ to }) => to !== '' && !isReservedKey(to));
-  return { keys: merge.keys, spans, damage, membership: vote.membership, areUsersInDoubt: merge.areUsersInDoubt };
+  const { keys, areUsersInDoubt } = merge;
+  const areOpIdsInDoubt =
+    idempotency.isInDoubt ||
+    vote.doubtfulSpans.some(({ from, to }) => from < IDEMPOTENCY_RECORDS.to && to >= IDEMPOTENCY_RECORDS.from);
+  return { keys, spans, damage, membership: vote.membership, areUsersInDoubt, areOpIdsInDoubt };
 }
 
 async function spoolSource(
@@ -93,7 +108,8 @@ async function spoolSource(
   async function* needed(): AsyncGenerator<[ByteKey, SalvagedCopy]> {
     let count = 0;
     for await (const [key, copy] of copiesOf(survey, records, sorter)) {
-      if (isReservedKey(key) && key !== USERS_KEY && slotNumber(key) === undefined) continue;
+      const isNeeded = !isReservedKey(key) || key === USERS_KEY || isIdempotencyRecordKey(key);
+      if (!isNeeded && slotNumber(key) === undefined) continue;
       reading.update((count += 1));
       yield [key, copy];
     }
@@ -129,6 +145,7 @@ class SourceMerger {
   constructor(
     private readonly sources: readonly SpooledSource[],
     private readonly vote: ReplicaVote,
+    private readonly idempotency: SalvagedIdempotency,
     private readonly onListed: SalvageOptions['onListed'],
   ) {
     this.areUsersInDoubt = this.#chooseForUnseenKey(USERS_KEY).isInDoubt;
@@ -154,9 +171,14 @@ class SourceMerger {
     yield page;
   }
 
+  /** Call this after {@link pages}. */
+  async *idempotencyRecords(): BackupPages {
+    for (const entry of this.idempotency.entries(this.#intentResolver)) yield [entry];
+  }
+
   #entryOf(key: string, chosen: ChosenRecord): BackupEntry | undefined {
     this.clock = Math.max(this.clock, chosen.record?.accepted.time ?? 0, chosen.record?.maxOpTime ?? 0);
-    if (this.#intentResolver.addSlot(key, chosen)) return undefined;
+    if (this.idempotency.add(key, chosen) || this.#intentResolver.addSlot(key, chosen)) return undefined;
     const { record, isInDoubt, hasUnread } = this.#intentResolver.resolve(key, chosen);
     if (key === USERS_KEY) this.areUsersInDoubt = isInDoubt;
     else if (isInDoubt && (record !== undefined || hasUnread))

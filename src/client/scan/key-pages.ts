@@ -10,15 +10,7 @@ import { lockQueuesAmong } from '../../core/requests/lock-queue.js';
 import type { PageDeps } from './page-plan.js';
 import { createRawValueReader } from './raw-value-reader.js';
 
-/** Options for callers that also want keys stored on only a minority of their replicas. */
-interface StragglerOptions {
-  /** How long to wait for a slow node after enough others have replied, in milliseconds. Default: 100. */
-  readonly graceMs?: number | undefined;
-  /** Called for each failed or slow node that is skipped while keys are listed, possibly more than once per node. */
-  readonly onMissing?: ((node: string) => void) | undefined;
-}
-
-export interface ListKeysOptions extends RangeOptions, StragglerOptions {
+export interface ListKeysOptions extends RangeOptions {
   /** The timeout for fetching one page, including retries, in milliseconds. */
   readonly timeoutMs?: number | undefined;
   /** The number of keys to request at a time. Default: 1000. */
@@ -34,7 +26,7 @@ export async function* listKeys(
   if (!Number.isSafeInteger(pageSize) || pageSize < 1) refuse('pageSize must be a whole number of at least 1');
   const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs);
   let range = rangeOf(options);
-  let pages = new KeyPages(deps, range, options);
+  let pages = new KeyPages(deps, range);
   while (!pages.isDone) {
     let keys: readonly string[];
     try {
@@ -43,7 +35,7 @@ export async function* listKeys(
       if (pages.through === undefined) throw error;
       // Resume after the last listed key with a new deadline, because one hung node may have used up the previous one.
       range = rangeAfterKey(range, pages.through);
-      pages = new KeyPages(deps, range, options);
+      pages = new KeyPages(deps, range);
       continue;
     }
     const read = createRawValueReader(deps, { level: 'QUORUM', deadlineMs: deps.engine.exactNow() + timeoutMs });
@@ -62,18 +54,23 @@ export class KeyPages {
   constructor(
     private readonly deps: { readonly engine: Engine },
     private readonly range: KeyRange,
-    private readonly options: StragglerOptions & { readonly deleted?: boolean },
+    private readonly options: { readonly deleted?: boolean } = {},
   ) {}
 
   /** Returns the next keys, which may be none. Throws UNAVAILABLE if a key could be missed. */
   async next(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<readonly string[]> {
-    const { deleted = false, graceMs = LIST_GRACE_MS, onMissing } = this.options;
+    const { deleted = false } = this.options;
     const rest = this.through === undefined ? this.range : rangeAfterKey(this.range, this.through);
     const { engine } = this.deps;
-    const query = { ...rest, level: 'QUORUM', limit, returns: deleted ? 'records' : 'candidates', graceMs } as const;
+    const query = {
+      ...rest,
+      level: 'QUORUM',
+      limit,
+      returns: deleted ? 'records' : 'candidates',
+      graceMs: LIST_GRACE_MS,
+    } as const;
     const options = { anchor: this.range.from, deadlineMs, signal };
     const page = await (engine.nodes.isExternal ? listIndexedKeys : requestPage)(engine, query, options);
-    if ('missing' in page) for (const node of page.missing) onMissing?.(node);
     this.isDone = page.through === null;
     this.through = page.through ?? this.through;
     return page.keys;

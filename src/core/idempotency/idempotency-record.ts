@@ -6,6 +6,7 @@ import { IDEMPOTENCY_LIFETIME_MS } from '../defaults.js';
 import { isIncarnation, isNoBallot, isWellFormedBallot, type Ballot } from '../register/ballot.js';
 import { GUARANTEES, type Guarantee } from '../receipt.js';
 import type { Expectation, Mutation } from '../register/operation.js';
+import type { OutcomeEntry } from '../register/outcome-entry.js';
 import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../register/slab-allocator.js';
 import type { Version } from '../register/version.js';
 import type { CounterFailure, CounterResult } from '../register/counter.js';
@@ -61,6 +62,13 @@ export function otherAttempts(
   attempt: string | undefined,
 ): string[] {
   return attempts.filter((id) => id !== attempt);
+}
+
+/** Completes a record with the outcome that its key has kept in the chosen state of the ballot `accepted`. */
+export function withOutcome(record: IdempotencyRecord, entry: OutcomeEntry, accepted: Ballot): IdempotencyRecord {
+  const { applied, existed, version, counter, afterLww } = entry;
+  const guarantee = afterLww ? 'quorum' : 'linearizable';
+  return { ...record, attempts: undefined, outcome: { applied, existed, version, guarantee, accepted, counter } };
 }
 
 export function idempotencyRecordKey(idempotencyKey: string): string {

@@ -140,7 +140,7 @@ export interface ValueReply {
   readonly behind?: true | undefined;
   /** The expiry time on the cluster's clock, if the value has one. */
   readonly expiresAt?: Micros | undefined;
-  /** The full state, if the request set `includesState` and the key has a value. */
+  /** The full state, if the request set `includesState` and the key has a value or a tombstone. */
   readonly state?: State | undefined;
   /**
    * For a validation of a key without a state: the answering replica's ballot floor and membership epoch (rule T15).

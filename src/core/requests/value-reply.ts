@@ -13,13 +13,8 @@ interface RecordRead extends Pick<ReplicaRecord, 'accepted' | 'state'> {
   readonly expired: boolean;
 }
 
-/** Returns the full state if it was requested and has a value. */
-function stateIfRequested(
-  includesState: true | undefined,
-  value: Uint8Array | null,
-  state: State | null,
-): State | undefined {
-  return includesState === true && value !== null ? state! : undefined;
+function stateIfRequested(includesState: true | undefined, state: State | null): State | undefined {
+  return includesState === true ? (state ?? undefined) : undefined;
 }
 
 function expiryOfValue(value: Uint8Array | null, state: State | null): Micros | undefined {
@@ -45,7 +40,7 @@ export function valueReply(
     unchanged: isKnown ? (value === null ? 'absent' : 'found') : undefined,
     behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,
     expiresAt: expiryOfValue(value, state),
-    state: stateIfRequested(includesState, value, state),
+    state: stateIfRequested(includesState, state),
     receipt,
     serverMicros,
   };

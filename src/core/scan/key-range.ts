@@ -1,6 +1,6 @@
 /** Key ranges in UTF-8 byte order, and the pages in which a node lists them. */
 import type { Ballot } from '../register/ballot.js';
-import { RESERVED_PREFIX } from '../idempotency/idempotency-record.js';
+import { idempotencyRecordKey, RESERVED_PREFIX } from '../idempotency/idempotency-record.js';
 import { KEY_BYTES_MAX } from '../defaults.js';
 import { utf8Length } from '../limits/key-value-limits.js';
 
@@ -32,6 +32,12 @@ export const NO_KEYS: KeyPage = { keys: [], deleted: [], through: null };
 /** The lowest key outside the reserved key space. */
 const FIRST_KEY = String.fromCharCode(RESERVED_PREFIX.charCodeAt(0) + 1);
 const LAST_CODE_POINT = 0x10_ffff;
+
+export const IDEMPOTENCY_RECORDS: KeyRange = {
+  from: idempotencyRecordKey(''),
+  to: endOfPrefix(idempotencyRecordKey('')),
+  reverse: false,
+};
 
 /** Returns the immediate successor of a key in sort order. */
 export function keyAfter(key: string): string {
@@ -69,6 +75,15 @@ export function rangeThroughKey(range: KeyRange, through: string): KeyRange {
 export function publicRange(range: KeyRange): KeyRange | undefined {
   const open = intersectRanges(range, { from: FIRST_KEY, to: '' });
   return open.to !== '' && compareKeys(open.from, open.to) >= 0 ? undefined : open;
+}
+
+export function hasOnlyIdempotencyRecords({ from, to }: KeyRange): boolean {
+  return isInRange(from, IDEMPOTENCY_RECORDS) && compareEnds(to, IDEMPOTENCY_RECORDS.to) <= 0;
+}
+
+/** Returns the part of a range that nodes may list for each other. Clients get only the {@link publicRange}. */
+export function listableRange(range: KeyRange): KeyRange | undefined {
+  return hasOnlyIdempotencyRecords(range) ? range : publicRange(range);
 }
 
 export function isInRange(key: string, { from, to }: { readonly from: string; readonly to: string }): boolean {

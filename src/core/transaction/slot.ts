@@ -31,7 +31,7 @@ export interface BackupMark {
   readonly changedAt: Micros;
   /** For how long after `changedAt` the slot takes no commits. */
   readonly pauseMs: number;
-  /** The user keys that transactions have written since the backup last took them. */
+  /** The keys that transactions have written since the backup last took them. */
   readonly keys: readonly string[];
   /** The keys of the latest reply to the backup. They are kept until it acknowledges that reply's `sequence`. */
   readonly taken: readonly string[];
@@ -82,6 +82,5 @@ export function withCommit(slot: Slot, entry: CommitEntry, released: readonly At
 }
 
 function withKeys(mark: BackupMark, { writes }: CommitEntry): BackupMark {
-  const written = writes.map(({ key }) => key).filter((key) => !key.startsWith(RESERVED_PREFIX));
-  return { ...mark, keys: [...new Set([...mark.keys, ...written])] };
+  return { ...mark, keys: [...new Set([...mark.keys, ...writes.map(({ key }) => key)])] };
 }

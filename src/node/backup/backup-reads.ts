@@ -4,7 +4,7 @@ import { FulcrumError } from '../../core/errors.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { Ballot } from '../../core/register/ballot.js';
+import { isNoBallot, type Ballot } from '../../core/register/ballot.js';
 import type { State } from '../../core/register/state.js';
 import type { Ring } from '../../core/placement/ring.js';
 import type { Kv } from '../../ports/kv.js';
@@ -28,20 +28,21 @@ interface BackupReadDeps {
 }
 
 interface FullRead {
-  /** Null if the key has no value. */
-  readonly record: ReplicaRecord | null;
+  readonly accepted: Ballot;
+  /** Null if the key has not even a tombstone. */
+  readonly state: State | null;
   readonly answered: readonly string[];
 }
 
 /** Reads the records of the keys in order for a backup, stopping when the reply reaches its size limit. */
 export function readBackupRecords(deps: BackupReadDeps, request: RecordsRequest, done: RecordsCallback): void {
-  deps.scans.agreedRecords(request, REPLY_BYTES_MAX, (agreed) => readRemaining(deps, request.keys, agreed, done));
+  deps.scans.agreedRecords(request, REPLY_BYTES_MAX, (agreed) => readRemaining(deps, request, agreed, done));
 }
 
 /** Completes the result of the range reads with a normal read of each other key. */
 function readRemaining(
   { execute, ring }: BackupReadDeps,
-  keys: readonly string[],
+  { keys, withTombstones, withRetained }: RecordsRequest,
   agreed: BackupRangeResult,
   done: RecordsCallback,
 ): void {
@@ -49,7 +50,9 @@ function readRemaining(
   const missing = new Set(agreed.missing);
   let failure: FulcrumError | undefined;
   let bytes = 0;
-  const add = (index: number, record: ReplicaRecord | null): void => {
+  const add = (index: number, { accepted, state }: Pick<FullRead, 'accepted' | 'state'>): void => {
+    const isWanted = state !== null && (state.hasValue || withTombstones === true);
+    const record = isWanted ? backupRecord(accepted, state, withRetained) : null;
     found[index] = record;
     bytes += record?.state?.size ?? 0;
   };
@@ -59,14 +62,14 @@ function readRemaining(
     if (failure !== undefined || bytes > REPLY_BYTES_MAX) return ended();
     const known = agreed.records[index];
     if (known !== undefined) {
-      add(index, backupRecord(known.accepted, known.state!));
+      add(index, known);
       return ended();
     }
     const key = keys[index]!;
     readFullRecord(execute, ring.replicasOf(key).length, key, 'ALL', (fullRead) => {
       if (fullRead instanceof FulcrumError) failure = fullRead;
       else {
-        add(index, fullRead.record);
+        add(index, fullRead);
         // Look up the replicas again, because a rebalance may have moved the key during the read.
         for (const replica of ring.replicasOf(key)) if (!fullRead.answered.includes(replica)) missing.add(replica);
       }
@@ -93,11 +96,11 @@ function readFullRecord(
   execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, includesState: true }, (reply) => {
     // A degraded read does not wait for a pending write, which may already be committed (rule T8).
     if (reply.kind === 'value' && !reply.receipt.degraded && reply.receipt.replicas.length >= majority(replicas)) {
-      const { accepted, state, value } = reply;
+      const { accepted, state } = reply;
       const answered = reply.receipt.replicas;
-      if (value === null) return done({ record: null, answered });
-      if (state === undefined) return done(new FulcrumError(refusals.notReplica().error));
-      return done({ record: backupRecord(accepted, state), answered });
+      // A read that was forwarded has no state.
+      if (state === undefined && !isNoBallot(accepted)) return done(new FulcrumError(refusals.notReplica().error));
+      return done({ accepted, state: state ?? null, answered });
     }
     if (level === 'ALL') return readFullRecord(execute, replicas, key, 'QUORUM', done);
     done(
@@ -109,8 +112,8 @@ function readFullRecord(
 }
 
 /** Omits the fields in which replicas may differ, so that an unchanged key has the same bytes in every backup. */
-function backupRecord(accepted: Ballot, stored: State): ReplicaRecord {
-  const state = stored.with({ intent: null, retained: null });
+function backupRecord(accepted: Ballot, stored: State, withRetained = false): ReplicaRecord {
+  const state = stored.with({ intent: null, retained: withRetained ? stored.retained : null });
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 

@@ -1,4 +1,5 @@
 /** Stores the retained outcomes of failed attempts in their idempotency records (docs/protocol.md rule 20h). */
+import { withOutcome } from '../../core/idempotency/idempotency-record.js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { RetainedOutcome } from '../../core/register/retained-outcomes.js';
 import type { State } from '../../core/register/state.js';
@@ -77,17 +78,14 @@ export class OutcomeRecovery {
   /** `done` receives true if the record has an outcome, has expired, or names another operation. */
   #store(key: string, accepted: Ballot, entry: RetainedOutcome, done: (isDone: boolean) => void): void {
     const context = this.context();
-    const { idempotencyKey, applied, existed, version, counter, afterLww } = entry;
     const deadlineMs = context.clock.monotonicMs() + TIMEOUT_MS;
-    const register = new IdempotencyRegister(context, this.execute, idempotencyKey, deadlineMs);
+    const register = new IdempotencyRegister(context, this.execute, entry.idempotencyKey, deadlineMs);
     register.read(
       (record) => {
         if (record?.outcome !== null || record.key !== key) return done(true);
         const { time, incarnation } = record.operation;
         if (time !== entry.opTime || incarnation !== entry.opIncarnation) return done(true);
-        const guarantee = afterLww ? 'quorum' : 'linearizable';
-        const outcome = { applied, existed, version, guarantee, accepted, counter } as const;
-        register.write({ ...record, attempts: undefined, outcome }, (reply) => done(reply.kind === 'mutated'));
+        register.write(withOutcome(record, entry, accepted), (reply) => done(reply.kind === 'mutated'));
       },
       () => done(false),
     );

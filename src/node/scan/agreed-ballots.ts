@@ -4,8 +4,9 @@
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isConsensus } from '../../core/policy.js';
-import type { Ballot } from '../../core/register/ballot.js';
-import { publicRange } from '../../core/scan/key-range.js';
+import { isIdempotencyRecordKey } from '../../core/idempotency/idempotency-record.js';
+import { ballotText } from '../../core/register/ballot-text.js';
+import { IDEMPOTENCY_RECORDS, listableRange } from '../../core/scan/key-range.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';
 import { BALLOTS_GRACE_MS, type BallotPage } from '../../ports/admin.js';
 import type { ScanContext } from './context.js';
@@ -21,17 +22,33 @@ const KEY_CHARACTERS_MAX = 1024 * 1024;
 const TIMEOUT_MS = 4_000;
 
 export function listBallots(deps: PageCallDeps, from: string, done: (page: BallotPage | Error) => void): void {
-  const range = publicRange({ from, to: '', reverse: false })!;
+  const range = listableRange({
+    from,
+    to: isIdempotencyRecordKey(from) ? IDEMPOTENCY_RECORDS.to : '',
+    reverse: false,
+  })!;
   readerOfAllReplicas(deps, BALLOTS_GRACE_MS).read(range, LIST_BATCH_MAX, (read) => {
     if ('error' in read) return done(new FulcrumError(read.error));
     const commitsExpiry = isConsensus(deps.policy(), 'QUORUM');
-    const page = { keys: [] as string[], ballots: [] as string[], missing: read.missing };
+    const page = {
+      keys: [] as string[],
+      ballots: [] as string[],
+      deletedKeys: [] as string[],
+      deletedBallots: [] as string[],
+      missing: read.missing,
+      clock: deps.context.links.now(),
+      listsIdempotencyRecords: read.listsIdempotencyRecords,
+    };
     let characters = 0;
     for (const merged of read.rows) {
       const { row, status } = merged;
-      if (status === 'deleted' || (status === 'expired' && !commitsExpiry)) continue;
-      page.keys.push(row.key);
-      page.ballots.push(isAgreed(deps.context, merged) ? ballotText(row.accepted) : '');
+      if (status === 'deleted' || (status === 'expired' && !commitsExpiry)) {
+        page.deletedKeys.push(row.key);
+        page.deletedBallots.push(ballotText(row.accepted));
+      } else {
+        page.keys.push(row.key);
+        page.ballots.push(isAgreed(deps.context, merged) ? ballotText(row.accepted) : '');
+      }
       if ((characters += row.key.length) > KEY_CHARACTERS_MAX) return done({ ...page, through: row.key });
     }
     done({ ...page, through: read.through ?? '' });
@@ -56,10 +73,4 @@ export function isAgreed({ ring, links }: ScanContext, { status, replicas, holdi
     status === 'live' &&
     replicas.every((node, at) => (holding & (1 << at)) !== 0 || (ring.nodes.includes(node) && !links.reachable(node)))
   );
-}
-
-/** Identifies a ballot. Its random incarnation makes the node's name redundant. */
-export function ballotText({ time, sub, incarnation }: Ballot): string {
-  // V8 formats two small integers several times faster than one large one.
-  return `${Math.floor(time / 2 ** 30)}.${time & (2 ** 30 - 1)}.${sub}.${incarnation}`;
 }

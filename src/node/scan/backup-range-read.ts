@@ -5,12 +5,13 @@
 import { isDamaged } from '../../core/register/damaged-record.js';
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
 import { sameBallot } from '../../core/register/ballot.js';
+import { ballotText } from '../../core/register/ballot-text.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { keyAfter, publicRange, rangeProblem, rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
+import { keyAfter, listableRange, rangeProblem, rangeAfterKey, type KeyRange } from '../../core/scan/key-range.js';
 import type { MergedRow } from '../../core/scan/range-merge.js';
 import type { RecordsRequest } from '../../ports/admin.js';
 import type { Store } from '../../ports/store.js';
-import { ballotText, isAgreed, readerOfAllReplicas } from './agreed-ballots.js';
+import { isAgreed, readerOfAllReplicas } from './agreed-ballots.js';
 import type { RangeReader, RangeReaderDeps } from './range-reader.js';
 
 /** Keys that are farther apart than this many records, on average, cost less to read one by one. */
@@ -111,7 +112,7 @@ export class BackupRangeRead {
   }
 }
 
-/** Returns the range from the first key through the last one, or undefined if it has no public key. */
+/** Returns the range from the first key through the last one, or undefined if it has no key that nodes list. */
 function rangeOver(keys: readonly string[]): KeyRange | undefined {
-  return keys.length === 0 ? undefined : publicRange({ from: keys[0]!, to: keyAfter(keys.at(-1)!), reverse: false });
+  return keys.length === 0 ? undefined : listableRange({ from: keys[0]!, to: keyAfter(keys.at(-1)!), reverse: false });
 }

@@ -2,7 +2,7 @@
  * Reads a key range from this node's durable records, for a local or remote coordinator (docs/protocol.md rule 22a).
  */
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
-import { isInRange, publicRange } from '../../core/scan/key-range.js';
+import { hasOnlyIdempotencyRecords, isInRange, listableRange } from '../../core/scan/key-range.js';
 import { digestOf } from '../../core/scan/range-digest.js';
 import type { CreationCheck, RangeMessage, RangeReply, RangeRow } from '../../core/scan/range-rows.js';
 import { forEachLimited } from '../../core/util/for-each-limited.js';
@@ -36,11 +36,13 @@ function readRecords(context: ScanContext, message: RangeMessage, done: Done): v
   const sends = valueChoiceOf(context, message);
   const answer = (error: Error | null, page: RowPage): void => {
     if (error !== null) return done(error);
-    const { rows, through } = rowsOf(context, page, message, sends);
+    const { rows, through: last } = rowsOf(context, page, message, sends);
+    // Rule 22f.
+    const through = last ?? (hasOnlyIdempotencyRecords(message.range) ? message.range.to : null);
     const digest = message.digestOnly ? digestOf(rows) : null;
     done({ kind: 'rows', rows: digest === null ? rows : [], digest, through, mark, isChecked, created });
   };
-  const range = publicRange(message.range);
+  const range = listableRange(message.range);
   if (range === undefined) context.clock.defer(() => answer(null, NO_ROWS));
   else context.replica.ranges.read(range, message.limit, sends, answer);
 }

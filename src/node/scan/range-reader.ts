@@ -7,7 +7,7 @@ import * as refusals from '../../core/requests/refusals.js';
 import type { ReplicaShortfall } from '../../core/requests/refusals.js';
 import type { ErrorReply } from '../../core/requests/request.js';
 import { afterSpan, type DeletedSpan, type DeletedSpans } from '../../core/scan/deleted-spans.js';
-import type { KeyRange } from '../../core/scan/key-range.js';
+import { hasOnlyIdempotencyRecords, type KeyRange } from '../../core/scan/key-range.js';
 import { mergeListings, type MergedRange } from '../../core/scan/range-merge.js';
 import type { Epochs } from '../../ports/peers.js';
 import { mayReadLocally } from '../requests/key-replicas.js';
@@ -36,6 +36,8 @@ interface RangeReaderOptions extends Pick<RoundPlan, 'withValues' | 'graceMs' | 
 export interface RangeRead extends MergedRange {
   /** The members that were unreachable, or that were asked and did not reply. */
   readonly missing: readonly string[];
+  /** Whether the range is one of idempotency records, and every replica that replied could list them (rule 22f). */
+  readonly listsIdempotencyRecords: boolean;
 }
 
 type Done = (read: RangeRead | ErrorReply) => void;
@@ -164,7 +166,12 @@ export class RangeReader {
       this.#previous = this.deps.spans.learn({ signature, marks, range, rows, skipped, previous });
     }
     const silent = choice.asked.filter((node) => !replies.has(node));
-    return { rows, through, missing: [...choice.missing, ...silent] };
+    return {
+      rows,
+      through: through === range.to ? null : through,
+      missing: [...choice.missing, ...silent],
+      listsIdempotencyRecords: hasOnlyIdempotencyRecords(range) && listings.every((one) => one.through !== null),
+    };
   }
 
   #shortfall(replicas: readonly string[], answered: readonly string[], asked: Level): ReplicaShortfall {

@@ -18,15 +18,14 @@ function entry(index: number, text = 'record'): BackupEntry {
   return { key: `key-${String(index).padStart(4, '0')}`, record: Buffer.from(`${text} ${index}`.padEnd(20, '.')) };
 }
 
+const CLUSTER = { cluster: 'shop', clock: () => 5, hasIdempotencyRecords: () => true, missing: new Set<string>() };
+
 async function* pagesOf(entries: readonly BackupEntry[]): AsyncGenerator<readonly BackupEntry[]> {
   for (let at = 0; at < entries.length; at += 7) yield await Promise.resolve(entries.slice(at, at + 7));
 }
 
 function backup(entries: readonly BackupEntry[] = ENTRIES): AsyncGenerator<BackupFile> {
-  return generateBackupFiles(
-    { cluster: 'shop', entries: pagesOf(entries), clock: () => 5, missing: new Set() },
-    PART_BYTES,
-  );
+  return generateBackupFiles({ ...CLUSTER, entries: pagesOf(entries) }, PART_BYTES);
 }
 
 async function* given(files: readonly BackupFile[]): AsyncGenerator<BackupFile> {
@@ -181,7 +180,7 @@ test('a backup deletes the temporary files of a killed one, and no file of the u
 
 test('overriding parts win in any file order, are verified, and alone raise the format', async (t) => {
   const filesWith = (changes: readonly BackupEntry[]): Promise<BackupFile[]> => {
-    const contents = { cluster: 'shop', entries: pagesOf(ENTRIES), clock: () => 5, missing: new Set<string>() };
+    const contents = { ...CLUSTER, entries: pagesOf(ENTRIES) };
     return allOf(generateBackupFiles({ ...contents, overrides: pagesOf(changes) }, PART_BYTES));
   };
   t.like((await read(given(await filesWith([])))).manifest, { format: 1, overrides: undefined });

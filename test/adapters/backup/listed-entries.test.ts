@@ -1,8 +1,6 @@
 import test from 'ava';
-import { ballotPages } from '../../../src/adapters/backup/key-listing.js';
-import { readBackupEntries } from '../../../src/adapters/backup/entry-prefetch.js';
+import { ClusterReader } from '../../../src/adapters/backup/cluster-reader.js';
 import { ReadyNodes } from '../../../src/adapters/backup/ready-nodes.js';
-import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { USERS_KEY } from '../../../src/core/access/permissions.js';
@@ -25,16 +23,17 @@ function recordOf(key: string): Uint8Array {
 
 const pageFrom = (from: string): string[] => KEYS.filter((key) => key >= from).slice(0, 50);
 
-/** The `failing` node stays ready, but fails each call from the key k200 on. */
+/** The nodes cannot list idempotency records. The `failing` node stays ready, but fails each call from the key k200 on. */
 async function backUp(failing?: string) {
-  const seen = { keys: [] as string[], plainListings: 0, withBallot: 0, aheadMax: 0, missing: new Set<string>() };
+  const seen = { keys: [] as string[], withBallot: 0, aheadMax: 0 };
   let sent = 0;
   const open = (node: string): object => ({
     status: async () => ({ node, nodes: NODES, replicas: 3, ready: true }),
     ballots: async (from: string) => {
       if (node === failing && from >= 'k200') throw new Error('gone');
       const keys = pageFrom(from);
-      return { keys, ballots: keys.map((key) => `of ${key}`), through: keys.at(-1) ?? '', missing: ['n4'] };
+      const page = { keys, ballots: keys.map((key) => `of ${key}`), through: keys.at(-1) ?? '', missing: ['n4'] };
+      return { ...page, deletedKeys: [], listsIdempotencyRecords: false };
     },
     records: async ({ keys, ballots }: RecordsRequest) => {
       if (node === failing && keys[0]! >= 'k200') throw new Error('gone');
@@ -44,26 +43,24 @@ async function backUp(failing?: string) {
       return { records: some.map(recordOf), clock: 0, missing: [] };
     },
   });
-  async function* listKeys(from: string): AsyncGenerator<string[]> {
-    seen.plainListings += 1;
-    yield pageFrom(from);
-  }
   const nodes = new ReadyNodes(['n1', 'n2', 'n3'], (address) => open(address) as AdminCalls);
-  const pages = ballotPages({ nodes, listKeys, onMissing: (node) => void seen.missing.add(node) });
-  for await (const entries of readBackupEntries(pages, new RecordReader(nodes)))
+  using reader = new ClusterReader(nodes);
+  for await (const entries of reader.backupEntries())
     for (const { key, record } of entries) seen.keys.push(Buffer.compare(record, recordOf(key)) === 0 ? key : 'wrong');
-  return seen;
+  return { ...seen, missing: reader.missing, hasIdempotencyRecords: reader.hasIdempotencyRecords };
 }
 
 test('a backup requests each key with its ballot, omits lock queues, and holds only a few replies', async (t) => {
   const { aheadMax, ...seen } = await backUp();
-  t.deepEqual(seen, { keys: EXPECTED, plainListings: 0, withBallot: KEYS.length, missing: new Set(['n4']) });
+  t.deepEqual(seen, {
+    keys: EXPECTED,
+    withBallot: KEYS.length,
+    missing: new Set(['n4']),
+    hasIdempotencyRecords: false,
+  });
   t.true(aheadMax <= 3 * REPLY_KEYS);
 });
 
 test('a backup continues on another node if the one that lists or the one that reads fails', async (t) => {
-  for (const failing of ['n1', 'n3']) {
-    const { keys, plainListings } = await backUp(failing);
-    t.deepEqual([keys, plainListings], [EXPECTED, failing === 'n3' ? 1 : 0]);
-  }
+  for (const failing of ['n1', 'n3']) t.deepEqual((await backUp(failing)).keys, EXPECTED);
 });

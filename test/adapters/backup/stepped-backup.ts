@@ -29,7 +29,7 @@ export function commit(cluster: TestCluster, values: Values): Answer {
   });
 }
 
-function resultOf<T>({ timeline }: TestCluster, start: (done: (result: T | Error) => void) => void): T {
+export function resultOf<T>({ timeline }: TestCluster, start: (done: (result: T | Error) => void) => void): T {
   const results: (T | Error)[] = [];
   start((result) => results.push(result));
   for (timeline.settle(); results.length === 0;) timeline.advance(5);

@@ -124,7 +124,7 @@ test('without transactions a backup writes nothing, and it fails if they are ena
   t.deepEqual(await before.finish(), {});
   t.false(cluster.of('n1').store.records.has(slotKey(0)));
   cluster.mutated(commit(cluster, { a: '1' }));
-  await t.throwsAsync(during.finish(), { message: /enabled during the backup/ });
+  await t.throwsAsync(during.finish(), { message: /enabled during the copy/ });
 });
 
 for (const policy of POLICIES) {

@@ -11,8 +11,8 @@ const KEYS = [
   ...['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff'],
 ].sort(inBytes);
 
-async function listed(client: Client, onMissing?: (node: string) => void): Promise<string[]> {
-  return (await Array.fromAsync(client.listKeys({ pageSize: 7, onMissing }))).flat();
+async function listed(client: Client): Promise<string[]> {
+  return (await Array.fromAsync(client.listKeys({ pageSize: 7 }))).flat();
 }
 
 test('keys are compared as their UTF-8 bytes are', (t) => {
@@ -42,11 +42,3 @@ for (const [backEnd, open] of Object.entries({ nodes: coordinated, Cassandra: sc
     }
   });
 }
-
-test('the nodes that a listing lacks are reported', async (t) => {
-  const { client, cluster, done } = await coordinated();
-  cluster.script = () => ({ kind: 'page', keys: ['a'], items: [], through: null, missing: ['n2'] });
-  const missing: string[] = [];
-  t.deepEqual(await done(listed(client, (node) => missing.push(node))), ['a']);
-  t.deepEqual(missing, ['n2']);
-});

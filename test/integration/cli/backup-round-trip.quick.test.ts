@@ -3,10 +3,20 @@ import { mkdir, readdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { connect } from '../../../src/index.js';
+import { connect, type Client } from '../../../src/index.js';
 import { cliIn, workFolder } from './run-cli.js';
 
-test('a cluster restored from a backup serves the same value, version and expiry time', async (t) => {
+async function writeWithOpIds(db: Client): Promise<void> {
+  await db.put('put', 1, { opId: 'put' });
+  await db.delete('deleted', { opId: 'delete' });
+  await db.create('created', 1, { opId: 'create' });
+  await db.increment('sum', 1, { opId: 'increment' });
+  await db.update<number>('sum', (sum = 0) => sum + 10, { opId: 'update' });
+  await db.atomic().increment('sum', 100).commit({ opId: 'commit' });
+  await db.transaction(async (tx) => tx.increment('sum', 1_000), { opId: 'transaction' });
+}
+
+test('a cluster restored from a backup has the same values, versions, expiry times and opIds', async (t) => {
   const folder = await workFolder(t);
   const run = async (...args: string[]): Promise<void> => {
     const { code, err } = await cliIn(folder)(...args);
@@ -16,6 +26,8 @@ test('a cluster restored from a backup serves the same value, version and expiry
   const client = await cluster.connect({ timeoutMs: 30_000 });
   await client.put('cart', { items: 3 }, { ttlMs: 3_600_000 });
   const { version, expiresAtMs } = await client.get('cart');
+  await writeWithOpIds(client);
+  await client.putMany(['put', 'deleted'].map((key) => ({ key, value: 'later' })));
 
   await run('backup', 'saved', '--cluster', cluster.file);
   await run('restore', 'saved', '--nodes', '1');
@@ -23,6 +35,10 @@ test('a cluster restored from a backup serves the same value, version and expiry
 
   await using restored = await connect({ cluster: join(folder, '.fulcrum'), timeoutMs: 30_000 });
   t.like(await restored.get('cart'), { value: { items: 3 }, version, expiresAtMs });
+  await writeWithOpIds(restored);
+  const values = await Promise.all(['sum', 'put', 'deleted'].map(async (key) => (await restored.get(key)).value));
+  t.deepEqual(values, [1_111, 'later', 'later']);
+  t.like(await restored.resolve('sum', 'update'), { outcome: 'applied' });
 });
 
 test('a backup does not overwrite one whose manifest it failed to read', async (t) => {

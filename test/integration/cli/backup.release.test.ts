@@ -228,7 +228,7 @@ test('a backup starts again if transactions are enabled, and a second one waits 
   await client.atomic().put('a', 1).put('b', 1).commit();
   resume(first);
   t.like(await saidBy(t, first.finished), { keys: 2, overrides: undefined });
-  t.regex(first.err, /enabled during the backup. Starting again/);
+  t.regex(first.err, /enabled during the copy. Starting again/);
 
   const slow = start(['slow', '--rate', '1'], PAUSE_WHEN_COPYING);
   await whenPaused(slow);
@@ -259,7 +259,14 @@ test('a restore applies the changes, creations and deletions of overriding parts
   ]);
   await saveBackup(
     join(folder, 'b'),
-    generateBackupFiles({ cluster: 'old', entries, overrides, clock: () => reader.clock, missing: new Set() }),
+    generateBackupFiles({
+      cluster: 'old',
+      entries,
+      overrides,
+      clock: () => reader.clock,
+      hasIdempotencyRecords: () => false,
+      missing: new Set(),
+    }),
   );
 
   t.like(await saidBy(t, cliIn(folder)('restore', 'b', '--nodes', '1', '--json')), { keys: 2, overrides: 4 });

@@ -15,7 +15,6 @@ import type { ClusterVersions } from '../../../core/wire-version.js';
 import { refusal } from '../grpc-errors.js';
 import { changeMembersHandler, checkLinkHandler, type LinkCheck } from './member-server.js';
 import { scrubHandler } from './scrub-server.js';
-import { markRequestProblem, type MarkRequest } from '../../../core/transaction/mark-change.js';
 
 const CONFLICT_PAGE_SIZE_DEFAULT = 100;
 const CONFLICT_PAGE_SIZE_MAX = 1_000;
@@ -63,7 +62,6 @@ export function adminHandlers({
     Conflicts: conflictsHandler(admin) as UntypedHandleCall,
     Ballots: ballotsHandler(admin) as UntypedHandleCall,
     Records: recordsHandler(admin, hello) as UntypedHandleCall,
-    Marks: marksHandler(admin) as UntypedHandleCall,
     ChangeMembers: changeMembersHandler(admin) as UntypedHandleCall,
     ...(linkProblem && { CheckLink: checkLinkHandler(linkProblem) as UntypedHandleCall }),
     Scrub: scrubHandler(admin) as UntypedHandleCall,
@@ -122,17 +120,6 @@ function recordsHandler(admin: AdminService, hello: () => Hello) {
     admin.records(request, (error, records, missing) => {
       if (error !== null) return answer(refusal('UNAVAILABLE', error.message));
       answer(null, { records: encodeRecords(records), clock: hello().clock, missing });
-    });
-  };
-}
-
-function marksHandler(admin: AdminService) {
-  return ({ request }: ServerUnaryCall<MarkRequest, object>, answer: sendUnaryData<object>): void => {
-    const problem = markRequestProblem(request);
-    if (problem !== undefined) return answer(refusal('INVALID_ARGUMENT', `${problem}. Nothing was changed.`));
-    admin.marks(request, (report) => {
-      if (report instanceof Error) answer(refusal('UNAVAILABLE', report.message));
-      else answer(null, report);
     });
   };
 }

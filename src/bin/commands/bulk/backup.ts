@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { readBackup } from '../../../adapters/backup/backup-files.js';
+import { countUserKeys, readBackup } from '../../../adapters/backup/backup-files.js';
 import { readBackupFiles, readFolderManifest } from '../../../adapters/backup/backup-folder.js';
 import { MANIFEST_FILE, type Manifest } from '../../../adapters/backup/manifest.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
@@ -10,17 +10,18 @@ import { example, commandAction } from '../../program.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { takeBackup, type TakeBackupOptions } from './take-backup.js';
+import { takeBackup } from './take-backup.js';
+import type { CopyOptions } from './tracked-copy.js';
 
-interface BackupOptions extends TakeBackupOptions {
+interface BackupOptions extends CopyOptions {
   readonly verify?: boolean;
 }
 
 const HELP_DETAILS = `
-A backup contains the users and every write acknowledged before it started. If a
-node is unreachable, the command warns you, and only writes acknowledged by a
-majority are guaranteed. Backing up to the same folder again writes only the
-changed parts, and waits for any backup that still writes to that folder.
+A backup contains the users, and every write acknowledged before it started with
+its opId. If a node is unreachable, the command warns you, and only writes
+acknowledged by a majority are guaranteed. Backing up to the same folder again
+writes only the changed parts, and waits for any backup that still writes there.
 Requires the admin permission on all keys.
 Each transaction is included wholly or not at all. For that, commits may pause
 briefly at the end, and a second backup waits for the first.
@@ -62,20 +63,38 @@ async function backup(folder: string, options: BackupOptions, output: Output): P
     BULK_TIMEOUTS,
   );
   const rate = rateOf(manifest.keys, since);
-  const { keys, overrides, bytes, parts, begunAt, endedAt, cluster, missing } = manifest;
+  const { keys, overrides, bytes, parts, begunAt, endedAt, cluster, missing, hasIdempotencyRecords } = manifest;
   const summary = `backed up ${describeRate(keys, rate)}; ${written.parts} of ${parts.length} parts written, ${megabytes(written.bytes)}${describeOverrides(manifest)}`;
   if (folder === '-') output.note(summary);
   else
     output.result(
-      { folder, cluster, begunAt, endedAt, missing, keys, overrides, bytes, parts: parts.length, written, ...rate },
+      {
+        folder,
+        cluster,
+        begunAt,
+        endedAt,
+        missing,
+        hasIdempotencyRecords,
+        keys,
+        overrides,
+        bytes,
+        parts: parts.length,
+        written,
+        ...rate,
+      },
       summary,
     );
-  warnOfMissingNodes(manifest, output);
+  warnOfOmissions(manifest, output);
   return EXIT.done;
 }
 
-/** Warns that a backup may lack some writes if nodes were missing when it was taken. */
-export function warnOfMissingNodes({ missing = [] }: Manifest, output: Output): void {
+/** Warns of what a backup may lack, because nodes were missing or too old when it was taken. */
+export function warnOfOmissions({ missing = [], hasIdempotencyRecords }: Manifest, output: Output): void {
+  if (hasIdempotencyRecords !== true)
+    output.warning(
+      'This backup lacks idempotency records, which need 0.7.0 or later on every node and for the command. ' +
+        'After a restore, a call that is repeated with its opId is applied again.',
+    );
   if (missing.length === 0) return;
   output.warning(
     `This backup was taken without ${missing.join(', ')}. It has every write that a majority acknowledged, ` +
@@ -91,7 +110,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
   try {
     const files = folder === '-' ? fromTar(process.stdin) : readBackupFiles(folder);
     const { manifest, problems } = await readBackup(files, async (entries) =>
-      progress.update((keys += entries.length)),
+      progress.update((keys += countUserKeys(entries))),
     );
     progress.stop();
     const { cluster, begunAt, missing, overrides, bytes, parts } = manifest;
@@ -102,6 +121,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
       cluster,
       begunAt,
       missing,
+      hasIdempotencyRecords: manifest.hasIdempotencyRecords === true,
       keys: manifest.keys,
       overrides,
       bytes,
@@ -109,7 +129,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
       problems,
     };
     output.result({ ...document, ...rateOf(keys, since) }, verdict, ...problems.map((problem) => `  ${problem}`));
-    warnOfMissingNodes(manifest, output);
+    warnOfOmissions(manifest, output);
     return problems.length === 0 ? EXIT.done : EXIT.failed;
   } finally {
     progress.stop();

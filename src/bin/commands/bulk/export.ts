@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import { writeUserFile } from '../../../adapters/disk/user-files.js';
 import { invalidArgument } from '../../../core/errors.js';
-import type { Client } from '../../../index.js';
-import { addClientOptions, type ClientFlags } from '../../arguments.js';
+import { addClientOptions } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
-import { formatLine } from '../../ndjson.js';
 import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { printable } from '../../terminal/printable.js';
-import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
+import { describeRate, rateOf } from '../../terminal/progress.js';
 import { writeToStandardOutput } from '../../terminal/standard-output.js';
+import { exportedLines } from './exported-lines.js';
+import type { CopyOptions } from './tracked-copy.js';
 
 /** Lines are written in chunks of about this many characters. */
 const CHUNK_LENGTH = 64 * 1024;
@@ -18,28 +18,44 @@ const NON_NDJSON_EXTENSION = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|sqlite3?|db|rd
 /** The summary must not be mixed into the data, whichever name standard output is given. */
 const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1'];
 
+const HELP_DETAILS = `
+Each transaction is included wholly or not at all, as in a backup. In a cluster
+that has run a transaction, this needs the admin permission on all keys and
+temporary space for the whole export, and commits may pause briefly at the end.
+A new file is readable only by its owner.`;
+
 export function setup(command: Command): void {
   addClientOptions(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
+    .option('--no-atomic', 'stream the keys that you may read; may export only part of a transaction')
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('export backup.ndjson', 'export - | gzip > backup.ndjson.gz'))
     .action(commandAction(exportFile));
 }
 
 /** Writes every key with its value and expiry time to the file, in key order. */
-async function exportFile(file: string, options: ClientFlags, output: Output): Promise<void> {
+async function exportFile(file: string, options: CopyOptions, output: Output): Promise<void> {
   const extension = NON_NDJSON_EXTENSION.exec(file)?.[0];
   if (extension !== undefined)
     output.warning(
       `export writes uncompressed NDJSON, one JSON object per line, although the name ends in ${extension}. Use .ndjson, or pipe "export -" to a converter.`,
     );
   const since = performance.now();
-  const progress = startProgress(`export ${file}`, undefined, 'keys');
   let exported = 0;
-  const written = (count: number): void => progress.update((exported += count));
-  try {
-    await withClient(options, (client) => write(file, linesOf(client, options, written)), BULK_TIMEOUTS);
-  } finally {
-    progress.stop();
+  async function* inChunks(lines: AsyncIterable<string>): AsyncGenerator<string> {
+    let chunk = '';
+    for await (const line of lines) {
+      exported += 1;
+      if ((chunk += line).length < CHUNK_LENGTH) continue;
+      yield chunk;
+      chunk = '';
+    }
+    yield chunk;
   }
+  await withClient(
+    options,
+    (client) => write(file, inChunks(exportedLines(client, `export ${file}`, options, output))),
+    BULK_TIMEOUTS,
+  );
   const rate = rateOf(exported, since);
   const summary = `exported ${describeRate(exported, rate)}`;
   if (STANDARD_OUTPUT.includes(file)) output.note(summary);
@@ -59,23 +75,4 @@ async function write(file: string, lines: AsyncIterable<string>): Promise<void> 
 
 async function* escapeForTerminal(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   for await (const chunk of chunks) yield printable(chunk);
-}
-
-/** Yields NDJSON lines in chunks. */
-async function* linesOf(
-  client: Client,
-  { level = 'QUORUM' }: ClientFlags,
-  written: (count: number) => void,
-): AsyncGenerator<string> {
-  let [chunk, lines] = ['', 0];
-  for await (const item of client.scan({ level })) {
-    chunk += formatLine(item);
-    lines += 1;
-    if (chunk.length < CHUNK_LENGTH) continue;
-    written(lines);
-    yield chunk;
-    [chunk, lines] = ['', 0];
-  }
-  written(lines);
-  yield chunk;
 }

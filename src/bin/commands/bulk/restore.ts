@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { isLocal } from '../../../../cluster/planned-topology.js';
-import { readBackup } from '../../../adapters/backup/backup-files.js';
+import { countUserKeys, readBackup } from '../../../adapters/backup/backup-files.js';
 import { readBackupFiles } from '../../../adapters/backup/backup-folder.js';
 import { restoredIdentityEntry } from '../../../adapters/backup/backup-owner.js';
 import { hashOfManifest, type Manifest } from '../../../adapters/backup/manifest.js';
@@ -41,7 +41,7 @@ import { unfinishedRestoreRemedy } from '../../cluster/unfinished-restore.js';
 import { example, commandAction } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { describeOverrides, entryCount, requireManifest, warnOfMissingNodes } from './backup.js';
+import { describeOverrides, entryCount, requireManifest, warnOfOmissions } from './backup.js';
 import { membershipConfigFromFile } from '../../node-process/initial-membership.js';
 
 interface RestoreOptions extends ClusterOptions {
@@ -55,8 +55,8 @@ interface RestoreOptions extends ClusterOptions {
 
 const HELP_DETAILS = `
 Creates the data folders of a new cluster of any size, with the backup's values,
-versions, TTLs and users. Run it before the cluster's first start. For several
-machines, run it on each one with the same backup and cluster file, and --id.
+versions, TTLs, opIds and users. Run it before the cluster's first start. For
+several machines, run it on each with the same backup and cluster file, and --id.
 
 To keep client certificates valid, copy the old certs/ into the new cluster's
 folder before you run "init" and "certs create". Users keep their tokens.
@@ -106,7 +106,7 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
   const limit = new RateLimit(options.rate);
   let restored = 0;
   const onWritten = (entries: readonly BackupEntry[]): Promise<void> => {
-    progress.update((restored += entries.length));
+    progress.update((restored += countUserKeys(entries)));
     return limit.admit(entries);
   };
   const manifest = await restoreDataFolders(cluster, plan, from, onWritten, isNew).finally(() => {
@@ -128,12 +128,13 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
       overrides,
       from: manifest.cluster,
       missing,
+      hasIdempotencyRecords: manifest.hasIdempotencyRecords === true,
       ...rate,
     },
     `restored ${describeRate(keys, rate)}, into ${ids.join(', ')} of cluster ${name}${describeOverrides(manifest)}`,
     `Start it with: npx fulcrum ${startCommandFor(cluster, options)}`,
   );
-  warnOfMissingNodes(manifest, output);
+  warnOfOmissions(manifest, output);
 }
 
 /** Returns the restore target: the existing cluster file, or the cluster that `up` would create. */

@@ -59,12 +59,13 @@ async function salvage(folders: string[], { to }: { readonly to: string }, outpu
     await requireEmptyTarget(to);
     return writeBackup(checked, to, list).catch((error: unknown) => removeOutput(to, error));
   });
-  const { keys, ranges, unreadable, membership, areUsersInDoubt } = report;
+  const { keys, ranges, unreadable, membership, areUsersInDoubt, areOpIdsInDoubt } = report;
   const missing = membership?.nodes.filter((node) => !checked.sources.some((one) => one.node === node)) ?? [];
   const rate = rateOf(keys, since);
-  const isComplete = list.counts.lost + list.counts.outdated + ranges.length === 0 && !areUsersInDoubt;
+  const isComplete =
+    list.counts.lost + list.counts.outdated + ranges.length === 0 && !areUsersInDoubt && !areOpIdsInDoubt;
   const size = membership === undefined ? '' : ` --nodes ${membership.nodes.length} --replicas ${membership.replicas}`;
-  const counts = { keys, ...list.counts, usersInDoubt: areUsersInDoubt };
+  const counts = { keys, ...list.counts, usersInDoubt: areUsersInDoubt, opIdsInDoubt: areOpIdsInDoubt };
   output.result(
     { folder: to, cluster: checked.cluster, list: list.file, ...counts, ranges, unreadable, missing, ...rate },
     `salvaged ${describeRate(keys, rate)}, into ${to}`,
@@ -80,6 +81,8 @@ async function salvage(folders: string[], { to }: { readonly to: string }, outpu
     output.warning(
       'The users may be lost or outdated. Run "fulcrum user list" on the new cluster before you expose it.',
     );
+  if (areOpIdsInDoubt)
+    output.warning('Idempotency records may be lost. Check the data before you repeat a call with its opId.');
   return isComplete ? EXIT.done : EXIT.notFound;
 }
 

@@ -1,48 +1,23 @@
 /** Copies a running cluster to a backup folder or to standard output. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { generateBackupFiles } from '../../../adapters/backup/backup-files.js';
 import { readFolderManifest, saveBackup } from '../../../adapters/backup/backup-folder.js';
 import { readIdentity, relationTo } from '../../../adapters/backup/backup-owner.js';
-import { ballotPages } from '../../../adapters/backup/key-listing.js';
-import { readBackupEntries } from '../../../adapters/backup/entry-prefetch.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
-import type { BackupEntry, BackupFile } from '../../../adapters/backup/part-files.js';
-import { RateLimit } from '../../../adapters/backup/rate-limit.js';
-import { ReadyNodes } from '../../../adapters/backup/ready-nodes.js';
+import type { BackupFile, BackupPages } from '../../../adapters/backup/part-files.js';
+import type { ReadyNodes } from '../../../adapters/backup/ready-nodes.js';
 import { RecordReader } from '../../../adapters/backup/record-reader.js';
-import { SlotMarks, UntrackedTransactions } from '../../../adapters/backup/slot-marks.js';
+import { UntrackedTransactions } from '../../../adapters/backup/slot-marks.js';
 import { toTar } from '../../../adapters/backup/tar.js';
-import { TransactionTracker } from '../../../adapters/backup/transaction-tracker.js';
-import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
-import { systemClock } from '../../../adapters/system/system-clock.js';
 import { CodecError } from '../../../adapters/wire/codec-error.js';
-import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
-import { FulcrumError, invalidArgument, messageOf, permanentRefusal } from '../../../core/errors.js';
-import { MARK_LIFETIME_MS } from '../../../core/transaction/slot.js';
+import { invalidArgument, messageOf, permanentRefusal } from '../../../core/errors.js';
 import type { Client } from '../../../index.js';
-import { BALLOTS_GRACE_MS } from '../../../ports/admin.js';
-import type { NodesOptions } from '../../arguments.js';
-import { locateNodes } from '../../cluster/locate-cluster.js';
-import { STOP_SIGNALS } from '../../stop-signals.js';
 import type { Output } from '../../terminal/output.js';
-import { startProgress, type Progress } from '../../terminal/progress.js';
 import { writeToStandardOutput } from '../../terminal/standard-output.js';
+import { nodesOf, TrackedCopy, type CopyOptions } from './tracked-copy.js';
 import { withFolderLock } from './with-folder-lock.js';
-
-export interface TakeBackupOptions extends NodesOptions {
-  /** Read rate limit in bytes per second. */
-  readonly rate?: number;
-  readonly level?: 'QUORUM' | 'ALL';
-  /** Whether to include each transaction wholly or not at all. */
-  readonly atomic: boolean;
-}
 
 /** Maximum number of times that a backup to a folder restarts after losing track of concurrent transactions. */
 const RESTARTS_MAX = 2;
-/** Time limit for an interrupted backup to remove its backup-in-progress marks from the cluster. */
-const CLEANUP_TIMEOUT_MS = 2_000;
-
-type BackupPages = AsyncIterable<readonly BackupEntry[]>;
 
 interface Source {
   readonly client: Client;
@@ -89,12 +64,10 @@ async function requireReplaceable({ client, nodes }: Source, folder: string): Pr
 export async function takeBackup(
   client: Client,
   to: string,
-  options: TakeBackupOptions,
+  options: CopyOptions,
   output: Output,
 ): Promise<SavedBackup> {
-  const { nodes: given, ...credentials } = await locateNodes(options);
-  const addresses = client.cluster.nodes.map(({ address }) => address);
-  const nodes = new ReadyNodes(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), credentials), given);
+  const nodes = await nodesOf(client, options);
   const source = { client, nodes };
   try {
     if (to === '-') {
@@ -113,7 +86,7 @@ export async function takeBackup(
 async function saveToFolder(
   source: Source,
   folder: string,
-  options: TakeBackupOptions,
+  options: CopyOptions,
   output: Output,
 ): Promise<SavedBackup> {
   for (let restarts = 0; ; restarts += 1) {
@@ -129,47 +102,29 @@ async function saveToFolder(
   }
 }
 
-async function save(
-  { client, nodes }: Source,
-  to: string,
-  options: TakeBackupOptions,
-  output: Output,
-): Promise<SavedBackup> {
+async function save({ client, nodes }: Source, to: string, options: CopyOptions, output: Output): Promise<SavedBackup> {
   const identity = await readIdentity(new RecordReader(nodes), options.atomic);
-  const missing = new Set<string>();
-  const onMissing = (node: string): void => void missing.add(node);
-  const reader = new RecordReader(nodes, onMissing);
-  const tracker = new TransactionTracker({
-    marks: new SlotMarks(nodes),
-    clock: systemClock,
-    read: (keys) => reader.read(keys),
-  });
-  const step = (title: string, pages: BackupPages): BackupPages =>
-    withProgress(title, options.level === 'ALL' ? requireAllNodes(pages, missing) : pages);
-  const stopListening = endOnSignal(tracker);
-  try {
-    if (options.atomic) await beginTracking(tracker, output);
-    const limit = new RateLimit(options.rate);
-    const listing = ballotPages({
-      nodes,
-      listKeys: (from) => client.listKeys({ from, graceMs: BALLOTS_GRACE_MS, onMissing }),
-      onMissing,
-    });
-    const entries = step(`backup ${to}`, tracker.guard(throttlePages(readBackupEntries(listing, reader), limit)));
-    const overrides = options.atomic
-      ? step(`backup ${to}: changes by transactions`, tracker.overrides(limit))
-      : undefined;
-    const cluster = client.cluster.name;
-    const files = generateBackupFiles({ cluster, identity, entries, overrides, clock: () => reader.clock, missing });
-    const capture = new ManifestCapture(requireSameCluster(files, nodes, identity));
-    if (to === '-') await writeToStandardOutput(toTar(capture.files()));
-    const written = to === '-' ? undefined : await saveBackup(to, capture.files());
-    const manifest = capture.manifest!;
-    return { manifest, written: written ?? { parts: manifest.parts.length, bytes: manifest.bytes } };
-  } finally {
-    await tracker.end();
-    stopListening();
+  await using copy = new TrackedCopy(nodes, options);
+  await copy.begin(output);
+  const { reader } = copy;
+  async function* overrides(): BackupPages {
+    yield* copy.overrides(`backup ${to}`);
+    yield* copy.read(`backup ${to}: idempotency records`, reader.singleKeyRecords());
   }
+  const files = generateBackupFiles({
+    cluster: client.cluster.name,
+    identity,
+    entries: copy.read(`backup ${to}`, reader.backupEntries()),
+    overrides: overrides(),
+    clock: () => reader.clock,
+    hasIdempotencyRecords: () => reader.hasIdempotencyRecords,
+    missing: reader.missing,
+  });
+  const capture = new ManifestCapture(requireSameCluster(files, nodes, identity));
+  if (to === '-') await writeToStandardOutput(toTar(capture.files()));
+  const written = to === '-' ? undefined : await saveBackup(to, capture.files());
+  const manifest = capture.manifest!;
+  return { manifest, written: written ?? { parts: manifest.parts.length, bytes: manifest.bytes } };
 }
 
 /** Withholds the manifest if another cluster has taken over the addresses, because reads are retried across restarts. */
@@ -188,50 +143,6 @@ async function* requireSameCluster(
   }
 }
 
-async function beginTracking(tracker: TransactionTracker, output: Output): Promise<void> {
-  let progress: Progress | undefined;
-  const onWait = (waitedMs: number): void => {
-    if (progress === undefined)
-      output.note(
-        `Waiting for another backup of this cluster. If it was killed, this takes up to ${MARK_LIFETIME_MS / 1_000} s.`,
-      );
-    progress ??= startProgress('waiting', undefined, 's', 1_000);
-    progress.update(waitedMs);
-  };
-  await tracker.begin(onWait).finally(() => progress?.stop());
-}
-
-/**
- * Installs signal handlers that remove the backup-in-progress marks before the process exits, so that the next backup
- * need not wait for the marks to expire. Returns a function that removes the handlers.
- */
-function endOnSignal(tracker: TransactionTracker): () => void {
-  const stopListening = (): void => {
-    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
-  };
-  const onSignal = (signal: NodeJS.Signals): void => {
-    stopListening();
-    void Promise.race([tracker.end(), sleep(CLEANUP_TIMEOUT_MS)]).then(() =>
-      process.removeAllListeners(signal).kill(process.pid, signal),
-    );
-  };
-  for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
-  return stopListening;
-}
-
-async function* withProgress(title: string, pages: BackupPages): BackupPages {
-  const progress = startProgress(title, undefined, 'keys');
-  let keys = 0;
-  try {
-    for await (const page of pages) {
-      progress.update((keys += page.length));
-      yield page;
-    }
-  } finally {
-    progress.stop();
-  }
-}
-
 /** Passes backup files through and captures the manifest. */
 class ManifestCapture {
   manifest: Manifest | undefined;
@@ -243,26 +154,5 @@ class ManifestCapture {
       if (file.name === MANIFEST_FILE) this.manifest = unpackManifest(file.bytes);
       yield file;
     }
-  }
-}
-
-async function* throttlePages(pages: BackupPages, limit: RateLimit): BackupPages {
-  for await (const page of pages) {
-    await limit.admit(page);
-    yield page;
-  }
-}
-
-/** Passes batches through, but throws UNAVAILABLE once any node is unreachable, so that the previous backup is kept. */
-async function* requireAllNodes<Page>(pages: AsyncIterable<Page>, nodes: ReadonlySet<string>): AsyncGenerator<Page> {
-  for await (const page of pages) {
-    if (nodes.size > 0) {
-      const missing = [...nodes].sort();
-      const message =
-        `A backup at ALL needs every node, but could not read from ${missing.join(', ')}. Any previous backup is unchanged. ` +
-        'Retry when all nodes are available, or omit --level to back up from a majority.';
-      throw new FulcrumError({ code: 'UNAVAILABLE', message, definite: true, retryable: true, missing });
-    }
-    yield page;
   }
 }

@@ -63,7 +63,16 @@ export class FakeAdmin implements AdminService {
   }
 
   ballots(...[from, done]: Parameters<AdminService['ballots']>): void {
-    done({ keys: [from], ballots: [''], through: '', missing: [] });
+    done({
+      keys: [from],
+      ballots: [''],
+      through: '',
+      missing: [],
+      deletedKeys: [],
+      deletedBallots: [],
+      clock: 0,
+      listsIdempotencyRecords: false,
+    });
   }
 
   records({ keys }: RecordsRequest, done: RecordsCallback): void {
