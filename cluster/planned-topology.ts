@@ -104,13 +104,13 @@ export function plannedTopology(
   if (existing === undefined) return plan;
   assertCanStartAsPlanned(existing, plan);
   if (wanted.zones !== undefined) assertSameZones(existing, wanted.zones);
-  const kept = withoutFaultProxies(existing);
+  const { insecure: _earlier, ...kept } = withoutFaultProxies(existing);
   const nodes = kept.nodes.map((node, i) => ({
     ...node,
     address: withPortOf(node.address, plan.nodes[i]!.address),
     http: withPortOf(node.http, plan.nodes[i]!.http),
   }));
-  return { ...kept, ...plan, insecure: plan.insecure, nodes };
+  return { ...kept, ...plan, nodes };
 }
 
 function withPortOf(address: string, planned: string): string {

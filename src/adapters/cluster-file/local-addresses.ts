@@ -7,7 +7,8 @@ import { readlink, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { isLoopback } from '../../core/access/insecure-bind.js';
-import { hostOf } from '../../core/cluster-file/address.js';
+import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
+import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { PRIVATE_FOLDER } from '../disk/private-files.js';
 import type { ClusterFile } from './cluster-file.js';
 import { readSecret, rootToken } from './cluster-secret.js';
@@ -17,7 +18,10 @@ import { readSecret, rootToken } from './cluster-secret.js';
  * nothing for a cluster with TLS, whose clients present a certificate, or for one that is insecure. It is synchronous,
  * so that the record exists before the server answers a client.
  */
-export function registerAddresses({ file, topology }: ClusterFile, addresses: readonly string[]): () => Promise<void> {
+export function registerAddresses(
+  { file, topology }: ClusterFile,
+  addresses: readonly string[],
+): () => Promise<unknown> {
   const needsToken = topology.tls === undefined && topology.insecure !== true;
   const links = needsToken ? addresses.filter(isLocalAddress).map(linkOf) : [];
   for (const link of links) {
@@ -29,7 +33,7 @@ export function registerAddresses({ file, topology }: ClusterFile, addresses: re
       // A service account may have no writable home. Its clients then need the cluster file or a token.
     }
   }
-  return async () => void (await Promise.allSettled(links.map((link) => rm(link))));
+  return () => Promise.allSettled(links.map((link) => rm(link)));
 }
 
 /** Returns the root token of this account's cluster at one of the addresses, if there is one. */
@@ -39,6 +43,13 @@ export async function localToken(addresses: readonly string[]): Promise<string |
     if (secret !== undefined) return rootToken(secret);
   }
   return undefined;
+}
+
+/** Returns the addresses at which programs on this machine reach the node. */
+export function addressesOf({ address, advertise = address, listen }: NodeTopology): string[] {
+  const bound =
+    listen !== undefined && isLoopback(listen) ? formatAddress({ ...parseAddress(address)!, host: listen }) : address;
+  return advertise === address ? [bound] : [bound, advertise];
 }
 
 export function isLocalAddress(address: string): boolean {
@@ -55,6 +66,6 @@ function linkOf(address: string): string {
 
 function linksFolder(): string {
   // Deno needs a further permission for homedir().
-  const { XDG_STATE_HOME, HOME } = process.env;
-  return join(XDG_STATE_HOME || join(HOME || homedir(), '.local/state'), 'fulcrum/addresses');
+  const state = process.env['XDG_STATE_HOME'] || join(process.env['HOME'] || homedir(), '.local/state');
+  return join(state, 'fulcrum/addresses');
 }

@@ -199,9 +199,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
       }),
     );
     warnOfUnknownZone(client, options, output);
-    const scheme = tls !== undefined && !isLoopback(options.host) ? 'https' : 'http';
-    printBanner(scheme, { ...options, port: running.port }, client, nobody === undefined, output);
-    if (options.insecure === true) output.exposed('The gateway', options.host, endpointRisk(nobody === undefined));
+    printBanner(tls !== undefined, { ...options, port: running.port }, client, nobody === undefined, output);
     await waitForStopSignal();
     await running.close();
   } finally {
@@ -210,13 +208,13 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
 }
 
 function printBanner(
-  scheme: string,
-  { host, port, cluster }: GatewayOptions & HostPort,
+  hasTls: boolean,
+  { host, port, cluster, insecure }: GatewayOptions & HostPort,
   client: Client,
   needsToken: boolean,
   output: Output,
 ): void {
-  const url = `${scheme}://${formatAddress({ host, port })}`;
+  const url = `${hasTls && !isLoopback(host) ? 'https' : 'http'}://${formatAddress({ host, port })}`;
   const nodes = client.cluster.nodes.map(({ id }) => id);
   const { bold, dim } = output.style;
   const curl = needsToken ? 'curl -u $token' : 'curl';
@@ -225,10 +223,11 @@ function printBanner(
     `${bold('fulcrum')}  gateway at ${bold(url)} for ${nodes.join(', ')}`,
     '',
     dim('  Try next'),
-    ...(needsToken ? [`  token=${tokenCommand(cluster)}   ${dim(`or a user's NAME:SECRET`)}`] : []),
+    ...(needsToken ? [`  token=${tokenCommand(cluster)}   ${dim("# or a user's NAME:SECRET")}`] : []),
     `  ${curl} -X PUT ${url}/kv/greeting -H content-type:application/json -d '{"hello":"world"}'`,
     `  ${curl} -i ${url}/kv/greeting`,
     `  ${url}/  ${dim('cache statistics')}`,
     '',
   );
+  if (insecure === true) output.exposed('The gateway', host, endpointRisk(needsToken));
 }

@@ -9,7 +9,7 @@ import { connectForServer } from '../server-client.js';
 import { addClientOptions, parseDurationOrZero, integerParser, type ClientFlags, trimmed } from '../arguments.js';
 import { addClientZone, warnOfUnknownZone, type ZoneFlag } from '../client-zone.js';
 import { locateNodes, loadServerTls } from '../cluster/locate-cluster.js';
-import { checkSecureBind } from '../cluster/insecure-bind-check.js';
+import { checkSecureBind, endpointRisk, tokenCommand } from '../cluster/insecure-bind-check.js';
 import { wrapListenErrors } from '../cluster/start-failure.js';
 import { example, commandAction } from '../program.js';
 import { runAsServer } from '../server-process.js';
@@ -33,7 +33,7 @@ export function setup(command: Command): void {
   addClientZone(addClientOptions(command))
     .option('--port <number>', 'port to listen on; 0 picks a free port', integerParser(0, PORT_MAX), REDIS_PORT)
     .option('--host <address>', 'host name or address to listen on', trimmed, '127.0.0.1')
-    .option('--insecure', 'accept connections from other machines without TLS or authentication')
+    .option('--insecure', 'accept connections from other machines without TLS, or to a cluster without authentication')
     .addOption(
       new Option('--max-age <duration>', 'how long GET may return a cached value')
         .argParser(parseDurationOrZero)
@@ -49,8 +49,7 @@ export function setup(command: Command): void {
     )
     .addHelpText(
       'after',
-      '\nTry it with: redis-cli SET greeting hello\n' +
-        'If the cluster has users, send AUTH NAME SECRET or use redis://NAME:SECRET@127.0.0.1.\n' +
+      '\nClients use redis://NAME:SECRET@127.0.0.1, with a token from "fulcrum url --token" or "fulcrum user add".\n' +
         'Ctrl-C finishes in-flight requests and exits.',
     )
     .action(commandAction(redis));
@@ -71,13 +70,14 @@ async function redis(options: RedisOptions, output: Output): Promise<void> {
   const endpoint = await wrapListenErrors('redis', address, opening);
   if (endpoint.nobody !== undefined) warnOfUnknownZone(endpoint.nobody, options, output);
   printBanner({ ...options, port: endpoint.port }, tls !== undefined && !isLoopback(host), endpoint.nobody, output);
-  if (options.insecure === true) output.exposed('The Redis endpoint', host, 'read and change every key');
+  if (options.insecure === true)
+    output.exposed('The Redis endpoint', host, endpointRisk(endpoint.nobody === undefined));
   await waitForStopSignal();
   await endpoint.close();
 }
 
 function printBanner(
-  { host, port }: RedisOptions,
+  { host, port, cluster }: RedisOptions,
   isSecured: boolean,
   nobody: Client | undefined,
   output: Output,
@@ -91,9 +91,12 @@ function printBanner(
     `${bold('fulcrum')}  speaks Redis at ${bold(url)}`,
     '',
     dim('  Try next'),
-    ...(nobody === undefined ? [`  ${cli} --user NAME --pass SECRET   ${dim('the cluster has users')}`] : []),
+    ...(nobody === undefined
+      ? [`  export REDISCLI_AUTH=${tokenCommand(cluster)}   ${dim("# or a user's NAME:SECRET")}`]
+      : []),
     `  ${cli} SET greeting hello`,
     `  ${cli} GET greeting`,
     '',
+    ...(nobody === undefined ? [`  Libraries take the URL ${url.replace('//', () => '//$REDISCLI_AUTH@')}`, ''] : []),
   );
 }

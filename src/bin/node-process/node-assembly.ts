@@ -56,7 +56,7 @@ import { createFrameReplay } from '../../node/replica/owner-path.js';
 import { localNodeVersion } from './node-version.js';
 import { MemberDirectory } from './member-directory.js';
 import { NodeDisk } from './node-disk.js';
-import { registerAddresses } from '../../adapters/cluster-file/local-addresses.js';
+import { addressesOf, registerAddresses } from '../../adapters/cluster-file/local-addresses.js';
 import { openNodeStore, type NodeStoreOptions } from './node-store.js';
 import type { SecondClusterGuard } from './second-cluster-guard.js';
 import { StartupReporter } from './startup-reporter.js';
@@ -203,8 +203,7 @@ export class NodeAssembly {
     const hello = (): Hello =>
       buildClientHello(node, this.#directory.withCurrentAddresses(node.layout), self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
-    const { address, advertise = address } = nodeNamed(topology, self.node);
-    this.#cleanupSteps.push(registerAddresses(this.#options, [address, advertise]));
+    this.#cleanupSteps.push(registerAddresses(this.#options, addressesOf(nodeNamed(topology, self.node))));
     const pipes = (this.pipes = new InProcessTransport({
       kv,
       access: users,

@@ -21,6 +21,8 @@ interface Entry extends Omit<KeyChange, 'events'> {
   /** The change's sequence number, starting at 1. */
   readonly position: number;
   isCurrent: boolean;
+  /** The key's previous entry that is not superseded. */
+  earlier: Entry | undefined;
 }
 
 export interface ChangesAfter {
@@ -34,8 +36,7 @@ export class ChangeHistory {
   #entries: Entry[] = [];
   /** The index of the first entry that has not been evicted. */
   #firstRetainedIndex = 0;
-  /** Each key's entries that are not superseded, oldest first. */
-  readonly #currentByKey = new Map<string, readonly Entry[]>();
+  readonly #newestByKey = new Map<string, Entry>();
   #currentCount = 0;
   #lastEvictedPosition = 0;
   #lastPosition = 0;
@@ -55,22 +56,15 @@ export class ChangeHistory {
 
   /** Appends a change. Returns false if it duplicates the key's latest change. */
   add(key: string, accepted: Ballot, deleted = false, events: readonly KeyEvent[] = []): boolean {
-    const before = this.#currentByKey.get(key) ?? [];
-    if (before.length > 0 && sameBallot(before.at(-1)!.accepted, accepted)) return false;
+    const earlier = this.#newestByKey.get(key);
+    if (earlier !== undefined && sameBallot(earlier.accepted, accepted)) return false;
     this.#lastPosition += 1;
-    const entry = { key, accepted, deleted, events, position: this.#lastPosition, isCurrent: true };
-    const current: Entry[] = [entry];
-    for (const earlier of before.toReversed()) {
-      earlier.isCurrent = !supersedes(
-        current.flatMap((later) => later.events),
-        earlier.events,
-      );
-      if (earlier.isCurrent) current.unshift(earlier);
-    }
+    const entry = { key, accepted, deleted, events, position: this.#lastPosition, isCurrent: true, earlier };
     this.#entries.push(entry);
-    this.#currentByKey.set(key, current);
-    this.#currentCount += current.length - before.length;
-    while (this.#currentByKey.size > this.keysMax) this.#dropFirst();
+    this.#newestByKey.set(key, entry);
+    this.#currentCount += 1;
+    this.#unlinkSuperseded(entry, events);
+    while (this.#newestByKey.size > this.keysMax) this.#dropFirst();
     if (this.#entries.length > 2 * this.#currentCount + 1_000) this.#compact();
     return true;
   }
@@ -94,9 +88,20 @@ export class ChangeHistory {
     this.#lastEvictedPosition = position;
     if (!isCurrent) return;
     this.#currentCount -= 1;
-    const rest = this.#currentByKey.get(key)!.slice(1);
-    if (rest.length > 0) this.#currentByKey.set(key, rest);
-    else this.#currentByKey.delete(key);
+    let later = this.#newestByKey.get(key)!;
+    if (later.position === position) return void this.#newestByKey.delete(key);
+    while (later.earlier!.position !== position) later = later.earlier!;
+    later.earlier = undefined;
+  }
+
+  /** Removes the entries before `entry` whose kinds of events all occur later. */
+  #unlinkSuperseded(entry: Entry, laterEvents: readonly KeyEvent[]): void {
+    while (entry.earlier !== undefined && supersedes(laterEvents, entry.earlier.events)) {
+      entry.earlier.isCurrent = false;
+      this.#currentCount -= 1;
+      entry.earlier = entry.earlier.earlier;
+    }
+    if (entry.earlier !== undefined) this.#unlinkSuperseded(entry.earlier, [...laterEvents, ...entry.earlier.events]);
   }
 
   #compact(): void {

@@ -20,7 +20,7 @@ const ERROR_PREFIX_BY_CODE: Partial<Readonly<Record<ErrorCode, string>>> = {
 };
 
 export const NO_AUTH = new ErrorReply(
-  'NOAUTH Authentication required: AUTH NAME SECRET, with the token printed by `fulcrum user add`.',
+  'NOAUTH Authentication required: AUTH NAME SECRET, with the token printed by `fulcrum url --token` or `fulcrum user add`.',
 );
 
 export function toErrorReply(error: unknown): ErrorReply {

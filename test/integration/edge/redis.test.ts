@@ -201,7 +201,7 @@ test.serial('a node serves the Redis protocol if the cluster file sets its redis
   const first = await randomPortRange(3);
   const [address, http, redis] = [0, 1, 2].map((index) => `127.0.0.1:${first + index}`);
   const nodes = [{ id: 'n1', address, http, redis }];
-  await writeFile(join(folder, 'cluster.json'), JSON.stringify({ name: 'redis', nodes }));
+  await writeFile(join(folder, 'cluster.json'), JSON.stringify({ name: 'redis', insecure: true, nodes }));
   const node = new RunningCli(folder, ['node', '--id', 'n1']);
   t.teardown(() => node.child.kill('SIGKILL'));
   await node.waitForOutput(/The node's Redis endpoint is listening/);

@@ -27,7 +27,10 @@ async function otherAccount(t: ExecutionContext) {
 
 async function serve(t: ExecutionContext, folder: string, command: string): Promise<number> {
   const cli = new RunningCli(folder, [command, '--port', '0']);
-  t.teardown(async () => void (cli.child.kill('SIGTERM'), await cli.finished));
+  t.teardown(async () => {
+    cli.child.kill();
+    await cli.finished;
+  });
   await cli.waitForOutput(/127\.0\.0\.1:\d+[^]*\n/);
   if (command !== 'balance') t.regex(cli.out, /npx fulcrum url --token/);
   return Number(/127\.0\.0\.1:(\d+)/.exec(cli.out)![1]);
@@ -39,7 +42,10 @@ async function runEntryPoint(t: ExecutionContext, cwd: string): Promise<() => st
   const env = { ...process.env, PATH: `${cwd}:${process.env['PATH']}` };
   const child = spawn('sh', [ENTRY_POINT], { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] });
   const closed = once(child, 'close');
-  t.teardown(async () => void (child.kill(), await closed));
+  t.teardown(async () => {
+    child.kill();
+    await closed;
+  });
   let log = '';
   child.stderr.on('data', (text) => (log += String(text)));
   return () => log;

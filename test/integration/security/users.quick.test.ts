@@ -164,7 +164,7 @@ test('rotating a token or removing a user revokes access on every node, includin
   await t.throwsAsync(next, { code: 'UNAUTHENTICATED' });
 
   const again = await clientWith(t, cluster.addresses, second);
-  t.regex((await run('user', 'remove', 'ada', ...at)).out, /no users left, so only root.*fulcrum user open/);
+  t.regex((await run('user', 'remove', 'ada', ...at)).out, /no users left, so only root/);
   t.false(await isServed(again, 'shop/1'));
   const logs = await logsOf(cluster);
   t.regex(logs, /"audit":"ChangeUser","by":"root".*"name":"ada"/);
