@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { ignoreInGit } from '../src/adapters/disk/git-ignore.js';
 import { writeFileAtomic } from '../src/adapters/disk/private-files.js';
 import type { ClusterFile } from '../src/adapters/cluster-file/cluster-file.js';
 import { processIdentity, isAlive, type ProcessIdentity } from '../cluster/processes/run-file.js';
@@ -9,6 +10,8 @@ import { killAndWait } from '../cluster/processes/signals.js';
 import { Network } from './network.js';
 import type { ChosenToxiproxy, ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 import { readZoneSettings, type ZoneSettings } from './zone-settings.js';
+
+const CHAOS_FILE = 'chaos.json';
 
 export interface ChaosFile {
   readonly kind: ToxiproxyKind;
@@ -20,6 +23,7 @@ export interface ChaosFile {
 
 export async function writeChaosFile(cluster: ClusterFile, { kind, url, process }: ChosenToxiproxy): Promise<void> {
   const started = process === undefined ? {} : { process: processIdentity(process.pid) };
+  await ignoreInGit(dirname(cluster.file), CHAOS_FILE);
   await writeFileAtomic(chaosFilePath(cluster), `${JSON.stringify({ kind, url, ...started })}\n`);
 }
 
@@ -64,5 +68,5 @@ export async function cleanUpProxies(cluster: ClusterFile): Promise<void> {
 }
 
 function chaosFilePath(cluster: ClusterFile): string {
-  return join(dirname(cluster.file), 'chaos.json');
+  return join(dirname(cluster.file), CHAOS_FILE);
 }

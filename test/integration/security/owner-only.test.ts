@@ -92,6 +92,7 @@ test('up admits only its owner on every port, also after a start with --insecure
   const { toxiproxy } = JSON.parse((await fulcrum('chaos', 'status', '--json')).out) as { toxiproxy: { url: string } };
   t.is((await fetch(`${toxiproxy.url}/proxies`)).status, 200);
   t.is((await fetch(new URL('/proxies', toxiproxy.url))).status, 404);
+  t.regex(await readFile(join(folder, '.fulcrum/.gitignore'), 'utf8'), /^chaos\.json$/m);
 });
 
 test('a cluster in a folder requires authentication, and a temporary one does not', async (t) => {
