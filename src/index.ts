@@ -1,7 +1,6 @@
 /** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
 import { validateTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
-import { credentialsFor } from './adapters/cluster-file/address-credentials.js';
-import { readConnectionString } from './adapters/cluster-file/connection-string.js';
+import { checkTokenIsProtected, readConnectionString } from './adapters/cluster-file/connection-string.js';
 import { environmentUrl, requireOneCluster } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
 import { clusterPath } from './adapters/cluster-file/cluster-path.js';
@@ -350,8 +349,8 @@ async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   const given = { tls: tls && validateTls(tls), token: token === undefined ? undefined : parseToken(token) };
   if (nodes !== undefined) {
     const addresses = givenAddresses(nodes, cluster);
-    const credentials = await credentialsFor(addresses, { ...given, allowPlaintext });
-    return { nodes: addresses.map((address) => ({ address })), credentials };
+    checkTokenIsProtected({ nodes: addresses, ...given, allowPlaintext });
+    return { nodes: addresses.map((address) => ({ address })), credentials: given };
   }
   if (cluster !== undefined && typeof cluster !== 'string') refuse('cluster must be the path of a file or folder');
   const file = clusterPath(cluster ?? (process.env['FULCRUM_CLUSTER'] || CLUSTER_FILE_DEFAULT));

@@ -10,7 +10,7 @@ const ALL = [CLUSTER, NODES, ...TLS];
 /** The exceptions of docs/interfaces/command.md. Any other command must have all connection flags. */
 const EXCEPTIONS: readonly (readonly [commands: RegExp, flags: readonly string[]])[] = [
   [/^(tour|init|node|cassandra|check|salvage|completion|version|chaos (run|scenarios|sdk|spike))\b/, []],
-  [/^(up|down|stop|kill|restart|restore|certs|chaos)\b/, [CLUSTER]],
+  [/^(up|down|stop|kill|restart|restore|certs|url|chaos)\b/, [CLUSTER]],
   [/^(add|replace)$/, [CLUSTER, ...TLS]],
   [/^balance$/, [CLUSTER, NODES]],
 ];

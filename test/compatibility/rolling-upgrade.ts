@@ -68,7 +68,9 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
   progress('starting the old nodes');
   await cluster.restart(IDS, old);
   const options = { nodes: topology.nodes.map(({ address }) => address), timeoutMs: 30_000 };
-  await using oldClient = await old.connect(options);
+  // The changelog's upgrade step for an old SDK that connects by address. The new SDK needs none.
+  const { stdout: token } = await CURRENT.run('url', '--token', '--cluster', file);
+  await using oldClient = await old.connect({ ...options, token: token.trim() });
   await using newClient = await CURRENT.connect(options);
   const load = new UpgradeLoad({ old: oldClient, new: newClient });
   const oldWireVersion = Number(/(\d+)\D*$/.exec((await old.run('version')).stdout)![1]);

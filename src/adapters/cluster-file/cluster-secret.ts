@@ -35,9 +35,13 @@ export function rootToken(secret: Uint8Array): string {
   return `${ROOT}:${createHmac('sha256', secret).update('fulcrum root').digest('base64url')}`;
 }
 
+export function parseSecret(text: string): Uint8Array {
+  return Buffer.from(text.trim(), 'base64url');
+}
+
 async function readSecretFile(file: string): Promise<Uint8Array | undefined> {
   try {
-    const secret = Buffer.from((await readFile(file, 'utf8')).trim(), 'base64url');
+    const secret = parseSecret(await readFile(file, 'utf8'));
     if (secret.length === SECRET_BYTES) return secret;
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;

@@ -4,7 +4,9 @@
  * server name.
  */
 import { join, resolve } from 'node:path';
-import { parseAddress } from '../../core/cluster-file/address.js';
+import { isLoopback } from '../../core/access/insecure-bind.js';
+import { invalidArgument } from '../../core/errors.js';
+import { hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import {
   decodeCredential,
   parseQueryParameters,
@@ -51,4 +53,14 @@ export async function readConnectionString(text: string): Promise<Connection> {
   const at = (file: string): string => join(resolve(folder), file);
   const files = { ca: at('ca.pem'), cert: at(`${named}.pem`), key: at(`${named}.key`) };
   return { nodes, token, tls: await readTls({ ...files, name: parameters.get('name') ?? undefined }, folder) };
+}
+
+/** Throws INVALID_ARGUMENT if a token would reach another machine in plain text, unless the user has allowed that. */
+export function checkTokenIsProtected({ nodes, tls, token, allowPlaintext }: Connection): void {
+  if (token === undefined || tls !== undefined || allowPlaintext === true) return;
+  if (nodes.every((address) => isLoopback(hostOf(address)))) return;
+  throw invalidArgument(
+    'The token would be sent to another machine without TLS. No connection was attempted. Add ?tls=FOLDER to the ' +
+      'connection string, or ?tls=off if the cluster has no TLS. The options of the SDK are tls and allowPlaintext.',
+  );
 }

@@ -1,17 +1,17 @@
 /**
  * Lets the account that runs a node connect to it by address alone. Each loopback address has a symbolic link to its
- * cluster file, in a private folder of that account.
+ * cluster's secret, in a private folder of that account.
  */
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
-import { readlink, rm } from 'node:fs/promises';
+import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isLoopback } from '../../core/access/insecure-bind.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { PRIVATE_FOLDER } from '../disk/private-files.js';
 import type { ClusterFile } from './cluster-file.js';
-import { readSecret, rootToken } from './cluster-secret.js';
+import { parseSecret, rootToken, SECRET_FILE } from './cluster-secret.js';
 
 /**
  * Records that a server of the cluster has bound these addresses, and returns a function that removes the record. Does
@@ -28,7 +28,7 @@ export function registerAddresses(
     try {
       mkdirSync(linksFolder(), { recursive: true, mode: PRIVATE_FOLDER });
       rmSync(link, { force: true });
-      symlinkSync(file, link);
+      symlinkSync(join(dirname(file), SECRET_FILE), link);
     } catch {
       // A service account may have no writable home. Its clients then need the cluster file or a token.
     }
@@ -36,13 +36,14 @@ export function registerAddresses(
   return () => Promise.allSettled(links.map((link) => rm(link)));
 }
 
-/** Returns the root token of this account's cluster at one of the addresses, if there is one. */
-export async function localToken(addresses: readonly string[]): Promise<string | undefined> {
-  for (const address of addresses) {
-    const secret = await readLinkedSecret(address).catch(() => undefined);
-    if (secret !== undefined) return rootToken(secret);
+/** Returns the root token of the cluster that this account runs at the address, if there is one. */
+export function localToken(address: string): string | undefined {
+  if (!isLocalAddress(address)) return undefined;
+  try {
+    return rootToken(parseSecret(readFileSync(linkOf(address), 'utf8')));
+  } catch {
+    return undefined;
   }
-  return undefined;
 }
 
 /** Returns the addresses at which programs on this machine reach the node. */
@@ -52,12 +53,8 @@ export function addressesOf({ address, advertise = address, listen }: NodeTopolo
   return advertise === address ? [bound] : [bound, advertise];
 }
 
-export function isLocalAddress(address: string): boolean {
+function isLocalAddress(address: string): boolean {
   return isLoopback(hostOf(address));
-}
-
-async function readLinkedSecret(address: string): Promise<Uint8Array | undefined> {
-  return readSecret(await readlink(linkOf(address)));
 }
 
 function linkOf(address: string): string {

@@ -8,7 +8,6 @@ import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
   type IncomingHttpHeaders,
-  type OutgoingHttpHeaders,
 } from 'node:http2';
 import { status } from '@grpc/grpc-js';
 import { isError } from '../../core/errors.js';
@@ -53,7 +52,7 @@ export interface GrpcClientStreamEvents {
 export class GrpcClientSession {
   readonly #session: ClientHttp2Session;
   readonly #authority: string;
-  readonly #authorization: OutgoingHttpHeaders;
+  readonly #authorization: DialSettings['authorization'];
   /** Set when the server's settings arrive. With TLS this means that it accepted the client certificate. */
   #isUp = false;
   readonly #drainListeners = new Set<() => void>();
@@ -62,7 +61,7 @@ export class GrpcClientSession {
 
   constructor(address: string, { secure, authority, authorization }: DialSettings) {
     this.#authority = authority ?? address;
-    this.#authorization = authorization === undefined ? {} : { authorization };
+    this.#authorization = authorization;
     const socketOptions = { signal: this.#socketAbort.signal };
     this.#session = connect(`${secure === undefined ? 'http' : 'https'}://${address}`, {
       ...secure,
@@ -123,6 +122,7 @@ export class GrpcClientSession {
     events: GrpcClientStreamEvents,
     headers?: Readonly<Record<string, string>>,
   ): GrpcClientStream {
+    const authorization = this.#authorization?.();
     const stream = this.#session.request({
       // Deno has no constants.HTTP2_METHOD_POST.
       [constants.HTTP2_HEADER_METHOD]: 'POST',
@@ -131,7 +131,7 @@ export class GrpcClientSession {
       [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
       [constants.HTTP2_HEADER_TE]: 'trailers',
       [WIRE_VERSION_HEADER]: String(wireVersion),
-      ...this.#authorization,
+      ...(authorization === undefined ? {} : { authorization }),
       ...headers,
     });
     return new GrpcClientStream(stream, events, (reason) => {

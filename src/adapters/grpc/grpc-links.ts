@@ -20,7 +20,7 @@ import { encodeRequestFrame } from '../wire/link-frames.js';
 import type { LinkIdentity } from './link-connection.js';
 import { OutboundLink } from './outbound-link.js';
 import { certificateProblem } from './peer-auth.js';
-import { createDialer, type Dialer } from './tls.js';
+import { createPeerDialer, type Dialer } from './tls.js';
 
 interface GrpcLinksOptions {
   readonly cluster: string;
@@ -53,7 +53,7 @@ export class GrpcLinks implements PeerTransport {
 
   constructor(options: GrpcLinksOptions) {
     this.#options = options;
-    this.#dialer = createDialer({ tls: options.tls });
+    this.#dialer = createPeerDialer(options.tls);
     this.#inbound = new InboundLinks({
       ...options,
       isPeer: (node) => this.#storedAddresses.has(node),

@@ -10,6 +10,7 @@ import {
   type Interceptor,
 } from '@grpc/grpc-js';
 import { hostOf } from '../../core/cluster-file/address.js';
+import { localToken } from '../cluster-file/local-addresses.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 
 /** Returns the connection settings for a server address. */
@@ -23,8 +24,8 @@ export interface DialSettings {
   readonly secure?: SecureClientSessionOptions;
   /** The server name, if it differs from the address. */
   readonly authority?: string | undefined;
-  /** The value of the `authorization` header. */
-  readonly authorization?: string | undefined;
+  /** Returns the value of the `authorization` header. */
+  readonly authorization?: (() => string | undefined) | undefined;
 }
 
 const INSECURE: DialSettings = { credentials: credentials.createInsecure(), options: {} };
@@ -35,15 +36,24 @@ const SNI_PLACEHOLDER = 'fulcrum';
 /** Plaintext connection settings. */
 export const PLAINTEXT_DIALER: Dialer = () => INSECURE;
 
+/** Returns connection settings that send no token (plaintext without `tls`). Certificates are reparsed only on change. */
+export function createPeerDialer(tls: Tls | undefined): Dialer {
+  return tls === undefined ? PLAINTEXT_DIALER : createTlsDialer(tls);
+}
+
 /**
- * Returns connection settings for the credentials (plaintext without `tls`). Certificates are reparsed only on change.
+ * Returns a client's connection settings. Without credentials, it uses the token of this account's own node at the
+ * address. Each call looks that up again, because the node may have started, stopped or changed since the last one.
  */
 export function createDialer({ tls, token }: Credentials = {}): Dialer {
-  const dialer = tls === undefined ? PLAINTEXT_DIALER : createTlsDialer(tls);
-  if (token === undefined) return dialer;
-  const authorization = `Bearer ${token}`;
+  const dialer = createPeerDialer(tls);
+  if (tls !== undefined && token === undefined) return dialer;
   return (address) => {
     const dialled = dialer(address);
+    const authorization = (): string | undefined => {
+      const sent = token ?? localToken(address);
+      return sent && `Bearer ${sent}`;
+    };
     return {
       ...dialled,
       authorization,
@@ -55,11 +65,12 @@ export function createDialer({ tls, token }: Credentials = {}): Dialer {
 /**
  * Adds the authorization header with an interceptor, because grpc-js omits call credentials on plaintext connections.
  */
-function authHeaderInterceptor(authorization: string): Interceptor {
+function authHeaderInterceptor(authorization: () => string | undefined): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
       start: (metadata, listener, next) => {
-        metadata.set('authorization', authorization);
+        const header = authorization();
+        if (header !== undefined) metadata.set('authorization', header);
         next(metadata, listener);
       },
     });

@@ -1,9 +1,12 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { credentialsFor } from '../../adapters/cluster-file/address-credentials.js';
 import { CLUSTER_FILE, readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
-import { isConnectionString, readConnectionString } from '../../adapters/cluster-file/connection-string.js';
+import {
+  checkTokenIsProtected,
+  isConnectionString,
+  readConnectionString,
+} from '../../adapters/cluster-file/connection-string.js';
 import { environmentUrl } from '../../adapters/cluster-file/environment-url.js';
 import { clientCredentials, loadAnyNodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
@@ -62,11 +65,11 @@ export function preferLocalCluster(options: NodesOptions, output: Output): Nodes
 /** Resolves the command's options to node addresses and credentials for {@link connect}. */
 export async function locateNodes(options: NodesOptions): Promise<ConnectionTarget> {
   const given = await credentialsFromFlags(options);
+  if (options.nodes !== undefined) return { nodes: options.nodes, ...given };
   if (!usesClusterFile(options)) {
-    const { nodes, ...named } = options.nodes
-      ? { nodes: options.nodes }
-      : await readConnectionString(environmentUrl()!);
-    return { nodes, ...(await credentialsFor(nodes, { ...named, ...given })) };
+    const target = { ...(await readConnectionString(environmentUrl()!)), ...given };
+    checkTokenIsProtected(target);
+    return target;
   }
   const cluster = await locateCluster(options);
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };

@@ -202,8 +202,11 @@ export class NodeAssembly {
     const kv = new RateLimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
     const hello = (): Hello =>
       buildClientHello(node, this.#directory.withCurrentAddresses(node.layout), self, topology);
+    // The addresses stay registered for as long as the gRPC server answers.
+    let unregister: CleanupStep | undefined;
+    this.#cleanupSteps.push(() => unregister?.());
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
-    this.#cleanupSteps.push(registerAddresses(this.#options, addressesOf(nodeNamed(topology, self.node))));
+    unregister = registerAddresses(this.#options, addressesOf(nodeNamed(topology, self.node)));
     const pipes = (this.pipes = new InProcessTransport({
       kv,
       access: users,

@@ -56,9 +56,11 @@ test('up admits only its owner on every port, also after a start with --insecure
   const fulcrum = cliIn(folder);
   const address = await up(folder, '--insecure', ...(await ownPorts()));
   t.is((await other(['put', 'apikey', 'secret', '--nodes', address])).code, 0);
+  await using earlier = await connect({ nodes: [address], timeoutMs: 30_000 });
   await fulcrum('down');
 
   await up(folder, '--chaos');
+  await until(() => earlier.get('apikey').then(Boolean, () => false));
   for (const args of ['get apikey', 'del apikey', 'user add other --admin=']) {
     const { code, err } = await other([...args.split(' '), '--nodes', address]);
     t.not(code, 0);

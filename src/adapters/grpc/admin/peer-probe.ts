@@ -5,7 +5,7 @@
 import { FulcrumError, messageOf } from '../../../core/errors.js';
 import type { Tls } from '../../../ports/tls.js';
 import { describeGrpcError } from '../grpc-errors.js';
-import { createDialer } from '../tls.js';
+import { createPeerDialer } from '../tls.js';
 import { nodeServiceName } from '../unary/health.js';
 import { AdminConnection } from './admin-connection.js';
 import { runAfterDnsLookup } from './channel-target.js';
@@ -56,7 +56,7 @@ async function checkHealth(address: string, tls: Tls | undefined, service: strin
   const name = Buffer.from(service);
   // A varint of two bytes holds any length that the server allows.
   const request = Buffer.from([SERVICE_FIELD_TAG, 0x80 | (name.length & 0x7f), name.length >> 7, ...name]);
-  const connection = new AdminConnection(address, createDialer({ tls })(address));
+  const connection = new AdminConnection(address, createPeerDialer(tls)(address));
   let answer: Buffer = Buffer.alloc(0);
   try {
     await runAfterDnsLookup(address, () =>
