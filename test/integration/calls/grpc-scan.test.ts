@@ -160,6 +160,8 @@ test.serial('with a node down, QUORUM returns every key and ALL fails', async (t
 });
 
 test.serial('a user gets only the keys of readable prefixes, and a caller without a token gets none', async (t) => {
+  // The first user needs every node.
+  await cluster.restart('n5');
   const token = await (await cluster.admin()).addUser('ada', { read: ['key/01', 'key/22'], write: ['key/1'] });
   await until(async () => (await scan({}).then(() => 'ok', codeOf)) === 'UNAUTHENTICATED');
   nodes[0]!.authenticate(token);

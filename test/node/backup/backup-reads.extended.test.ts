@@ -153,7 +153,7 @@ test('a listing of ballots finds writes on a single replica, or reports it as mi
   cluster.network.passes = ({ frame }) => !isAccept(frame);
   for (const key of [changed, created]) cluster.written('n1', key, 'only here', 'ONE');
   const expected = { keys: [changed, created].sort(), ballots: ['', ''], through: '', missing: [] };
-  t.deepEqual(ballotsOf(cluster, 'n3'), expected);
+  t.like(ballotsOf(cluster, 'n3'), { ...expected, deletedKeys: [], listsIdempotencyRecords: false });
   cluster.network.isolate('n1');
   const { keys, missing } = ballotsOf(cluster, 'n3');
   t.deepEqual([keys, missing], [[changed], ['n1']]);
