@@ -7,8 +7,6 @@ import { mayTakeMore } from '../../../core/limits/fair-share.js';
 import { passBytesThrough, type DuplexFrameStream } from '../frame-stream.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { frameRefusal, refusal } from '../grpc-errors.js';
-import { PROTO_OPTIONS } from '../grpc-services.js';
-import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 
 const METHOD = 'ServerReflectionInfo';
 const PATHS = ['v1', 'v1alpha'].map((version) => `/grpc.reflection.${version}.ServerReflection/${METHOD}`);
@@ -79,11 +77,10 @@ function bytesService(path: string): ServiceDefinition {
 
 /** Loads the reflection services, keyed by method path. */
 async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
-  const [{ ReflectionService }, { loadSync }] = await Promise.all([
+  const [{ ReflectionService }, { loadDescriptors }] = await Promise.all([
     import('@grpc/reflection'),
-    import('@grpc/proto-loader'),
+    import('./proto-descriptors.js'),
   ]);
-  const protos = loadSync(PROTO_FILES, { includeDirs: [PROTO_FOLDER], ...PROTO_OPTIONS });
   const services = new Map<string, Reflection>();
   const collector: ServiceRegistry = {
     addService: (definition, handlers) => {
@@ -91,7 +88,7 @@ async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
       services.set(info.path, { info, handle: handlers[METHOD] as unknown as Reflection['handle'] });
     },
   };
-  new ReflectionService(protos).addToServer(collector);
+  new ReflectionService(loadDescriptors()).addToServer(collector);
   return services;
 }
 

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { credentials, makeGenericClientConstructor, status, type ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import test, { type ExecutionContext } from 'ava';
+import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { startCluster } from '../../../../cluster/index.js';
 import { ending, RawClient, startWire } from '../../transport-harness.js';
 
@@ -59,6 +60,22 @@ for (const version of ['v1', 'v1alpha']) {
     });
   });
 }
+
+test('fields have the names of the protos, and map entries those that the protobuf specification requires', async (t) => {
+  const reply = (await ask(t, 'v1', { fileContainingSymbol: 'fulcrum.v1.Kv' })) as {
+    fileDescriptorResponse: { fileDescriptorProto: Buffer[] };
+  };
+  const { messageType = [] } = descriptor.FileDescriptorProto.decode(
+    reply.fileDescriptorResponse.fileDescriptorProto[0]!,
+  ) as descriptor.IFileDescriptorProto;
+  const maps = messageType.flatMap(({ field = [], nestedType = [] }) =>
+    nestedType
+      .filter(({ options }) => options?.mapEntry)
+      .map(({ name }) => [field.find(({ typeName }) => typeName === name)!.name!, name!] as const),
+  );
+  t.is(new Map(maps).get('peer_releases'), 'PeerReleasesEntry');
+  for (const [field, entry] of maps) t.is(entry.toLowerCase(), `${field.replaceAll('_', '')}entry`);
+});
 
 test('an oversized reflection request is refused, instead of being echoed', async (t) => {
   await t.throwsAsync(ask(t, 'v1', { host: 'h'.repeat(20_000), listServices: '' }), {
