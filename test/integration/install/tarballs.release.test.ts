@@ -175,6 +175,7 @@ test.serial('the Redis endpoint runs Lua scripts after installing from a tarball
   t.teardown(() => void endpoint.kill('SIGKILL'));
   const [line] = (await once(createInterface(endpoint.stdout), 'line')) as [string];
   const redis = await RawRedis.connect(t, (JSON.parse(line) as { port: number }).port);
+  await redis.ask('AUTH', (await project.run(process.execPath, program, 'url', '--token')).trim());
   t.is(await redis.ask('EVAL', 'return redis.call("INCR", KEYS[1])', 1, 'script'), 1);
 });
 
