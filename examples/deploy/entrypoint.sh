@@ -29,6 +29,8 @@ fi
 if [ $# -gt 0 ]; then exec fulcrum node --config .fulcrum/cluster.json --id n1 "$@"; fi
 
 # The node would create the secret, but the URL needs it first.
-[ -s .fulcrum/cluster.secret ] || (umask 077 && head -c 32 /dev/urandom | base64 > .fulcrum/cluster.secret)
+if [ ! -s .fulcrum/cluster.secret ]; then
+  (umask 077 && node -p 'crypto.randomBytes(32).toString("base64url")' > .fulcrum/cluster.secret)
+fi
 echo "fulcrum: This is a single development node without TLS. Connect with $(fulcrum url --cluster .fulcrum)" >&2
 exec fulcrum node --config .fulcrum/cluster.json --id n1 --require-auth

@@ -145,7 +145,7 @@ test('a backup taken under load with a node down restores identical records into
     t.is(restored.cluster.nodes.length, Number(nodes));
     t.deepEqual(await recordsOf(restored, ada), records, 'the restored user can read the restored records');
 
-    const nobody = connect({ nodes: restored.cluster.nodes.map(({ address }) => address) });
+    const nobody = connect({ cluster: file, token: 'ada:wrong' });
     t.like(await t.throwsAsync(nobody, { instanceOf: FulcrumError }), { code: 'UNAUTHENTICATED' });
     t.throws(() => restored.session(session.token), { message: /session token is invalid/ });
     await restored.compareAndSet('key/7', 'changed again', { expect: version! });
