@@ -7,7 +7,7 @@ const { FileDescriptorProto } = descriptor;
 
 /** Returns one definition that has the descriptors of all files. */
 export function loadDescriptors(): PackageDefinition {
-  const protos = loadSync(PROTO_FILES, { includeDirs: [PROTO_FOLDER], keepCase: true });
+  const protos = loadSync(PROTO_FILES, { includeDirs: [PROTO_FOLDER] });
   const message = protos['fulcrum.v1.GetRequest'] as MessageTypeDefinition<object, object>;
   const fileDescriptorProtos = message.fileDescriptorProtos.map((bytes) => {
     const file = FileDescriptorProto.decode(bytes) as IFileDescriptorProto;
@@ -17,13 +17,12 @@ export function loadDescriptors(): PackageDefinition {
   return { all: { ...message, fileDescriptorProtos } };
 }
 
-/** The entry type of the map `peer_releases` must be `PeerReleasesEntry`. protobufjs names it otherwise, which Go refuses. */
+/** The entry type of the map `peerReleases` must be `PeerReleasesEntry`. protobufjs names it otherwise, which Go refuses. */
 function nameMapEntries({ field = [], nestedType = [] }: IDescriptorProto): void {
   for (const nested of nestedType) {
     nameMapEntries(nested);
     if (nested.options?.mapEntry !== true) continue;
     const map = field.find(({ typeName }) => typeName === nested.name)!;
-    const name = map.name!.replaceAll(/(?:^|_)(.)/g, (_, letter: string) => letter.toUpperCase());
-    map.typeName = nested.name = `${name}Entry`;
+    map.typeName = nested.name = `${map.name!.replace(/^./, (letter) => letter.toUpperCase())}Entry`;
   }
 }

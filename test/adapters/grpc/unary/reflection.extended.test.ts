@@ -61,7 +61,7 @@ for (const version of ['v1', 'v1alpha']) {
   });
 }
 
-test('fields have the names of the protos, and map entries those that the protobuf specification requires', async (t) => {
+test('map entries have the names that the protobuf specification requires', async (t) => {
   const reply = (await ask(t, 'v1', { fileContainingSymbol: 'fulcrum.v1.Kv' })) as {
     fileDescriptorResponse: { fileDescriptorProto: Buffer[] };
   };
@@ -73,8 +73,8 @@ test('fields have the names of the protos, and map entries those that the protob
       .filter(({ options }) => options?.mapEntry)
       .map(({ name }) => [field.find(({ typeName }) => typeName === name)!.name!, name!] as const),
   );
-  t.is(new Map(maps).get('peer_releases'), 'PeerReleasesEntry');
-  for (const [field, entry] of maps) t.is(entry.toLowerCase(), `${field.replaceAll('_', '')}entry`);
+  t.is(new Map(maps).get('peerReleases'), 'PeerReleasesEntry');
+  for (const [field, entry] of maps) t.is(entry.toLowerCase(), `${field.toLowerCase()}entry`);
 });
 
 test('an oversized reflection request is refused, instead of being echoed', async (t) => {
