@@ -203,8 +203,8 @@ export class NodeAssembly {
     const hello = (): Hello =>
       buildClientHello(node, this.#directory.withCurrentAddresses(node.layout), self, topology);
     // The addresses stay registered for as long as the gRPC server answers.
-    let unregister: CleanupStep | undefined;
-    this.#cleanupSteps.push(() => unregister?.());
+    let unregister: CleanupStep = () => undefined;
+    this.#cleanupSteps.push(() => unregister());
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
     unregister = registerAddresses(this.#options, addressesOf(nodeNamed(topology, self.node)));
     const pipes = (this.pipes = new InProcessTransport({
