@@ -8,7 +8,7 @@
  * - Toxic changes apply immediately even if the receiver is not reading. Toxiproxy waits, and drops data after 5 s.
  * - Removing reset_peer closes connections with a pending reset immediately.
  * - A negative bandwidth counts as 0. Slicer delays below 1 ms accumulate until they reach 1 ms.
- * - The API's paths start with a secret, because whoever redirects a proxy receives the tokens of its clients.
+ * - The API's paths start with a secret, because a redirected proxy would reveal the tokens of its clients.
  * - The Host header must be an IP address or a name of this machine, to prevent DNS rebinding.
  */
 import { randomBytes } from 'node:crypto';

@@ -67,7 +67,7 @@ export class StoreCopy {
     await this.#catchUp(next(), interrupt);
   }
 
-  /** Returns a watch of the changes since the checkpoint, or undefined if the copy starts anew. */
+  /** Returns a watch of the changes since the checkpoint, or undefined if there is no usable checkpoint. */
   async #resume(): Promise<Watcher | undefined> {
     const { from, to, checkpoint } = this.deps;
     const cursor = await checkpoint.read();

@@ -90,7 +90,7 @@ test('up admits only its owner on every port, also after a start with --insecure
   await redis.say(`AUTH ${token}`);
   t.regex(replyText(await redis.say('GET apikey')), /secret/);
 
-  // Whoever controls the proxies could redirect the owner's clients, and so obtain their token.
+  // An account that controls the proxies could redirect the owner's clients, and so obtain their token.
   const { toxiproxy } = JSON.parse((await fulcrum('chaos', 'status', '--json')).out) as { toxiproxy: { url: string } };
   t.is((await fetch(`${toxiproxy.url}/proxies`)).status, 200);
   t.is((await fetch(new URL('/proxies', toxiproxy.url))).status, 404);
