@@ -81,7 +81,7 @@ interface RebalancingRow {
   readonly change: string;
   readonly before: Span;
   readonly during: Span;
-  /** Performance immediately after the membership change, while first writes to moved keys need an extra round trip. */
+  /** Performance immediately after the membership change, while first writes to moved keys need an extra disk sync. */
   readonly after: Span;
   /**
    * Steady-state performance after the membership change. All nodes share one machine, so adding one lowers throughput.

@@ -100,8 +100,6 @@ export const SLOW_PATH_BACKOFF_MIN_MS = 2;
 export const SLOW_PATH_BACKOFF_MAX_MS = 100;
 /** A read queries the remaining replicas if the first ones have not replied within this time. */
 export const READ_FAN_OUT_AFTER_MS = 50;
-/** The first prepare for a new key goes to the remaining replicas if a majority has not promised within this time. */
-export const PREPARE_FAN_OUT_AFTER_MS = 50;
 /** How long read repair waits for outstanding replies before it falls back to a prepare round. */
 export const READ_REPAIR_WAIT_MS = 250;
 

@@ -13,7 +13,6 @@ import { peerPositionsEntry } from './replica/persistent-metadata.js';
 import { Replica } from './replica/replica.js';
 import type { Admission } from './admission/load-shedding.js';
 import { KeyQueue } from './requests/key-queue.js';
-import { PrepareQuorums } from './requests/prepare-quorums.js';
 import { CallsInProgress } from './requests/calls-in-progress.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
 import { UncommittedWrites } from './requests/uncommitted-writes.js';
@@ -42,7 +41,7 @@ export function createNodeContext(
   admission: Admission,
   { execute, recover, hintSender, backlog, calls, onSlowNode }: LaterComponents,
 ): CoordinatorContext {
-  const { self, random, memory, firstWriteLoadMin } = options;
+  const { self, random, memory, makesClaims = true } = options;
   const { policyState, floor, membershipConfig } = memory;
   const { addresses } = membershipConfig.layout ?? options.cluster;
   const links: PeerLinks = new PeerLinks({
@@ -72,7 +71,6 @@ export function createNodeContext(
     links,
     space,
     inFlightBytes: () => admission.bytes,
-    prepareQuorums: new PrepareQuorums(self.node, links, clock),
     queue: new KeyQueue(),
     windowSize: options.windowSize ?? OP_WINDOW_SIZE,
     calls: new CallsInProgress(clock),
@@ -83,9 +81,9 @@ export function createNodeContext(
     uncommitted: new UncommittedWrites(),
     retention: new OutcomeRetention(() => context, execute, self.incarnation),
     intents: new IntentWaits(() => context, recover),
-    writePaths: new WritePaths({ context: () => context, hintSender, load: admission, firstWriteLoadMin }),
+    writePaths: new WritePaths({ context: () => context, hintSender, makesClaims }),
     backlog,
-    firstWrites: { peerFloor: 0 },
+    claims: { peerFloor: 0, pausedUntilMs: -Infinity },
     handover: { hasMoved: () => false, handOver: () => undefined },
     sampleWrite: () => undefined,
   };

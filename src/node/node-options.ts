@@ -46,8 +46,8 @@ export interface NodeOptions {
   readonly metadataCodec: MetadataCodec;
   readonly ownerWriteCodec: OwnerWriteCodec;
   readonly recordCodec: RecordCodec;
-  /** How many requests must be in flight before new keys skip the prepare round. Only tests set it. */
-  readonly firstWriteLoadMin?: number | undefined;
+  /** False makes the node prepare every key that it does not own. Only tests set it. */
+  readonly makesClaims?: boolean | undefined;
   readonly transferLimits?: TransferLimits | undefined;
   /** The time between background scrubs. Default: no background scrub. */
   readonly scrubPeriodMs?: number | undefined;

@@ -45,9 +45,9 @@ interface CompareFrame extends FrameHead {
   readonly messages: readonly ReadMessage[];
 }
 
-/** A batch of first writes, which a replica accepts only for keys without a state (docs/protocol.md rule 27). */
-interface CreateFrame extends FrameHead {
-  readonly kind: 'create';
+/** A batch of claims, which a replica accepts only if it has no state after their `base` (docs/protocol.md rule 27). */
+interface ClaimFrame extends FrameHead {
+  readonly kind: 'claim';
   readonly messages: readonly AcceptMessage[];
 }
 
@@ -58,7 +58,7 @@ interface WriteFrame extends FrameHead {
 }
 
 /** A batch that gets a single reply ({@link BatchAckFrame}) instead of one per message. */
-export type SingleReplyFrame = OwnerWriteFrame | CompareFrame | WriteFrame | CreateFrame;
+export type SingleReplyFrame = OwnerWriteFrame | CompareFrame | WriteFrame | ClaimFrame;
 
 interface FrameHead {
   /** The frame id, chosen by the sender and returned as `to` in replies. */

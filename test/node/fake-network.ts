@@ -14,8 +14,8 @@ export type AnyFrame = RequestFrame | ReplyFrame | Heartbeat;
 /** Whether the frame replicates a write, either as a full state or as an operation. */
 export function isAccept(
   frame: AnyFrame,
-): frame is Extract<RequestFrame, { kind: 'accept' | 'create' | 'ownerWrite' | 'write' }> {
-  return frame.kind === 'accept' || frame.kind === 'create' || frame.kind === 'ownerWrite' || frame.kind === 'write';
+): frame is Extract<RequestFrame, { kind: 'accept' | 'claim' | 'ownerWrite' | 'write' }> {
+  return frame.kind === 'accept' || frame.kind === 'claim' || frame.kind === 'ownerWrite' || frame.kind === 'write';
 }
 
 export interface Sent {

@@ -47,6 +47,8 @@ export interface ClusterOptions {
   readonly transferLimits?: NodeOptions['transferLimits'];
   /** False makes each replica coordinate the writes that it receives. */
   readonly forwardsWrites?: boolean;
+  /** False makes the nodes prepare every key that they do not own. */
+  readonly makesClaims?: boolean;
   /** True makes the nodes ignore each other's clocks for ballots. */
   readonly trustsOwnClock?: boolean;
   /** False leaves it to the test to start the nodes. */
@@ -204,7 +206,7 @@ export class TestCluster {
 
   /** The kinds of request frames that were sent since the log was last emptied. */
   requestKinds(): string[] {
-    const kinds = new Set(['prepare', 'accept', 'create', 'ownerWrite', 'write', 'read', 'compare', 'forward']);
+    const kinds = new Set(['prepare', 'accept', 'claim', 'ownerWrite', 'write', 'read', 'compare', 'forward']);
     const frames = this.network.traffic.map(({ frame }) => frame).filter(({ kind }) => kinds.has(kind));
     return [...new Set(frames)].map(({ kind }) => kind);
   }
@@ -220,6 +222,7 @@ export class TestCluster {
       transferLimits,
       zones,
       forwardsWrites,
+      makesClaims,
       trustsOwnClock,
       unit = () => 0.5,
     }: ClusterOptions,
@@ -250,6 +253,7 @@ export class TestCluster {
       },
       isWalIntact: true,
       forwardsWrites,
+      makesClaims,
       trustsOwnClock,
       onRemoved: () => undefined,
       onFatal: (error) => fatal.push(error),

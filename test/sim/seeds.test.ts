@@ -14,7 +14,7 @@ function runWithoutScans(plan: Plan, settings?: Partial<NodeSettings>): RunResul
 }
 
 test('a page that spans a policy change has no receipt from the earlier policy', (t) => {
-  t.is(runPlan(withPinnedSettings(drawPlan(2_092), { firstWrites: true })).violation, undefined);
+  t.is(runPlan(withPinnedSettings(drawPlan(2_092), { makesClaims: true })).violation, undefined);
 });
 
 test('a replica that stored a write during a partition is not also counted as a hinted-handoff copy', (t) => {
@@ -160,7 +160,7 @@ for (const [seed, draw] of [
   [32_000_190, drawMemberPlan],
 ] as const)
   test(`the checker exempts the ballot of a write whose key has a floor in the future (seed ${seed})`, (t) => {
-    const plan = withPinnedSettings(draw(seed), { ...PRODUCTION_SETTINGS, firstWrites: true });
+    const plan = withPinnedSettings(draw(seed), { ...PRODUCTION_SETTINGS, makesClaims: true });
     t.is(runPlan(plan).violation, undefined);
   });
 

@@ -47,9 +47,9 @@ const COMPARE = 9;
 const WRITE = 10;
 const PREPARE_COLUMNS = 11;
 const ACCEPT_COLUMNS = 12;
-const CREATE = 13;
+const CLAIM = 13;
 const KIND_NUMBERS = {
-  create: CREATE,
+  claim: CLAIM,
   prepare: PREPARE,
   accept: ACCEPT,
   read: READ,
@@ -188,7 +188,7 @@ function writeColumns(frame: RequestFrame, kind: number): void {
     case 'accept':
       if (kind === ACCEPT_COLUMNS) return writeAccepts(writer, frame.messages);
       return writeMessages(writer, peerMessageCodec, frame.messages);
-    case 'create':
+    case 'claim':
       return writeAccepts(writer, frame.messages);
     case 'read':
       return writeMessages(writer, peerMessageCodec, frame.messages);
@@ -219,7 +219,7 @@ function writeColumns(frame: RequestFrame, kind: number): void {
 
 function readLinkRequest(reader: FrameReader): LinkRequest {
   const position = reader.uint(Number.MAX_SAFE_INTEGER);
-  const kind = reader.uint(CREATE);
+  const kind = reader.uint(CLAIM);
   if (kind === HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
   return { kind: 'positioned', position, frame: readRequestFrame(reader, kind) };
 }
@@ -239,8 +239,8 @@ function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Hea
       return { kind: 'prepare', id, bulk, epochs, messages: readPrepares(reader, count) };
     case ACCEPT_COLUMNS:
       return { kind: 'accept', id, bulk, epochs, messages: readAccepts(reader, count) };
-    case CREATE:
-      return { kind: 'create', id, bulk, epochs, messages: readAccepts(reader, count) };
+    case CLAIM:
+      return { kind: 'claim', id, bulk, epochs, messages: readAccepts(reader, count) };
     case READ:
       return { kind: 'read', id, bulk, epochs, messages: readPeerMessages(reader, count, 'read') };
     case COMPARE:

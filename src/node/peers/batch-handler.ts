@@ -17,8 +17,8 @@ export interface BatchReplica {
   compare(message: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void;
   /** Applies a last-writer-wins write without waiting for the disk. `taken` is false if the replica rejects it. */
   write(message: WriteMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void;
-  /** Like `write`, for the first consensus write of a key. */
-  create(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void;
+  /** Like `write`, for a claim. */
+  acceptClaim(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void;
   /** Calls `run` once all changes made so far are durable. */
   whenWritten(run: () => void): void;
 }
@@ -43,8 +43,8 @@ export function handleBatch(
       replica.whenWritten(() => answer(exceptions));
     });
   else if (frame.kind === 'compare') handleEachMessage(replica, frame.messages, replica.compare.bind(replica), answer);
-  else if (frame.kind === 'create')
-    handleEachMessage(replica, frame.messages, (message, done) => replica.create(message, from, done), answer);
+  else if (frame.kind === 'claim')
+    handleEachMessage(replica, frame.messages, (message, done) => replica.acceptClaim(message, from, done), answer);
   else handleEachMessage(replica, frame.messages, (message, done) => replica.write(message, from, done), answer);
 }
 

@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { PeerClocks } from './peer-clocks.js';
 import type { SlowNodeDetector } from './slow-node-detector.js';
 
-/** How long a replica is passed over after it has failed a request, or answered one late. */
+/** How long a replica is passed over after it has failed a request. */
 const AVOID_MS = 1_000;
 /** Round-trip times are rounded down to a multiple of this, so that noise does not send all reads to one peer. */
 export const DISTANCE_STEP_MS = 20;
@@ -24,7 +24,6 @@ interface Links {
 
 export class NodeRanking {
   readonly #failedAtMs = new Map<string, number>();
-  readonly #lateAtMs = new Map<string, number>();
   /** The last change of the slow node: the nodes that it set aside or returned, and its monotonic time. */
   #change = { nodes: [] as readonly (string | undefined)[], atMs: -Infinity };
 
@@ -76,19 +75,6 @@ export class NodeRanking {
     this.#failedAtMs.delete(peer);
   }
 
-  /** Records that a replica, which may be this node, has answered a prepare late. */
-  wasLate(id: string): void {
-    this.#lateAtMs.set(id, this.deps.clock.monotonicMs());
-  }
-
-  /**
-   * Whether a round may depend on the replica's disk. A late prepare does not lower its tier, because all are late at
-   * times under overload, and reads would then crowd on the other peers.
-   */
-  syncsPromptly(id: string): boolean {
-    return this.tierOf(id) === 'prompt' && !this.#isRecent(this.#lateAtMs.get(id));
-  }
-
   tierOf(id: string): Tier {
     const { links } = this;
     if (id !== this.deps.self && !links.reachable(id)) return 'unreachable';
@@ -106,10 +92,7 @@ export class NodeRanking {
   }
 
   #mayCoordinate(peer: string): boolean {
-    return this.links.reachable(peer) && !this.links.isStopping(peer) && !this.#isRecent(this.#failedAtMs.get(peer));
-  }
-
-  #isRecent(atMs: number | undefined): boolean {
-    return atMs !== undefined && this.deps.clock.monotonicMs() - atMs < AVOID_MS;
+    const hasFailed = this.deps.clock.monotonicMs() - (this.#failedAtMs.get(peer) ?? -Infinity) < AVOID_MS;
+    return this.links.reachable(peer) && !this.links.isStopping(peer) && !hasFailed;
   }
 }

@@ -57,7 +57,7 @@ export function answerFrame(
   const isSame = frame.epochs.policy === own.policy && frame.epochs.config === own.config;
   const current = isSame && members.votes;
   if (!isSame && needsSameEpochs(frame)) background.otherEpoch(from);
-  if (frame.kind === 'ownerWrite' || frame.kind === 'create' || frame.kind === 'compare' || frame.kind === 'write')
+  if (frame.kind === 'ownerWrite' || frame.kind === 'claim' || frame.kind === 'compare' || frame.kind === 'write')
     return handleBatch(replica, frame, from, current, respond);
   const answers = new ReplyBatcher(frame.id, frame.messages.length, respond, clock);
   if (frame.kind === 'repair') {

@@ -364,25 +364,24 @@ export class Replica {
     });
   }
 
-  /** Promises the ballot of a first write that this node coordinates, unless the key is contended (rule 27a). */
-  promiseFirst(message: AcceptMessage): boolean {
-    const { key, ballot } = message;
+  /** Promises the ballot of a claim that this node makes, if the key's record is cached and allows it (rule 27a). */
+  promise(key: string, ballot: Ballot): boolean {
     const entry = this.#recordLoader.cached(key);
-    if (entry === undefined || !this.#isUnwritten(entry.record, message)) return false;
-    if (compareBallots(entry.record.promised, this.#floor) > 0) return false;
-    return this.#prepare(entry, { kind: 'prepare', key, ballot }, this.#options.self.node).kind === 'promised';
+    const reply = entry && this.#prepare(entry, { kind: 'prepare', key, ballot }, this.#options.self.node);
+    return reply?.kind === 'promised';
   }
 
-  /** Accepts a first write if a promise from this replica would have led to the same state (rule 27b). */
-  create(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void {
+  /** Accepts a claim if a promise from this replica would have led to the same state (rule 27b). */
+  acceptClaim(message: AcceptMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void {
     this.#recordLoader.load(message.key, (entry) => {
       const isDuplicate = sameBallot(entry.record.accepted, message.ballot);
-      const mayAccept = isDuplicate || this.#isUnwritten(entry.record, message);
+      const mayAccept = isDuplicate || this.#hasNothingNewer(entry.record, message);
       done(mayAccept && this.#accept(entry, message, from) === ACCEPTED, entry.commit === 0);
     });
   }
 
-  #isUnwritten(record: ReplicaRecord, { state }: AcceptMessage): boolean {
+  #hasNothingNewer(record: ReplicaRecord, { state, base }: AcceptMessage): boolean {
+    if (base !== undefined) return compareBallots(record.accepted, base) <= 0;
     return record.state === null && Math.max(record.maxOpTime, this.#floor.time) <= state.windowFloor;
   }
 

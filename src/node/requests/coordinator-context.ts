@@ -17,7 +17,6 @@ import type { SpacePolicy } from '../replica/space-policy.js';
 import type { CallsInProgress } from './calls-in-progress.js';
 import type { KeyQueue } from './key-queue.js';
 import type { PendingRequest } from './pending-request.js';
-import type { PrepareQuorums } from './prepare-quorums.js';
 import type { SampledWrite, WriteToTime } from './sampled-write.js';
 import type { UncommittedWrites } from './uncommitted-writes.js';
 import type { AttemptId, Intent, Lock } from '../../core/register/intent.js';
@@ -38,7 +37,6 @@ export interface CoordinatorContext {
   readonly space: SpacePolicy;
   /** Returns the size of the requests that this node has admitted and not answered yet. */
   readonly inFlightBytes: () => number;
-  readonly prepareQuorums: PrepareQuorums;
   readonly queue: KeyQueue;
   /** The number of operations that a key's window holds (docs/protocol.md rule 13). */
   readonly windowSize: number;
@@ -51,7 +49,7 @@ export interface CoordinatorContext {
     /** Starts a new write. Returns false, without answering it, if too few replicas are reachable. */
     start(pending: PendingRequest<MutateRequest>): boolean;
     /** Starts a write at the head of its key's queue on a fast path, or returns `slow` for the caller to run it. */
-    startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath;
+    startQueued(write: QueuedWrite, isOnlyWrite: boolean): ConsensusPath;
   };
   /** The asynchronous writes that this node has stored and not finished (writes/write-backlog.ts). */
   readonly backlog: {
@@ -62,10 +60,12 @@ export interface CoordinatorContext {
     restore(hint: StoredHint): void;
     replaced(change: RecordChange): boolean;
   };
-  /** What the writes to keys without a state must know about the other replicas (docs/protocol.md rule 27). */
-  readonly firstWrites: {
+  /** What this node's claims depend on (docs/protocol.md rule 27). */
+  readonly claims: {
     /** The time of the highest ballot floor that a replica has reported in a promise. */
     peerFloor: Micros;
+    /** The monotonic time until which the local disk counts as too slow for claims. */
+    pausedUntilMs: number;
   };
   readonly uncommitted: UncommittedWrites;
   /** Manages the outcomes that keys retain for writes with an idempotency key (docs/protocol.md rule 20). */
@@ -121,15 +121,14 @@ export type ConsensusContext = BatchContext &
     | 'shapes'
     | 'queue'
     | 'windowSize'
-    | 'prepareQuorums'
-    | 'firstWrites'
+    | 'claims'
     | 'uncommitted'
     | 'retention'
     | 'sampleWrite'
     | 'counters'
   >;
 
-export type ConsensusPath = 'owner' | 'first' | 'slow';
+export type ConsensusPath = 'owner' | 'claim' | 'slow';
 
 /** A write in its key's queue. */
 export interface QueuedWrite {

@@ -82,7 +82,7 @@ export abstract class RequestBatch<R extends BatchedRequest, Context extends Bat
     const rows = this.rowsSentTo(from);
     const excepted = exceptions.length === 0 ? undefined : new Set(exceptions);
     for (let index = 0; index < rows.length; index += 1) {
-      if (excepted?.has(index) === true) this.except(rows[index]!, from, index);
+      if (excepted?.has(index) === true) this.except(rows[index]!, from);
       else rows[index]!.holding |= replicaBitOf(rows[index]!, from);
     }
     this.sample(from);
@@ -190,7 +190,7 @@ export abstract class RequestBatch<R extends BatchedRequest, Context extends Bat
   }
 
   /** Handles a replica's rejection of one request in the batch. */
-  protected except(row: R, from: string, _index: number): void {
+  protected except(row: R, from: string): void {
     row.lost |= replicaBitOf(row, from);
   }
 

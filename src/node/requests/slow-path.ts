@@ -14,7 +14,7 @@ import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/id
 import { isNoBallot, type Ballot, type Micros } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
-import type { PeerMessage, PrepareMessage } from '../../core/register/peer-message.js';
+import type { PeerMessage } from '../../core/register/peer-message.js';
 import { hasFutureFloor } from '../../core/peers/time-rules.js';
 import { raiseToFloor, skewEvidenceOf, type SkewEvidence, type ReplicaRecord } from '../../core/register/register.js';
 import { Proposer, type ProposerOptions, type Step } from '../../core/register/proposer.js';
@@ -22,7 +22,6 @@ import { BackdatedTimes, expectsWrite } from '../../core/register/write-order.js
 import type { Timer } from '../../ports/clock.js';
 import { UNREACHABLE, type PeerAnswer, type ReplySink } from '../peers/pending-replies.js';
 import type { QueuedCall } from './key-queue.js';
-import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
 import type { TickListener } from './calls-in-progress.js';
 import type { ConsensusContext } from './coordinator-context.js';
@@ -58,10 +57,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   #failures = 0;
   #wasSkewed = false;
   #backoffTimer: Timer | undefined;
-  /** The replicas that the next prepare goes to first. */
-  #quorum: readonly string[];
-  /** Set while a prepare that went to a majority only awaits its replies. */
-  #majorityPrepare: MajorityPrepare | undefined;
   /** Set if the round is expected to write no value, and must not make the current value look newer (rule 24b). */
   #backdated: BackdatedTimes | undefined;
   /** Measures replica latencies for the statistics. Null if this write was not selected for sampling. */
@@ -72,7 +67,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
     this.#context = context;
     this.#plan = plan;
     this.#onEnd = onEnd;
-    this.#quorum = plan.replicas;
   }
 
   start(): void {
@@ -115,7 +109,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
       for (const { id, form } of this.#operations)
         if (!isAhead || form !== 'consensus') this.#opTime = Math.max(this.#opTime, id.time);
       if (this.#shouldBackdate(record)) this.#backdated = new BackdatedTimes(record, this.#operations, seed);
-      if (record.state === null && this.#needsMajorityOnly) this.#quorum = this.#context.prepareQuorums.of(replicas);
       this.#prepare();
     });
   }
@@ -126,8 +119,8 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired') return;
-    const { firstWrites } = this.#context;
-    if (reply.kind === 'promised') firstWrites.peerFloor = Math.max(firstWrites.peerFloor, reply.floor.time);
+    const { claims } = this.#context;
+    if (reply.kind === 'promised') claims.peerFloor = Math.max(claims.peerFloor, reply.floor.time);
     // A replica with a full disk would refuse another round too.
     const isFull = reply.kind === 'refused' && reply.code === 'OVERLOADED';
     this.#perform(this.proposer.onReply(token, from, isFull ? UNREACHABLE : reply, this.#context.links.now()));
@@ -135,7 +128,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
 
   tick(nowMs: number): void {
     if (nowMs >= this.#plan.deadlineMs) return this.stop();
-    this.#majorityPrepare?.tick(nowMs);
     if (nowMs < this.#attemptEndsMs || this.#awaitsSlowReplica) return;
     this.#attemptEndsMs = Infinity;
     this.#perform(this.proposer.onAttemptTimeout());
@@ -153,16 +145,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
    */
   get #awaitsSlowReplica(): boolean {
     return this.proposer.isChosen && this.#operations.length > 0 && !this.#context.queue.hasWaiting(this.#plan.key);
-  }
-
-  /**
-   * Whether this is a write for which this node should become the key's owner: as the primary, or because it writes an
-   * idempotency record again right after creating it.
-   */
-  get #needsMajorityOnly(): boolean {
-    const { key, replicas, waitForAll } = this.#plan;
-    if (this.#operations.length === 0 || waitForAll) return false;
-    return this.#context.links.ranking.primary(replicas) === this.#context.self.node || isIdempotencyRecordKey(key);
   }
 
   #shouldBackdate(record: ReplicaRecord): boolean {
@@ -201,8 +183,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   #perform(step: Step | undefined): void {
     if (step === undefined) return;
     const { key } = this.#plan;
-    this.#majorityPrepare?.end();
-    this.#majorityPrepare = undefined;
     switch (step.do) {
       case 'accept': {
         const { ballot, state, above, history } = step;
@@ -217,7 +197,7 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
         this.#context.counters.slowRounds += 1;
         const history = this.#context.replica.histories.latest(key)?.ballot;
         const skewEvidence = this.#skewEvidence(step.above);
-        return this.#sendPrepare({ kind: 'prepare', key, ballot: step.ballot, skewEvidence, history });
+        return this.#ask({ kind: 'prepare', key, ballot: step.ballot, skewEvidence, history });
       }
       case 'retry':
         this.#attemptEndsMs = Infinity;
@@ -246,17 +226,6 @@ export class SlowPath implements QueuedCall, ReplySink, TickListener {
   #ask(message: PeerMessage, sink: ReplySink = this): void {
     this.#attemptEndsMs = this.#context.clock.monotonicMs() + this.#context.attemptTimeoutMs();
     sendToReplicas(this.#context, this.#plan.replicas, message, sink, this.proposer.attempt);
-  }
-
-  #sendPrepare(message: PrepareMessage): void {
-    const context = this.#context;
-    const { replicas } = this.#plan;
-    const quorum = this.#quorum;
-    if (quorum === replicas) return this.#ask(message);
-    this.#quorum = replicas;
-    this.#attemptEndsMs = context.clock.monotonicMs() + context.attemptTimeoutMs();
-    this.#majorityPrepare = new MajorityPrepare(context, replicas, quorum, message, this, this.proposer.attempt);
-    this.#majorityPrepare.start();
   }
 
   #prepare(): void {

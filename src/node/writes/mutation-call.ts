@@ -64,30 +64,23 @@ export class MutationCall implements QueuedCall, TickListener {
   }
 
   enter(): void {
-    const { clock, replica } = this.#context;
-    // The path of a new key depends on the load, which is known only once the rest of the frame has been admitted.
-    if (replica.cachedNewest(this.#key)?.state === null) clock.defer(() => this.#startPaths());
-    else this.#startPaths();
-  }
-
-  #startPaths(): void {
     const { calls, queue, replica, writePaths } = this.#context;
     replica.newest(this.#key, ({ state }) => {
-      const isOnlyWriteOfNewKey = state === null && this.#writes.length === 1;
+      const isOnlyWrite = this.#writes.length === 1;
       const slow: RoundWrite[] = [];
       let path: ConsensusPath | undefined;
       for (const member of this.#writes) {
         if (member.pending.isAnswered || this.#tryHandOver(member, this.#wasQueued || member.waitUntilMs !== undefined))
           continue;
-        path = writePaths.startQueued(member, isOnlyWriteOfNewKey);
+        path = writePaths.startQueued(member, isOnlyWrite);
         if (path === 'slow') slow.push(member);
       }
       this.#writes = slow;
       if (state !== null) this.#writes = this.#writes.filter((member) => !this.#tryWait(member));
       if (!this.hasEnded) return this.#propose();
       calls.ends(this);
-      // A first write keeps the head of the queue until it ends.
-      if (path !== 'first') queue.leave(this.#key);
+      // A claim keeps the head of the queue until it ends.
+      if (path !== 'claim') queue.leave(this.#key);
     });
   }
 

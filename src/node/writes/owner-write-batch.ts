@@ -4,7 +4,6 @@
  * still has no majority is retried with two-phase consensus.
  */
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
-import { countBits, majority, requiredReplicas } from '../../core/level.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
 import {
   ownerBallot,
@@ -13,30 +12,23 @@ import {
   type OwnerWriteOptions,
 } from '../../core/register/owner-path.js';
 import { floorForNewId, isCoveredBy } from '../../core/register/mutation.js';
-import { isOutcomeLookup, isLockOrRelease, readsState } from '../../core/register/operation.js';
-import { skewEvidenceOf } from '../../core/register/register.js';
-import type { ReceiptShape } from '../../core/receipt.js';
-import { withCounter, type MutateRequest, type Reply } from '../../core/requests/request.js';
+import { isOutcomeLookup, isLockOrRelease } from '../../core/register/operation.js';
+import type { MutateRequest } from '../../core/requests/request.js';
 import type { OwnerWrites } from '../../ports/codecs.js';
-import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
-import { buildWriteReply, receiptOf, shortfallOf } from './consensus-reply.js';
+import type { ReplySink } from '../peers/pending-replies.js';
 import { MutationCall } from './mutation-call.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import * as refusals from '../../core/requests/refusals.js';
-import { replicaBitOf, RequestBatch, type BatchedRequest } from '../requests/request-batch.js';
-import { catchUp } from '../requests/slow-path.js';
 import { isOrderedByTime, buildRepairAccept } from '../requests/key-replicas.js';
+import type { OwnWrite } from '../replica/owner-path.js';
 import type { WriteContext } from './context.js';
-import type { UncommittedWrite } from '../requests/uncommitted-writes.js';
+import { OneRoundBatch, type OneRoundWrite } from './one-round-batch.js';
 
-interface BatchedOwnerWrite extends BatchedRequest<MutateRequest>, Omit<UncommittedWrite, 'pending'> {
-  /** Bitmask of the replicas that could not apply the operation and did not accept the full state either. */
-  refused: number;
-}
+type BatchedOwnerWrite = OneRoundWrite<OwnWrite>;
 
 const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 
-export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContext> implements ReplySink {
+export class OwnerWriteBatch extends OneRoundBatch<OwnWrite> {
   readonly #context: OwnerWriteContext;
   readonly #isTimeSupported = this.context.links.clocks.isSupported;
 
@@ -52,9 +44,9 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
 
   /** Adds or refuses a write. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, self, sampleWrite, uncommitted, retention } = this.context;
-    const { key, replicas, level, startedMs, request } = pending;
-    const { operation, above, idempotencyKey } = request;
+    const { replica, self, uncommitted, retention } = this.context;
+    const { key, request } = pending;
+    const { operation, above } = request;
     // Replicas expire values by the time in the frame (rule 30b).
     if (!this.#isTimeSupported) return false;
     // Replicas count a TTL from the operation ID (rule 30g).
@@ -70,24 +62,7 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     };
     const write = replica.ownerPath.own(key, terms, this.#context);
     if (write === undefined) return this.#refuseIfTooOld(pending, terms);
-    const { afterLww } = write.outcome;
-    const decided = readsState(operation.mutation) || idempotencyKey !== null;
-    // A write that needs consensus at every level says nothing about the cost of a level.
-    if (!decided)
-      this.latencySample ??= sampleWrite({ replicas, required: requiredReplicas(level, replicas.length), startedMs });
-    const required = majority(replicas.length);
-    const row = {
-      batch: this,
-      pending,
-      required,
-      write,
-      afterLww,
-      decided,
-      holding: 0,
-      lost: 0,
-      refused: 0,
-      isAnswered: false,
-    };
+    const row = this.rowOf(pending, write);
     uncommitted.add(key, row);
     this.add(row);
     return true;
@@ -107,15 +82,8 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     return true;
   }
 
-  retry(key: string): void {
-    this.close();
-    for (const row of this.rows)
-      if (row.pending.key === key && !row.isAnswered && countBits(row.holding) < row.required) this.fallBack(row);
-  }
-
-  protected override leave(row: BatchedOwnerWrite): void {
+  protected release(row: BatchedOwnerWrite): void {
     this.context.uncommitted.remove(row.pending.key, row);
-    super.leave(row);
   }
 
   override onAgreed(from: string, exceptions: readonly number[]): void {
@@ -135,23 +103,8 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
   }
 
   /** Sends the full state to a replica that could not apply the operation. */
-  protected override except(row: BatchedOwnerWrite, from: string, index: number): void {
-    if (!row.isAnswered) this.#sendState(from, row, index);
-  }
-
-  /**
-   * Handles a replica's reply after it was sent a whole record. `token` is the write's index in the batch sent to that
-   * replica.
-   */
-  onReply(token: number, from: string, reply: PeerAnswer): void {
-    const row = this.rowsSentTo(from)[token]!;
-    const bit = replicaBitOf(row, from);
-    if (reply.kind === 'accepted') row.holding |= bit;
-    else {
-      row.refused |= bit;
-      row.lost |= bit;
-    }
-    this.decide();
+  protected override except(row: BatchedOwnerWrite, from: string): void {
+    if (!row.isAnswered) this.sendState(from, row);
   }
 
   protected send(): void {
@@ -177,73 +130,12 @@ export class OwnerWriteBatch extends RequestBatch<BatchedOwnerWrite, WriteContex
     return { context: this.#context, messages };
   }
 
-  protected override decideOn(row: BatchedOwnerWrite): void {
-    const { pending, required, holding, refused } = row;
-    const { length } = pending.replicas;
-    const lost = row.lost & ~holding;
-    if (countBits(holding) < required) {
-      if (length - countBits(lost) < required) this.fallBack(row);
-    } else if (pending.level !== 'ALL' || countBits(holding) === length) this.answer(row, this.reply(row));
-    // The write is committed, but ALL must wait for every replica that can still reply (docs/protocol.md rule 10).
-    else if ((refused & ~holding) !== 0) this.#catchUp(row);
-    else if (countBits(holding | lost) === length) this.late(row);
-    else this.context.uncommitted.remove(pending.key, row);
-  }
-
   /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
-  protected runIndividually({ pending, write }: BatchedOwnerWrite): void {
-    const mayHaveApplied = write.outcome.kind === 'applied';
+  protected runIndividually(row: BatchedOwnerWrite): void {
+    const { pending, write } = row;
+    const mayHaveApplied = this.mayHaveApplied(row);
+    this.release(row);
     new MutationCall(this.context, { pending, degraded: false, mayHaveApplied, ownerOutcome: write.outcome }).start();
-  }
-
-  #catchUp(row: BatchedOwnerWrite): void {
-    this.leave(row);
-    const { pending, holding } = row;
-    catchUp(this.context, pending, (caughtUp) => {
-      const isMet = countBits(holding | caughtUp) === pending.replicas.length;
-      const receipt = this.receiptOf(row, holding, holding | caughtUp);
-      pending.answer(isMet ? this.#buildCommittedReply(row, receipt) : this.#shortfallError(row));
-    });
-  }
-
-  protected override late(row: BatchedOwnerWrite): void {
-    this.answer(row, this.#shortfallError(row));
-  }
-
-  /** Builds the error for too few acknowledgements: LEVEL_NOT_MET if a majority has applied the write. */
-  #shortfallError(row: BatchedOwnerWrite): Reply {
-    const { pending, write, required, holding } = row;
-    const isApplied = write.outcome.kind === 'applied';
-    const shortfall = shortfallOf(this.context, pending, holding);
-    return isApplied && countBits(holding) >= required
-      ? withCounter(refusals.levelNotMet(shortfall, write.outcome.version), write.outcome.counter)
-      : refusals.deadlineMissed(isApplied, shortfall);
-  }
-
-  protected reply(row: BatchedOwnerWrite): Reply {
-    return this.#buildCommittedReply(row, this.receipt(row));
-  }
-
-  #buildCommittedReply({ pending, write }: BatchedOwnerWrite, receipt: ReceiptShape): Reply {
-    const { accepted: ballot, state } = write.record;
-    this.context.retention.chosen(pending.key, ballot, state);
-    const found = buildWriteReply(this.context, pending, write.outcome, { ballot, state }, receipt);
-    return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
-  }
-
-  protected receiptOf(
-    { pending, write, holding }: BatchedOwnerWrite,
-    accepted = holding,
-    acknowledged = accepted,
-  ): ReceiptShape {
-    return receiptOf(this.context, pending, write.outcome, { accepted, acknowledged, rounds: 1, degraded: false });
-  }
-
-  #sendState(to: string, { pending, write }: BatchedOwnerWrite, index: number): void {
-    const { clock, links } = this.context;
-    const { accepted: ballot, state } = write.record;
-    const skewEvidence = skewEvidenceOf(write.parent, clock.physicalMicros());
-    links.request([to], { kind: 'accept', key: pending.key, ballot, state, skewEvidence }, this, index);
   }
 
   /** Sends the key's latest state to a lagging replica, so that the replica can apply later writes on top of it. */

@@ -5,19 +5,17 @@
  * | ----- | ----------------------------- | ----------- | ---- | --------------------- |
  * | LWW   | a write without consensus     | 1           | 11   | `LwwBatch`, `LwwCall` |
  * | owner | a key that this node owns     | 1           | 6    | `OwnerWriteBatch`     |
- * | first | a key that has no state       | 1           | 27   | `FirstWriteBatch`     |
+ * | claim | a new key, or an idle one     | 1           | 27   | `ClaimBatch`          |
  * | slow  | every other consensus write   | 2           | 7    | `MutationCall`        |
  *
  * A consensus write that cannot start on arrival joins its key's queue. Its path is chosen at the head of the queue,
  * because only then is the key's record loaded and no earlier round can change it. A write that fails on a fast path
  * falls back to the slow path, under the same operation ID.
  */
-import { PREPARE_FAN_OUT_AFTER_MS } from '../../core/defaults.js';
-import { isIdempotencyRecordKey, isReservedKey } from '../../core/idempotency/idempotency-record.js';
 import type { MutateRequest } from '../../core/requests/request.js';
 import type { ConsensusPath, QueuedWrite } from '../requests/coordinator-context.js';
 import type { WriteContext } from './context.js';
-import { FirstWriteBatch } from './first-write-batch.js';
+import { ClaimBatch } from './claim-batch.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import { RequestBatcher } from '../requests/request-batch.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
@@ -27,12 +25,6 @@ import { LwwBatch } from './lww-batch.js';
 import { LwwCall, type HintSender } from './lww-call.js';
 import { MutationCall } from './mutation-call.js';
 import { OwnerWriteBatch } from './owner-write-batch.js';
-
-/**
- * The number of requests in flight from which new keys skip the prepare round. Under a lighter load, skipping saves
- * little CPU time, and the slow path is preferable because more of its failures are definite.
- */
-const FIRST_WRITE_LOAD_MIN = 16;
 
 type PendingWrite = PendingRequest<MutateRequest>;
 type PolicyTraits = Pick<ReceiptShapeCache, 'hasLwwWrites' | 'mayDegrade'>;
@@ -49,21 +41,19 @@ export function pathOnArrival(pending: PendingWrite, policy: PolicyTraits, isKey
   return form === 'consensus' ? 'refused' : 'lww-alone';
 }
 
-/** Returns the path that a write tries first at the head of its key's queue. */
-export function pathAfterQueue(write: QueuedWrite, isOnlyWriteOfNewKey: boolean, hasLww: boolean): ConsensusPath {
+/** Whether a write at the head of its key's queue may try the paths that take one round trip. */
+export function maySkipPrepare(write: QueuedWrite, hasLww: boolean): boolean {
   const { form, mutation } = write.pending.request.operation;
-  if (write.degraded || write.mayHaveApplied || (form === 'lww' && hasLww)) return 'slow';
-  if (isOnlyWriteOfNewKey) return 'first';
+  if (write.degraded || write.mayHaveApplied || (form === 'lww' && hasLww)) return false;
   // A lock or release that failed on the owner path must take the slow path. It leaves no entry in the key's
   // deduplication window, so the owner path would accept it again endlessly (rule 6d).
-  return write.ownerOutcome !== undefined && isLockOrRelease(mutation) ? 'slow' : 'owner';
+  return write.ownerOutcome === undefined || !isLockOrRelease(mutation);
 }
 
 interface WritePathsDeps {
   readonly context: () => WriteContext;
   readonly hintSender: () => HintSender;
-  readonly load: { readonly requests: number };
-  readonly firstWriteLoadMin: number | undefined;
+  readonly makesClaims: boolean;
 }
 
 /** Starts writes on their paths. A batch declines a write, without applying it, if the key's record rules it out. */
@@ -72,7 +62,7 @@ export class WritePaths {
     (_, bulk) => new LwwBatch(this.deps.context(), bulk, this.deps.hintSender()),
   );
   readonly #ownerWrites = new RequestBatcher((_, bulk) => new OwnerWriteBatch(this.deps.context(), bulk));
-  readonly #firstWrites = new RequestBatcher((_, bulk) => new FirstWriteBatch(this.deps.context(), bulk));
+  readonly #claims = new RequestBatcher((_, bulk) => new ClaimBatch(this.deps.context(), bulk));
 
   constructor(private readonly deps: WritePathsDeps) {}
 
@@ -96,15 +86,10 @@ export class WritePaths {
     }
   }
 
-  startQueued(write: QueuedWrite, isOnlyWriteOfNewKey: boolean): ConsensusPath {
-    switch (pathAfterQueue(write, isOnlyWriteOfNewKey, this.deps.context().shapes.hasLwwWrites)) {
-      case 'first':
-        return this.#tryFirstWrite(write.pending) ? 'first' : this.startQueued(write, false);
-      case 'owner':
-        return this.#ownerWrites.take(write.pending) ? 'owner' : 'slow';
-      case 'slow':
-        return 'slow';
-    }
+  startQueued(write: QueuedWrite, isOnlyWrite: boolean): ConsensusPath {
+    if (!maySkipPrepare(write, this.deps.context().shapes.hasLwwWrites)) return 'slow';
+    if (this.#ownerWrites.take(write.pending)) return 'owner';
+    return isOnlyWrite && this.deps.makesClaims && this.#claims.take(write.pending) ? 'claim' : 'slow';
   }
 
   #enqueue(pending: PendingWrite): void {
@@ -116,29 +101,6 @@ export class WritePaths {
     const required = degraded ? reachableReplicas(pending) : requiredReplicas(pending.level, pending.replicas.length);
     const plan = { required, degraded, mayHaveApplied: false };
     new LwwCall(this.deps.context(), pending, plan, this.deps.hintSender()).start();
-  }
-
-  #tryFirstWrite(pending: PendingWrite): boolean {
-    return (
-      this.#isFirstWriteWorthwhile(pending) && this.#isFirstWriteAllowed(pending) && this.#firstWrites.take(pending)
-    );
-  }
-
-  #isFirstWriteWorthwhile({ key, replicas }: PendingWrite): boolean {
-    const { self, links } = this.deps.context();
-    // The lowest round-trip time counts, because busy peers answer late, and the slow path would make them busier.
-    const isFar = (id: string): boolean => links.clocks.baseRoundTripMs(id) >= PREPARE_FAN_OUT_AFTER_MS;
-    // Idempotent updates run one at a time per key, so each round trip between zones lowers their rate.
-    if (replicas.every((id) => id === self.node || isFar(id))) return isIdempotencyRecordKey(key);
-    const isBusy = this.deps.load.requests >= (this.deps.firstWriteLoadMin ?? FIRST_WRITE_LOAD_MIN);
-    return isBusy && links.ranking.syncsPromptly(self.node);
-  }
-
-  #isFirstWriteAllowed({ key, replicas, level, unreachable }: PendingWrite): boolean {
-    const { self, links, ring } = this.deps.context();
-    if (replicas.length !== 3 || unreachable !== 0 || level === 'ALL') return false;
-    const shouldOwn = isReservedKey(key) ? isIdempotencyRecordKey(key) : links.ranking.primary(replicas) === self.node;
-    return shouldOwn && ring.isAt(key, replicas);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Generators of random frames of every kind, as input for the encoders. */
+import { fitsColumns } from '../../../src/adapters/wire/columns/consensus-columns.js';
 import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { encodeState } from '../../../src/adapters/wire/state-codec.js';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
@@ -242,7 +243,7 @@ const accept = fc.record({
   skewEvidence,
   base: fc.option(ballotsOrNone, { nil: undefined, freq: 3 }),
 });
-const firstWrite = accept.map((message) => ({ ...message, skewEvidence: undefined, base: undefined }));
+const claim = accept.map((message) => ({ ...message, skewEvidence: undefined })).filter(fitsColumns);
 const read = fc.record({ kind: fc.constant('read' as const), key: keys, known: ballotsOrNone });
 const write = fc.record({ kind: fc.constant('write' as const), key: keys, operation: operations, base: ballotsOrNone });
 
@@ -269,7 +270,7 @@ export const requestFrames: fc.Arbitrary<RequestFrame | Heartbeat> = fc.oneof(
   fc.record({ kind: fc.constant('write' as const), ...head, messages: fc.array(write, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('prepare' as const), ...head, messages: fc.array(prepare, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('accept' as const), ...head, messages: fc.array(accept, { maxLength: 20 }) }),
-  fc.record({ kind: fc.constant('create' as const), ...head, messages: fc.array(firstWrite, { maxLength: 20 }) }),
+  fc.record({ kind: fc.constant('claim' as const), ...head, messages: fc.array(claim, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('read' as const), ...head, messages: fc.array(read, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('forward' as const), ...head, messages: fc.array(requests, { maxLength: 20 }) }),
   fc.record({ kind: fc.constant('heartbeat' as const), sentMs: fc.double({ min: 0, max: 1e9, noNaN: true }) }),

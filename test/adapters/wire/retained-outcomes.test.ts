@@ -17,7 +17,7 @@ function framesWith(state: State): string[] {
   const page = { through: null, scanned: 1, scannedValues: 1, storedValues: 1 };
   const requests: RequestFrame[] = [
     { ...head, kind: 'accept', messages: [{ ...fields, kind: 'accept' }] },
-    { ...head, kind: 'create', messages: [{ ...fields, kind: 'accept' }] },
+    { ...head, kind: 'claim', messages: [{ ...fields, kind: 'accept' }] },
     { ...head, kind: 'repair', messages: [{ ...fields, kind: 'settle' }] },
     { ...head, kind: 'repair', messages: [{ ...fields, kind: 'hint', target: 'n1' }] },
   ];

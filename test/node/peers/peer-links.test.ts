@@ -88,7 +88,7 @@ class Bench {
           if (this.answering) sink.onReply(token, id, { kind: 'same' });
         },
         ownerPath: { applyOwnerWrites: (_frame, _from, done) => done([]) },
-        create: (_message, _from, done) => done(true, true),
+        acceptClaim: (_message, _from, done) => done(true, true),
         compare: (_message, done) => done(true, true),
         write: (_message, _from, done) => done(true, true),
         whenWritten: (run) => run(),

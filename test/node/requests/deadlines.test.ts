@@ -11,7 +11,7 @@ function written(options = {}): { cluster: TestCluster; key: string } {
 }
 
 test('a write that times out before any accept is sent fails with TIMEOUT and is never applied', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ makesClaims: false });
   const key = cluster.key('n1');
   cluster.network.passes = ({ frame }) => frame.kind !== 'prepare';
   t.like(cluster.error(cluster.put('n1', key, 'v', { timeoutMs: 300 })), { code: 'TIMEOUT', definite: true });
@@ -41,7 +41,7 @@ test('losing the majority after an accept was sent fails immediately with OUTCOM
 });
 
 test('losing the majority during the prepare phase fails with a definite UNAVAILABLE', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ makesClaims: false });
   const key = cluster.key('n1');
   for (const node of ['n2', 'n3']) cluster.of(node).store.holdWrites = true;
   const answer = cluster.put('n1', key, 'v');
@@ -90,7 +90,7 @@ test('a write that times out while its record is loading is not applied afterwar
 });
 
 test('a write that times out while queued for a consensus round is left out of that round', (t) => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster({ makesClaims: false });
   const key = cluster.key('n1');
   cluster.network.passes = ({ from }) => from === 'n1';
   const first = cluster.put('n1', key, 'first', { timeoutMs: 900 });

@@ -8,8 +8,8 @@ import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-test('the first write of a key takes two round trips, and the next write by the same node takes one', (t) => {
-  const cluster = new TestCluster();
+test('a write on the slow path takes two round trips, and the next write by the same node takes one', (t) => {
+  const cluster = new TestCluster({ makesClaims: false });
   const key = cluster.key('n1');
   cluster.network.log.length = 0;
   t.like(cluster.written('n1', key, 'a').receipt, { rounds: 2, guarantee: 'linearizable', durableCopies: 2, acks: 2 });
@@ -49,7 +49,7 @@ test('an acknowledged write is on the disks of a majority', (t) => {
   t.is(copies.length, 2);
 });
 
-test('a write takes an extra round if it must follow a write that the client saw on another node', (t) => {
+test('a write takes a new ballot if it must follow a write that the client saw on another node', (t) => {
   const seen = (above: boolean): { order: number; rounds: number; held: (string | null)[] } => {
     const cluster = new TestCluster();
     const key = cluster.key('n1');
@@ -66,7 +66,7 @@ test('a write takes an extra round if it must follow a write that the client saw
     const held = [...cluster.members.values()].map(({ store }) => text(store.records.get(key)?.state?.value ?? null));
     return { order: Math.sign(compareBallots(later.accepted, mine.accepted)), rounds: later.receipt.rounds, held };
   };
-  t.deepEqual(seen(true), { order: 1, rounds: 2, held: ['second', 'second', 'second'] });
+  t.deepEqual(seen(true), { order: 1, rounds: 1, held: ['second', 'second', 'second'] });
   t.deepEqual(seen(false), { order: -1, rounds: 1, held: ['first', 'first', 'first'] }, 'the write carries no session');
 });
 
@@ -234,7 +234,7 @@ test('rejected ballots from a node whose clock is ahead do not block writes by o
 });
 
 test('a node that uses a clock far ahead reports clock skew and writes nothing', (t) => {
-  const cluster = new TestCluster({ trustsOwnClock: true });
+  const cluster = new TestCluster({ trustsOwnClock: true, makesClaims: false });
   const key = cluster.key('n1');
   cluster.of('n1').clock.skewMs = 60_000;
   t.like(cluster.error(cluster.put('n1', key, 'fast')), { code: 'CLOCK_SKEW', definite: true });

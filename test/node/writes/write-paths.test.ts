@@ -4,8 +4,8 @@ import type { Policy } from '../../../src/core/policy.js';
 import { ReceiptShapeCache } from '../../../src/core/receipt.js';
 import type { DecidedOutcome } from '../../../src/core/register/mutation.js';
 import type { ReplicationForm, Mutation } from '../../../src/core/register/operation.js';
-import type { ConsensusPath, QueuedWrite } from '../../../src/node/requests/coordinator-context.js';
-import { pathAfterQueue, pathOnArrival } from '../../../src/node/writes/write-paths.js';
+import type { QueuedWrite } from '../../../src/node/requests/coordinator-context.js';
+import { maySkipPrepare, pathOnArrival } from '../../../src/node/writes/write-paths.js';
 
 type PendingWrite = QueuedWrite['pending'];
 
@@ -68,20 +68,20 @@ for (const [policy, form, level, reachable, idleKey, busyKey] of ON_ARRIVAL) {
 const LOCK = write('consensus', 'QUORUM', 3, 'lock');
 const MISMATCH = { kind: 'mismatch' } as DecidedOutcome;
 
-const AFTER_QUEUE: readonly (readonly [string, Partial<QueuedWrite>, newKey: ConsensusPath, other: ConsensusPath])[] = [
-  ['a consensus write', {}, 'first', 'owner'],
-  ['a blind write', { pending: write('blind') }, 'first', 'owner'],
-  ['an LWW write that needs a prepare round', { pending: write('lww') }, 'slow', 'slow'],
-  ['a degraded write', { degraded: true }, 'slow', 'slow'],
-  ['a write that may have been applied', { mayHaveApplied: true }, 'slow', 'slow'],
-  ['a write whose condition failed on the owner path', { ownerOutcome: MISMATCH }, 'first', 'owner'],
-  ['a lock', { pending: LOCK }, 'first', 'owner'],
-  ['a lock whose condition failed on the owner path', { pending: LOCK, ownerOutcome: MISMATCH }, 'first', 'slow'],
+const AFTER_QUEUE: readonly (readonly [string, Partial<QueuedWrite>, maySkip: boolean])[] = [
+  ['a consensus write', {}, true],
+  ['a blind write', { pending: write('blind') }, true],
+  ['an LWW write that needs a prepare round', { pending: write('lww') }, false],
+  ['a degraded write', { degraded: true }, false],
+  ['a write that may have been applied', { mayHaveApplied: true }, false],
+  ['a write whose condition failed on the owner path', { ownerOutcome: MISMATCH }, true],
+  ['a lock', { pending: LOCK }, true],
+  ['a lock whose condition failed on the owner path', { pending: LOCK, ownerOutcome: MISMATCH }, false],
 ];
 
-for (const [title, fields, newKey, other] of AFTER_QUEUE) {
+for (const [title, fields, maySkip] of AFTER_QUEUE) {
   test(`at the head of the queue: ${title}`, (t) => {
     const queued = { pending: write('consensus'), degraded: false, mayHaveApplied: false, ...fields };
-    t.deepEqual([pathAfterQueue(queued, true, true), pathAfterQueue(queued, false, true)], [newKey, other]);
+    t.is(maySkipPrepare(queued, true), maySkip);
   });
 }

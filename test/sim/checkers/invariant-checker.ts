@@ -185,7 +185,7 @@ export class InvariantChecker implements Observer {
     if (frame.kind === 'write')
       for (const { key, operation, base } of frame.messages)
         this.#sent({ kind: 'accept', key, ballot: operation.id, state: lwwState(operation), base });
-    if (frame.kind === 'accept' || frame.kind === 'create') for (const message of frame.messages) this.#sent(message);
+    if (frame.kind === 'accept' || frame.kind === 'claim') for (const message of frame.messages) this.#sent(message);
   }
 
   #sent(message: AcceptMessage): void {
@@ -201,7 +201,7 @@ export class InvariantChecker implements Observer {
     if (!isRefusal(frame)) this.#nodesWithLostDisk.delete(from);
     if (
       request.kind === 'ownerWrite' ||
-      request.kind === 'create' ||
+      request.kind === 'claim' ||
       request.kind === 'compare' ||
       request.kind === 'write'
     )

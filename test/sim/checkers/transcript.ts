@@ -49,7 +49,7 @@ function describeRequest(frame: RequestFrame | Heartbeat): string[] {
       return [];
     case 'prepare':
       return frame.messages.map(({ key, ballot }) => `prepare ${key} ${formatBallot(ballot)}`);
-    case 'create':
+    case 'claim':
     case 'accept':
       return frame.messages.map(
         ({ key, ballot, state }) => `accept ${key} ${formatBallot(ballot)}${describeState(state)}`,

@@ -69,7 +69,7 @@ interface Link {
 /** Maps a special kind of frame to its general kind, so that a fault that blocks the latter blocks both. */
 const CUT_AS: { readonly [kind in FrameName]?: FrameName } = {
   ownerWrite: 'accept',
-  create: 'accept',
+  claim: 'accept',
   write: 'accept',
   compare: 'read',
   lock: 'forward',
@@ -317,7 +317,7 @@ function endOf({ process, receiver }: NetworkEndpoint): LinkEnd {
 }
 
 function hasSingleReply(frame: RequestFrame | Heartbeat): frame is SingleReplyFrame {
-  return frame.kind === 'ownerWrite' || frame.kind === 'create' || frame.kind === 'write' || frame.kind === 'compare';
+  return frame.kind === 'ownerWrite' || frame.kind === 'claim' || frame.kind === 'write' || frame.kind === 'compare';
 }
 
 function exceptingAll({ id, bulk, messages }: SingleReplyFrame): ReplyFrame {

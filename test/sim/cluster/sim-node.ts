@@ -178,7 +178,7 @@ export class SimNode {
       log: SILENT,
       cacheBytesMax,
       createdKeysMax: this.#options.createdKeysMax,
-      firstWriteLoadMin: settings.firstWrites ? 0 : undefined,
+      makesClaims: settings.makesClaims,
       forwardsWrites: settings.forwardsWrites,
       windowSize: settings.windowSize,
       historyEntriesMax: settings.historyEntriesMax,

@@ -1,7 +1,7 @@
 /** All mutants: patches to the compiled code that each violate a rule of docs/protocol.md. */
 import { DAMAGE_MUTANTS } from './damage-mutants.js';
 import { ENABLING_MUTANTS } from './enabling-mutants.js';
-import { FIRST_WRITE_MUTANTS } from './first-write-mutants.js';
+import { CLAIM_MUTANTS } from './claim-mutants.js';
 import { FULL_DISK_MUTANTS } from './full-disk-mutants.js';
 import { ASYNC_WRITE_MUTANTS } from './async-write-mutants.js';
 import { HISTORY_MUTANTS } from './history-mutants.js';
@@ -147,7 +147,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...IDENTITY_MUTANTS,
   ...MAINTENANCE_MUTANTS,
   ...MEMBER_MUTANTS,
-  ...FIRST_WRITE_MUTANTS,
+  ...CLAIM_MUTANTS,
   ...ENABLING_MUTANTS,
   ...RETAINED_MUTANTS,
   ...HISTORY_MUTANTS,

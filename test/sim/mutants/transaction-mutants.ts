@@ -170,15 +170,15 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
   {
     name: "a lock answered by the owner's record",
     scenario: 'S6',
-    file: 'node/writes/owner-write-batch',
-    find: 'majority(replicas.length)',
-    by: "operation.mutation.kind === 'lock' ? 0 : majority(replicas.length)",
+    file: 'node/writes/one-round-batch',
+    find: 'required: majority(replicas.length)',
+    by: "required: request.operation.mutation.kind === 'lock' ? 0 : majority(replicas.length)",
   },
   {
     name: "a release answered by the owner's record",
     scenario: 'S6 release',
-    file: 'node/writes/owner-write-batch',
-    find: 'majority(replicas.length)',
+    file: 'node/writes/one-round-batch',
+    find: 'required: majority(replicas.length)',
     by: "operation.mutation.kind === 'release' ? 1 : majority(replicas.length)",
   },
   {

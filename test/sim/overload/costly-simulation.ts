@@ -45,7 +45,7 @@ export class CostlySimulation extends SdkSimulation {
         charge(node, NODE_COST_MS.record + ((after?.state?.value?.length ?? 0) / 1024) * NODE_COST_MS.recordKib),
       answered: (node, _request, reply) => charge(node, replyCostMs(reply)),
     };
-    const production = { cacheBytesMax: 1 << 28, createdKeysMax: 100_000, firstWrites: true, graceMs: 3_600_000 };
+    const production = { cacheBytesMax: 1 << 28, createdKeysMax: 100_000, graceMs: 3_600_000 };
     super(seed, 'PC/EC', { ...production, ...overrides }, observer);
     charge = (node, ms) =>
       this.#charge(

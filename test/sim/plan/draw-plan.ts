@@ -114,8 +114,8 @@ function drawSettings(seed: number): NodeSettings {
     ...PRODUCTION_SETTINGS,
     // Real coordinators compete too, but only while they disagree on which replicas are usable.
     forwardsWrites: random.chance(0.9),
-    // Half of the runs stand for busy nodes.
-    firstWrites: seed % 2 === 0,
+    // Three replicas otherwise take the slow path only after a fault.
+    makesClaims: seed % 4 !== 1,
     forgesVotes: new Prng(seed, 'forged votes').chance(0.25),
     // A short run fills only a short window.
     ...(lengths.chance(0.3) && {

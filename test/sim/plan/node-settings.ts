@@ -4,8 +4,8 @@ import { COUNTERFACTUAL_SHARE, SCRUB_PERIOD_MS } from '../../../src/core/default
 export interface NodeSettings {
   /** Whether replicas forward writes (rule 25). Otherwise each coordinates what it receives, and they compete. */
   readonly forwardsWrites: boolean;
-  /** Whether an idle node uses one-round first writes. A real node needs more load than a random run has. */
-  readonly firstWrites: boolean;
+  /** Whether nodes claim keys (rule 27). Otherwise they prepare, as they do with another number of replicas. */
+  readonly makesClaims: boolean;
   /** Whether the nodes ignore each other's clocks, which leaves future ballots. */
   readonly trustsOwnClock: boolean;
   /** Whether the votes in heartbeats are replaced, so that nodes set healthy ones aside, and disagree on which. */
@@ -22,7 +22,7 @@ export interface NodeSettings {
 /** What src/bin/node-process gives a real node. */
 export const PRODUCTION_SETTINGS: NodeSettings = {
   forwardsWrites: true,
-  firstWrites: false,
+  makesClaims: true,
   trustsOwnClock: false,
   forgesVotes: false,
   windowSize: undefined,
@@ -37,7 +37,7 @@ export const PRODUCTION_SETTINGS: NodeSettings = {
  */
 export const PINNED_SETTINGS: NodeSettings = {
   forwardsWrites: false,
-  firstWrites: false,
+  makesClaims: false,
   trustsOwnClock: false,
   forgesVotes: false,
   windowSize: undefined,

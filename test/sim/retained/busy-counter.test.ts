@@ -30,7 +30,7 @@ async function keepBusy<T>(simulation: SdkSimulation, db: Client, work: Promise<
 for (const seed of upTo(SEEDS)) {
   const nodes = upTo(seed % 2 === 0 ? 5 : 3).map((number) => `n${number}`);
   const create = (): SdkSimulation =>
-    new SdkSimulation(seed, 'PC/EC', { nodes, codecs: true, firstWrites: seed % 4 > 1 });
+    new SdkSimulation(seed, 'PC/EC', { nodes, codecs: true, makesClaims: seed % 4 > 1 });
 
   test.serial(`seed ${seed}: after random faults, every opId on a busy key gets its answer and applies once`, (t) =>
     create().run(async (simulation) => {

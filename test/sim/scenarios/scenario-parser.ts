@@ -34,7 +34,7 @@ export function featuresOf(lines: readonly string[]): Features {
     disk: settingOf('segments', lines) === 'large' ? { ...SCENARIO_DISK, segmentBytes: 1e6 } : SCENARIO_DISK,
     trustsOwnClock: settingOf('own-clocks', lines) === 'on',
     historyEntriesMax: settingOf('history', lines) === 'off' ? 0 : undefined,
-    firstWrites: settingOf('first-writes', lines) === 'on',
+    makesClaims: settingOf('claims', lines) === 'on',
   };
 }
 

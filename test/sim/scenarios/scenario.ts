@@ -4,7 +4,7 @@
  *
  *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
  *     forwarding on                          replicas forward writes (default: the `via` node coordinates them)
- *     first-writes on                        idle nodes create keys in one round too
+ *     claims on                              nodes claim keys (default: they prepare)
  *     blind-writes on                        writes at ONE skip consensus under PC/EC, as on nodes of release 0.6.0
  *     own-clocks on                          nodes ignore each other's clocks for ballots
  *     grace 60s                              the tombstone grace period
@@ -190,7 +190,7 @@ class Scenario {
         'nodes',
         'replicas',
         'forwarding',
-        'first-writes',
+        'claims',
         'blind-writes',
         'history',
         'own-clocks',

@@ -4,7 +4,7 @@ import { COMPUTED_WRITE_SCENARIOS } from './computed-write-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
 import { ASYNC_WRITE_SCENARIOS } from './async-write-scenarios.js';
 import { MIXED_LEVEL_SCENARIOS } from './mixed-level-scenarios.js';
-import { FIRST_WRITE_SCENARIOS } from './first-write-scenarios.js';
+import { CLAIM_SCENARIOS } from './claim-scenarios.js';
 import { DAMAGE_SCENARIOS } from './damage-scenarios.js';
 import { FULL_DISK_SCENARIOS } from './full-disk-scenarios.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
@@ -305,7 +305,7 @@ export const SINGLE_KEY_SCENARIOS: readonly DirectedScenario[] = [
   ...WRITE_ORDER_SCENARIOS,
   ...MIXED_LEVEL_SCENARIOS,
   ...ASYNC_WRITE_SCENARIOS,
-  ...FIRST_WRITE_SCENARIOS,
+  ...CLAIM_SCENARIOS,
   ...LOG_SCENARIOS,
   ...DAMAGE_SCENARIOS,
   ...FULL_DISK_SCENARIOS,

@@ -39,11 +39,11 @@ test('refusals are strictly serializable when five clients contend for a counter
     faults: [],
   };
   for (let seed = 1; seed <= 8; seed += 1)
-    t.is(runPlan({ ...contended, seed, firstWrites: seed % 2 === 0 }).violation, undefined, `seed ${seed}`);
+    t.is(runPlan({ ...contended, seed, makesClaims: seed % 2 === 0 }).violation, undefined, `seed ${seed}`);
 });
 
 test('a lock whose check fails leaves the owner path when that path has no majority', (t) => {
-  const settings = { forwardsWrites: true, firstWrites: true, trustsOwnClock: true };
+  const settings = { forwardsWrites: true, makesClaims: true, trustsOwnClock: true };
   const plan = withPinnedSettings(withTransactions(drawPlan(913_300_116)), settings);
   t.is(runPlan({ ...plan, transactions: { ...plan.transactions!, counters: undefined } }).violation, undefined);
 });

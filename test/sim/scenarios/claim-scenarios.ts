@@ -1,12 +1,12 @@
-/** Scenarios for one-round first writes (docs/protocol.md rule 27) and idempotency records (rule 20). */
+/** Scenarios for claims (docs/protocol.md rule 27) and idempotency records (rule 20). */
 import type { DirectedScenario } from './directed-scenario.js';
 
-export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
+export const CLAIM_SCENARIOS: readonly DirectedScenario[] = [
   {
-    name: 'first write of an existing key',
+    name: 'claim of an existing key',
     title: 'a primary that missed a key does not create it again',
     text: `
-      first-writes on
+      claims on
       cut prepare:n2>n1 accept:n2>n1 repair:n1>n2 repair:n1>n3 repair:n2>n1 repair:n3>n1
       a: put x 1 if absent via n2           => ok linearizable
       b: put x 2 if absent via n1           => OUTCOME_UNKNOWN (unknown)
@@ -15,10 +15,51 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'first write before its promise',
-    title: 'a first write is not sent while a crash can still lose its promise',
+    name: 'claim on a stale record',
+    title: 'a primary that missed a write does not build on the state before it',
     text: `
-      first-writes on
+      claims on
+      cut prepare:n2>n1 repair:n1>n2 repair:n1>n3 repair:n2>n1 repair:n3>n1
+      a: increment x 1 via n2               => 1 linearizable
+      cut accept:n2>n1
+      b: increment x 1 via n2               => 2 linearizable
+      c: increment x 1 via n1               => 3 linearizable
+    `,
+  },
+  {
+    name: 'claim of a failed condition',
+    title: 'a claim does not make an old value win over a write that has yet to arrive',
+    text: `
+      policy PA/EL
+      claims on
+      cut prepare:n2>n1 repair:n1>n2 repair:n1>n3 repair:n2>n1 repair:n3>n1 repair:n2>n3 repair:n3>n2
+      z: put x 0 if absent via n2           => ok linearizable
+      run 1s
+      cut accept:n3>n1 accept:n3>n2
+      a: put x 1 at ONE via n3              => ok eventual
+      cut prepare:n1>n3
+      b: put x 2 if absent via n1           => CONDITION_FAILED
+      disks                                 => n1 0, n2 0, n3 1
+    `,
+  },
+  {
+    name: 'claim of a blind state',
+    title: 'a claim does not apply a write again after a blind write has discarded the window',
+    text: `
+      policy PA/EL
+      claims on
+      z: increment x 1 via n1               => 1 linearizable
+      a: increment x 1 minted +400ms via n1 => 2 linearizable
+      b: put x 5 at ALL via n2              => ok quorum
+      run 1s
+      a again via n1                        => TOO_OLD
+    `,
+  },
+  {
+    name: 'claim before its promise',
+    title: 'a claim is not sent while a crash can still lose its promise',
+    text: `
+      claims on
       stuck-disk n1
       a: put x 1 meanwhile via n1           => waiting
       run 5ms
@@ -27,11 +68,11 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'first write after a partition',
-    title: 'a first write wins over an earlier write that only one replica holds',
+    name: 'claim after a partition',
+    title: 'a claim wins over an earlier write that only one replica holds',
     text: `
       policy PA/EL
-      first-writes on
+      claims on
       run 1s
       cut accept:n3>n1 accept:n3>n2
       a: put x 1 at ONE via n3              => ok eventual
@@ -40,10 +81,10 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'first write after a purge',
-    title: 'a repeated first write does not restore a purged key',
+    name: 'claim after a purge',
+    title: 'a repeated claim does not restore a purged key',
     text: `
-      first-writes on
+      claims on
       z: put x 1 via n1                     => ok linearizable
       d: delete x at ALL via n1             => ok linearizable
       run 300ms
@@ -53,11 +94,11 @@ export const FIRST_WRITE_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
-    name: 'first write from an old epoch',
-    title: 'a delayed first write is refused after a membership change',
+    name: 'claim from an old epoch',
+    title: 'a delayed claim is refused after a membership change',
     text: `
       nodes 4
-      first-writes on
+      claims on
       hold accept:n1>n2 accept:n1>n3
       cut prepare:n1>n2 prepare:n1>n3
       a: put x 1 within 90ms via n1         => waiting
