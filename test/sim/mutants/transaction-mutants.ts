@@ -179,7 +179,7 @@ export const TRANSACTION_MUTANTS: readonly (Mutant & { readonly scenario: string
     scenario: 'S6 release',
     file: 'node/writes/one-round-batch',
     find: 'required: majority(replicas.length)',
-    by: "operation.mutation.kind === 'release' ? 1 : majority(replicas.length)",
+    by: "required: request.operation.mutation.kind === 'release' ? 1 : majority(replicas.length)",
   },
   {
     name: 'an attempt id shared by duplicates',

@@ -51,7 +51,7 @@ export const CLAIM_SCENARIOS: readonly DirectedScenario[] = [
       z: increment x 1 via n1               => 1 linearizable
       a: increment x 1 minted +400ms via n1 => 2 linearizable
       b: put x 5 at ALL via n2              => ok quorum
-      run 1s
+      run 6s                                # until the state needs no history
       a again via n1                        => TOO_OLD
     `,
   },
