@@ -687,7 +687,7 @@ export class Client {
 
   /** @internal `deletePrefix` in the collection whose prefix is `base`. */
   deletePrefixIn(base: string, prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
-    const deps = { scanner: this.#scanner, writes: this.#lockSafeWrites, gate: this.dispatch.gate };
+    const deps = { scanner: this.#scanner, writes: this.#lockSafeWrites, engine: this.#engine };
     return deletePrefix(deps, base, prefix, options);
   }
 

@@ -1,9 +1,11 @@
 /** Deletes the keys under a prefix, except locks in use. It works page by page, so that it needs little memory. */
+import { PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
+import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { isLockRecord } from '../../core/requests/lock-queue.js';
 import { boundProblem, keyAfter } from '../../core/scan/key-range.js';
-import type { CallGate } from '../calls/call-gate.js';
+import type { Engine } from '../calls/engine.js';
 import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 import { isConflict } from '../lock/lock.js';
@@ -31,7 +33,7 @@ export interface DeletePrefixResult {
 interface PrefixDeletionDeps {
   readonly scanner: Scanner;
   readonly writes: LockSafeWrites;
-  readonly gate: CallGate;
+  readonly engine: Pick<Engine, 'gate' | 'now'>;
 }
 
 /**
@@ -43,7 +45,8 @@ const DELETE_PREFIX_OPTION_NAMES: OptionNames<DeletePrefixOptions> = {
   all: true,
   onProgress: true,
 };
-const BATCH_KEYS = 256;
+/** Batches grow while they finish quickly, because more deletes then share each message and disk sync. */
+const BATCH_KEYS = { min: 256, max: PAGE_ITEMS_MAX };
 const CONFLICTS_PER_KEY_MAX = 5;
 
 /** @param base - the prefix of a collection, which is not part of `prefix` or of the result's keys */
@@ -53,7 +56,7 @@ export async function deletePrefix(
   prefix: string,
   options: DeletePrefixOptions = {},
 ): Promise<DeletePrefixResult> {
-  const { gate } = deps;
+  const { gate } = deps.engine;
   const problem = boundProblem('the prefix of deletePrefix', prefix);
   if (problem !== undefined) refuse(problem);
   checkOptions('deletePrefix', options, DELETE_PREFIX_OPTION_NAMES);
@@ -84,15 +87,22 @@ class PrefixDeletion {
   async run(): Promise<DeletePrefixResult> {
     // The key that equals a collection's prefix is not in the collection.
     const range = { prefix: this.prefix, from: this.base && keyAfter(this.base) };
-    let cursor: string | undefined;
+    const { scanner, engine } = this.deps;
+    let limit = BATCH_KEYS.min;
+    const list = (cursor?: string): ReturnType<Scanner['pageStored']> =>
+      scanner.pageStored({ ...this.options, ...range, limit, cursor, allowStale: false });
     try {
-      do {
-        const listing = { ...range, limit: BATCH_KEYS, cursor, allowStale: false };
-        const page = await this.deps.scanner.pageStored({ ...this.options, ...listing });
-        const conflicts = new Map<string, number>();
+      for (let page = await list(); ;) {
+        const { nextCursor } = page.pagination;
+        // The next page is listed during the deletes, unless batches are slow. If that fails, it is listed again later.
+        const isAhead = nextCursor !== undefined && limit > BATCH_KEYS.min;
+        const next = isAhead ? list(nextCursor).catch(() => undefined) : undefined;
+        const [startedMs, conflicts] = [engine.now(), new Map<string, number>()];
         for (let { items } = page; items.length > 0;) items = await this.#delete(items, conflicts);
-        cursor = page.pagination.nextCursor;
-      } while (cursor !== undefined);
+        if (nextCursor === undefined) break;
+        limit = nextBatchSize(Math.min(limit, page.items.length), engine.now() - startedMs, BATCH_KEYS);
+        page = (await next) ?? (await list(nextCursor));
+      }
     } catch (error) {
       const mayHaveDeleted = this.#deleted > 0 || this.#hasUnknownOutcomes;
       throw error instanceof FulcrumError && mayHaveDeleted ? this.#partialDeletionError(error) : error;

@@ -8,7 +8,7 @@ import type { Expectation, Mutation } from '../../core/register/operation.js';
 import { isLockRecord, type StoredValue } from '../../core/requests/lock-queue.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import { pause } from '../calls/aborts.js';
-import { deleteMany } from '../calls/batch.js';
+import { deleteMany, ENTRIES_IN_FLIGHT_MAX } from '../calls/batch.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { CallOptions, PutOptions } from '../calls/options.js';
 import { checkTtl } from '../calls/writes.js';
@@ -37,12 +37,20 @@ export class LockSafeWrites {
     return read(key) as Promise<ValueReply>;
   }
 
-  /** Deletes the items that still have their version. Returns an entry for each item that is not a lock in use. */
+  /** Deletes the items that still have their version, all at once. Returns an entry for each that is not a lock in use. */
   async delete(items: readonly StoredItem[], options: CallOptions): Promise<Entry<MutateResult>[]> {
-    const verdicts = await Promise.all(items.map(({ stored }) => this.#mayReplace(stored, options)));
-    const free = items.filter((_, at) => verdicts[at]);
-    const [keys, versions] = [free.map(({ key }) => key), free.map(({ stored }) => stored.version)];
-    return deleteMany(this.dispatch, keys, { ...options, level: this.#levelOf(options), allSettled: true }, versions);
+    const locks = items.filter(({ stored }) => isLockRecord(stored));
+    const verdicts = await Promise.all(locks.map(({ stored }) => this.#mayReplace(stored, options)));
+    const inUse = new Set(locks.filter((_, at) => !verdicts[at]));
+    const free = items.filter((item) => !inUse.has(item));
+    const batchOptions = { ...options, level: this.#levelOf(options), allSettled: true };
+    const batches: Promise<Entry<MutateResult>[]>[] = [];
+    while (free.length > 0) {
+      const some = free.splice(0, ENTRIES_IN_FLIGHT_MAX);
+      const [keys, versions] = [some.map(({ key }) => key), some.map(({ stored }) => stored.version)];
+      batches.push(deleteMany(this.dispatch, keys, batchOptions, versions));
+    }
+    return (await Promise.all(batches)).flat();
   }
 
   /**

@@ -26,7 +26,7 @@ import { allHaveOpIds, PutEntries, type EntryWrite, type PutRow } from './put-en
 export type { Entry };
 
 /** The concurrency limit of one batch: enough to keep a connection busy without starving other calls. */
-const ENTRIES_IN_FLIGHT_MAX = 256;
+export const ENTRIES_IN_FLIGHT_MAX = 256;
 
 /** Starts an entry's call. Throws a FulcrumError if the entry is invalid. */
 type Send<R> = (waiter: EntryWaiter<R>) => void;

@@ -34,7 +34,8 @@ const LOCK_VALUE_PATTERN = new RegExp(
 const MATCHED_BYTES = 64;
 
 function matches(pattern: RegExp, { value, encoding }: StoredValue): boolean {
-  if (value === null || encoding !== 'msgpack') return false;
+  // Every pattern starts with a record's ID.
+  if (value?.[0] !== 0xd4 || encoding !== 'msgpack') return false;
   return pattern.test(String.fromCharCode(...value.subarray(0, MATCHED_BYTES)));
 }
 

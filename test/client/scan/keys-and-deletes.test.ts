@@ -49,7 +49,7 @@ test('Cassandra: an indexed key is read before it is counted', async (t) => {
   t.deepEqual((await done(client.pageKeys())).keys, ['b', 'c']);
 });
 
-test('deletePrefix lists one batch at a time, and can be aborted and repeated', async (t) => {
+test('deletePrefix starts with one small batch, and can be aborted and repeated', async (t) => {
   const { client, contents, done } = deleting(await coordinated(KEYS));
   const stop = new AbortController();
   const call = client.deletePrefix('key-', { signal: stop.signal, onProgress: () => stop.abort() });
@@ -61,6 +61,32 @@ test('deletePrefix lists one batch at a time, and can be aborted and repeated', 
     [256],
   );
   t.deepEqual(await done(client.deletePrefix('key-')), { deleted: 344 });
+});
+
+test('deletePrefix sends larger batches while they are fast, and lists again if a listing ahead fails', async (t) => {
+  for (const failingScan of [undefined, 3]) {
+    const here = deleting(await coordinated(numberedKeys(1_900)));
+    const answer = here.cluster.script!;
+    let scans = 0;
+    here.cluster.script = (node, request) =>
+      request.kind === 'scan' && (scans += 1) === failingScan
+        ? errorReply('UNAVAILABLE', { retryable: false })
+        : answer(node, request);
+    const steps: (readonly [deleted: number, scans: number])[] = [];
+    const call = here.client.deletePrefix('key-', { onProgress: ({ deleted }) => steps.push([deleted, scans]) });
+    t.deepEqual(await here.done(call), { deleted: 1_900 });
+    t.deepEqual(steps.slice(0, 2), [
+      [256, 1],
+      [768, 3],
+    ]);
+    t.is(steps.length, 4);
+  }
+});
+
+test('deletePrefix returns to small batches when they become slow', async (t) => {
+  const here = deleting(await coordinated(numberedKeys(1_900), { throttle: { ratePerSecond: 200, burst: 900 } }));
+  t.deepEqual(await settled(here, here.client.deletePrefix('key-'), 50), { deleted: 1_900 });
+  t.is(here.contents.scans.at(-1)!.limit <= 256, true);
 });
 
 test('unconfirmed deletes make the error indefinite, and its only advice is to repeat the call', async (t) => {
