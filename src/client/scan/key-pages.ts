@@ -15,6 +15,8 @@ export interface ListKeysOptions extends RangeOptions {
   readonly timeoutMs?: number | undefined;
   /** The number of keys to request at a time. Default: 1000. */
   readonly pageSize?: number | undefined;
+  /** Omits the keys for which a read at QUORUM finds no value. An external back end ignores this. */
+  readonly confirmed?: boolean | undefined;
 }
 
 /** Yields keys in byte order, without lock queues. Throws UNAVAILABLE if unreachable nodes could hide a key. */
@@ -26,7 +28,7 @@ export async function* listKeys(
   if (!Number.isSafeInteger(pageSize) || pageSize < 1) refuse('pageSize must be a whole number of at least 1');
   const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs);
   let range = rangeOf(options);
-  let pages = new KeyPages(deps, range);
+  let pages = new KeyPages(deps, range, options);
   while (!pages.isDone) {
     let keys: readonly string[];
     try {
@@ -35,7 +37,7 @@ export async function* listKeys(
       if (pages.through === undefined) throw error;
       // Resume after the last listed key with a new deadline, because one hung node may have used up the previous one.
       range = rangeAfterKey(range, pages.through);
-      pages = new KeyPages(deps, range);
+      pages = new KeyPages(deps, range, options);
       continue;
     }
     const read = createRawValueReader(deps, { level: 'QUORUM', deadlineMs: deps.engine.exactNow() + timeoutMs });
@@ -54,19 +56,19 @@ export class KeyPages {
   constructor(
     private readonly deps: { readonly engine: Engine },
     private readonly range: KeyRange,
-    private readonly options: { readonly deleted?: boolean } = {},
+    private readonly options: { readonly deleted?: boolean; readonly confirmed?: boolean | undefined } = {},
   ) {}
 
   /** Returns the next keys, which may be none. Throws UNAVAILABLE if a key could be missed. */
   async next(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<readonly string[]> {
-    const { deleted = false } = this.options;
+    const { deleted = false, confirmed = false } = this.options;
     const rest = this.through === undefined ? this.range : rangeAfterKey(this.range, this.through);
     const { engine } = this.deps;
     const query = {
       ...rest,
       level: 'QUORUM',
       limit,
-      returns: deleted ? 'records' : 'candidates',
+      returns: deleted ? 'records' : confirmed ? 'keys' : 'candidates',
       graceMs: LIST_GRACE_MS,
     } as const;
     const options = { anchor: this.range.from, deadlineMs, signal };

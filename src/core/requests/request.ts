@@ -96,7 +96,10 @@ export interface ScanRequest extends RequestBase, KeyRange {
   /** The maximum number of keys to return. */
   readonly limit: number;
   readonly returns: ScanResult;
-  /** For `candidates` and `records`: how long to wait for the remaining nodes once enough have replied. */
+  /**
+   * How long to wait for the remaining nodes once enough have replied. Above ONE, it makes a scan of `keys` or `values`
+   * ask every reachable node too. Release 0.6.0 ignores it there.
+   */
   readonly graceMs?: number | undefined;
 }
 

@@ -66,18 +66,19 @@ export class PageCall {
     private readonly done: (reply: Reply) => void,
   ) {
     const { request, level, startedMs } = plan;
-    const { returns, timeoutMs } = request;
+    const { returns, timeoutMs, graceMs = 0 } = request;
     this.#nextReadKeyCount = this.#limit = Math.min(Math.max(1, request.limit), PAGE_ITEMS_MAX);
     this.#needsReplicaAgreement = returns === 'values' || returns === 'keys';
     this.#commitsExpiry = returns !== 'records' && isConsensus(deps.policy(), level);
     this.#deadlineMs = startedMs + timeoutMs;
     this.#softDeadlineMs = startedMs + Math.min(PAGE_TIME_MS, timeoutMs / 2);
+    const asksAll = !this.#needsReplicaAgreement || (graceMs > 0 && level !== 'ONE');
     this.#reader = new RangeReader(deps, {
       level,
-      asksAll: !this.#needsReplicaAgreement,
+      asksAll,
       skipsDeleted: returns !== 'records',
       withValues: returns === 'values',
-      graceMs: this.#needsReplicaAgreement ? 0 : (request.graceMs ?? 0),
+      graceMs: asksAll ? graceMs : 0,
       deadlineMs: this.#deadlineMs,
     });
   }

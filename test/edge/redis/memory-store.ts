@@ -45,7 +45,7 @@ export class MemoryStore implements KeyStore {
   readonly incrementFaults: WriteFault[] = [];
   /** Runs before each increment. */
   beforeIncrement: (key: string) => void = () => undefined;
-  /** Keys that `listKeys` yields although they have no value. */
+  /** Keys that `listKeys` yields without `confirmed`, although they have no value. */
   readonly lockedKeys = new Set<string>();
   /** Keys that `pageKeys` misses, as if only one replica had them. */
   readonly minorityKeys = new Set<string>();
@@ -234,10 +234,10 @@ export class MemoryStore implements KeyStore {
 
   listKeys: KeyStore['listKeys'] = async function* (
     this: MemoryStore,
-    { prefix = '', from = '', pageSize = 1_000 } = {},
+    { prefix = '', from = '', pageSize = 1_000, confirmed = false } = {},
   ) {
     await this.#turn('list');
-    const keys = inRange([...this.#liveKeys(), ...this.lockedKeys], prefix, from);
+    const keys = inRange([...this.#liveKeys(), ...(confirmed ? [] : this.lockedKeys)], prefix, from);
     for (let at = 0; at < keys.length; at += pageSize) yield keys.slice(at, at + pageSize);
   };
 

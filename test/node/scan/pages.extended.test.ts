@@ -5,6 +5,7 @@ import type { PageReply, ScanRequest } from '../../../src/core/requests/request.
 import { rangeAfterKey, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { RangeMessage } from '../../../src/core/scan/range-rows.js';
 import { isAccept, type Sent } from '../fake-network.js';
+import { fc } from '../../property-testing.js';
 import { TestCluster, type Answer, type ClusterOptions } from '../test-cluster.js';
 
 const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
@@ -145,6 +146,39 @@ test('each result kind treats deleted keys and minority values as documented', (
   t.like(cluster.page({ returns: 'keys' }), { keys: ['live'], items: [] });
   t.deepEqual(cluster.keys({ returns: 'candidates', graceMs: 100 }), [minority, 'live']);
   t.deepEqual(cluster.keys({ returns: 'records', graceMs: 100 }), ['deleted', minority, 'live']);
+});
+
+test('a scan of keys with a grace period finds what a read of each candidate finds', async (t) => {
+  const write = fc.record({
+    key: fc.constantFrom(...keysOf(5)),
+    action: fc.constantFrom('put', 'expire', 'delete'),
+    node: fc.constantFrom('n1', 'n2', 'n3'),
+    missedBy: fc.subarray(['n1', 'n2', 'n3']),
+  });
+  const property = fc.property(fc.array(write, { minLength: 4 }), fc.integer({ min: 1, max: 6 }), (writes, limit) => {
+    const [scanned, listed] = [new Scanned([]), new Scanned([])].map((cluster) => {
+      for (const { key, action, node, missedBy } of writes) {
+        cluster.network.passes = ({ to, frame }) => !isAccept(frame) || !missedBy.includes(to);
+        const request = { timeoutMs: 50 };
+        const ttl = action === 'expire' ? { ttlMs: 1 } : {};
+        cluster.reply(
+          action === 'delete'
+            ? cluster.delete(node, key, request)
+            : cluster.put(node, key, 'v', { ...request, ...ttl }),
+        );
+      }
+      cluster.timeline.advance(2);
+      cluster.network.passes = () => true;
+      return cluster;
+    }) as [Scanned, Scanned];
+    const candidates = listed.keys({ returns: 'candidates', graceMs: 100, limit });
+    const expected = candidates.filter(
+      (key) => listed.value(listed.get('n1', key, { level: 'QUORUM' })).value !== null,
+    );
+    t.deepEqual(scanned.keys({ returns: 'keys', graceMs: 100, limit }), expected);
+    t.true(scanned.network.log.some((sent) => sent.to === 'n3' && isRangeRead(sent)));
+  });
+  await fc.assert(property, { numRuns: 15 });
 });
 
 test('a value is returned with its expiry time, and omitted once it has expired', (t) => {

@@ -1,5 +1,6 @@
 /** SCAN, KEYS, DBSIZE and FLUSHDB. They list keys from enough nodes to cover the entire keyspace. */
 import type { ListKeysOptions } from '../../../client/scan/key-pages.js';
+import { defaultLevel } from '../../../core/policy.js';
 import { withDatabasePrefix, splitStoredKey } from '../rules/databases.js';
 import { literalPrefix, matchesGlob } from '../rules/glob.js';
 import { BYTES_PREFIX, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
@@ -12,8 +13,9 @@ import type { CommandCall, Command } from './command.js';
 import { runInBatches } from './multi-key.js';
 
 const START_CURSOR = '0';
-const COUNT_DEFAULT = 10;
-/** Maximum number of keys examined for one SCAN reply. */
+/** Redis promises only "a few tens" of keys. Programs may pass a reply to an EXEC, which takes at most 100 keys. */
+const COUNT_DEFAULT = 50;
+/** Maximum number of keys in one SCAN reply. */
 const COUNT_MAX = 10_000;
 const KEYS_MAX = 100_000;
 /** Maximum number of keys per request to a node. */
@@ -57,19 +59,28 @@ interface ScanOptions {
   readonly isEmpty: boolean;
 }
 
+/**
+ * Returns at most COUNT keys. A call examines as many keys as would have held COUNT matches in the previous call, up to
+ * a full page, so that a selective pattern does not multiply the round trips to the nodes.
+ */
 async function scan({ words, session, endpoint }: CommandCall): Promise<RespReply> {
   const cursor = words.text(1);
   const { pattern, count, isEmpty } = scanOptionsIn(words);
-  const after = cursor === START_CURSOR ? undefined : endpoint.scanCursors.find(cursor);
-  if (cursor !== START_CURSOR && after === undefined) throw unknownCursor(cursor);
-  const found: Uint8Array[] = [];
-  let looked = 0;
-  for await (const page of listCandidateKeys(session, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
-    if (!isEmpty) found.push(...(await existingMatches(session, page, pattern)).map(redisKeyOf));
-    looked += page.keys.length;
-    if (looked >= count) return [endpoint.scanCursors.keep(page.keys.at(-1)!), found];
+  const position = cursor === START_CURSOR ? { after: undefined, keysPerMatch: 1 } : endpoint.scanCursors.find(cursor);
+  if (position === undefined) throw unknownCursor(cursor);
+  if (isEmpty) return [START_CURSOR, []];
+  const pageSize = Math.min(Math.ceil(count * position.keysPerMatch), PAGE_KEYS_MAX);
+  const found: string[] = [];
+  let examined = 0;
+  for await (const { listed, matches } of listMatches(session, pattern, { after: position.after, pageSize })) {
+    found.push(...matches);
+    examined += listed.length;
+    if (examined < Math.max(count, pageSize) && found.length < count) continue;
+    const after = found.length > count ? found[count - 1]! : listed.at(-1)!;
+    const next = endpoint.scanCursors.keep({ after, keysPerMatch: examined / found.length });
+    return [next, found.slice(0, count).map(redisKeyOf)];
   }
-  return [START_CURSOR, found];
+  return [START_CURSOR, found.map(redisKeyOf)];
 }
 
 function scanOptionsIn(words: CommandArgs): ScanOptions {
@@ -89,8 +100,8 @@ function scanOptionsIn(words: CommandArgs): ScanOptions {
 async function keys({ words, session }: CommandCall): Promise<RespReply> {
   const pattern = words.bytes(1).toString('latin1');
   const found: Uint8Array[] = [];
-  for await (const page of listCandidateKeys(session, pattern, {})) {
-    found.push(...(await existingMatches(session, page, pattern)).map(redisKeyOf));
+  for await (const { matches } of listMatches(session, pattern)) {
+    found.push(...matches.map(redisKeyOf));
     if (found.length > KEYS_MAX)
       throw new ErrorReply(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
   }
@@ -99,8 +110,7 @@ async function keys({ words, session }: CommandCall): Promise<RespReply> {
 
 async function dbsize({ session }: CommandCall): Promise<RespReply> {
   let count = 0;
-  for await (const page of listCandidateKeys(session, '*', {}))
-    count += (await existingMatches(session, page, '*')).length;
+  for await (const { matches } of listMatches(session, '*')) count += matches.length;
   return count;
 }
 
@@ -133,9 +143,8 @@ async function flush(call: CommandCall, list: KeyLister): Promise<RespReply> {
   return OK;
 }
 
-interface PagingOptions {
+interface PagingOptions extends Pick<ListKeysOptions, 'pageSize' | 'confirmed'> {
   readonly after?: string | undefined;
-  readonly pageSize?: number | undefined;
 }
 
 /** Stored keys that may have a value, and the prefix under which they were listed. */
@@ -157,13 +166,29 @@ function filterMatchingKeys(stored: readonly string[], selected: number, pattern
   });
 }
 
+/** Yields pages of the listed keys, each with its matches that have a value at the session's level. */
+async function* listMatches(
+  session: RedisSession,
+  pattern: string,
+  paging?: PagingOptions,
+): AsyncGenerator<{ readonly listed: readonly string[]; readonly matches: readonly string[] }, void, undefined> {
+  const confirmed = (session.level ?? defaultLevel(session.store.cluster.policy)) === 'QUORUM';
+  for await (const page of listCandidateKeys(session, pattern, { ...paging, confirmed })) {
+    const matches = filterMatchingKeys(page.keys, session.database, pattern);
+    yield { listed: page.keys, matches: confirmed ? matches : await existingAmong(session, page, matches) };
+  }
+}
+
 /**
  * Returns the matching candidates that have a value. A candidate may only be locked by a transaction, or remain on a
  * replica that missed its deletion. A scan at QUORUM confirms most of them. The others are read as EXISTS reads them,
  * because the scan can miss a recent write at ONE.
  */
-async function existingMatches(session: RedisSession, page: CandidateKeys, pattern: string): Promise<string[]> {
-  const matches = filterMatchingKeys(page.keys, session.database, pattern);
+async function existingAmong(
+  session: RedisSession,
+  page: CandidateKeys,
+  matches: readonly string[],
+): Promise<string[]> {
   const [from] = matches;
   if (from === undefined) return [];
   const limit = Math.min(page.keys.indexOf(matches.at(-1)!) - page.keys.indexOf(from) + 1, PAGE_KEYS_MAX);
@@ -185,7 +210,7 @@ function redisKeyOf(stored: string): Uint8Array {
 async function* listCandidateKeys(
   { store, database }: RedisSession,
   pattern: string,
-  { after, pageSize }: PagingOptions,
+  { after, ...paging }: PagingOptions,
 ): AsyncGenerator<CandidateKeys, void, undefined> {
   const prefix = literalPrefix(pattern);
   // Narrow the scan by prefix only if the prefix is ASCII. Other bytes are encoded differently in text keys and binary
@@ -197,7 +222,7 @@ async function* listCandidateKeys(
   for (const one of prefixes.map((text) => withDatabasePrefix(database, text))) {
     const isWithin = after === undefined || after.startsWith(one);
     const range: ListKeysOptions = { prefix: one, from: isWithin ? from : '' };
-    for await (const some of store.listKeys({ ...range, pageSize })) yield { prefix: one, keys: some };
+    for await (const some of store.listKeys({ ...range, ...paging })) yield { prefix: one, keys: some };
   }
 }
 
