@@ -11,8 +11,6 @@ import { writeToStandardOutput } from '../../terminal/standard-output.js';
 import { exportedLines } from './exported-lines.js';
 import type { CopyOptions } from './tracked-copy.js';
 
-/** Lines are written in chunks of about this many characters. */
-const CHUNK_LENGTH = 64 * 1024;
 /** File extensions that suggest another format, or compression. */
 const NON_NDJSON_EXTENSION = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|sqlite3?|db|rdb|parquet|gz|tgz|tar|zip|zst|xz|bz2)$/i;
 /** The summary must not be mixed into the data, whichever name standard output is given. */
@@ -41,19 +39,10 @@ async function exportFile(file: string, options: CopyOptions, output: Output): P
     );
   const since = performance.now();
   let exported = 0;
-  async function* inChunks(lines: AsyncIterable<string>): AsyncGenerator<string> {
-    let chunk = '';
-    for await (const line of lines) {
-      exported += 1;
-      if ((chunk += line).length < CHUNK_LENGTH) continue;
-      yield chunk;
-      chunk = '';
-    }
-    yield chunk;
-  }
+  const onLines = (count: number): void => void (exported += count);
   await withClient(
     options,
-    (client) => write(file, inChunks(exportedLines(client, `export ${file}`, options, output))),
+    (client) => write(file, exportedLines(client, `export ${file}`, options, output, onLines)),
     BULK_TIMEOUTS,
   );
   const rate = rateOf(exported, since);

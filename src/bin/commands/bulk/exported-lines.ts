@@ -7,7 +7,6 @@ import {
   UntrackedTransactions,
 } from '../../../adapters/backup/slot-marks.js';
 import { viewRecord } from '../../../adapters/disk/record-codec.js';
-import { ScratchTable } from '../../../adapters/disk/scratch-table.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
 import { undecodableValueError } from '../../../client/results.js';
 import { FulcrumError, messageOf } from '../../../core/errors.js';
@@ -17,29 +16,39 @@ import { locateStore } from '../../cluster/locate-cluster.js';
 import { formatLine } from '../../ndjson.js';
 import type { Output } from '../../terminal/output.js';
 import { startProgress } from '../../terminal/progress.js';
+import { LineTable, type LineChunk } from './line-table.js';
 import { nodesOf, TrackedCopy, type CopyOptions } from './tracked-copy.js';
 
 const QUESTION_TIMEOUT_MS = 8_000;
-const PROGRESS_KEYS = 100;
+/** Lines are written in chunks of about this many characters. */
+const CHUNK_LENGTH = 64 * 1024;
 
 const codec = new MsgpackValueCodec();
 
+/** Yields whole lines in chunks, and passes the number of lines in each to `onLines`. */
 export async function* exportedLines(
   client: Client,
   title: string,
   options: CopyOptions,
   output: Output,
+  onLines: (count: number) => void,
 ): AsyncGenerator<string, void> {
+  const scan = (): AsyncGenerator<string, void> =>
+    counted(title, inChunks(client.scan({ level: options.level ?? 'QUORUM' }), formatLine), onLines);
   // Another kind of database has no transactions.
-  if (!options.atomic || 'url' in (await locateStore(options))) return yield* scannedLines(client, title, options);
+  if (!options.atomic || 'url' in (await locateStore(options))) return yield* scan();
   const nodes = await nodesOf(client, options);
   try {
     if (await hasTransactions(nodes)) {
-      using lines = new ScratchTable<string>();
+      using lines = new LineTable();
       await copyInto(lines, nodes, title, options, output).catch(withRemedy);
-      yield* formatEach(`${title}: writing`, lines.entries(), ([, line]) => line);
+      yield* counted(
+        `${title}: writing`,
+        inChunks(lines.chunks(), ({ text }) => text),
+        onLines,
+      );
     } else {
-      yield* scannedLines(client, title, options);
+      yield* scan();
       if (await hasTransactions(nodes)) throw new UntrackedTransactions(ENABLED_DURING_COPY);
     }
   } finally {
@@ -47,21 +56,33 @@ export async function* exportedLines(
   }
 }
 
-function scannedLines(client: Client, title: string, { level = 'QUORUM' }: CopyOptions): AsyncGenerator<string, void> {
-  return formatEach(title, client.scan({ level }), formatLine);
-}
-
-async function* formatEach<Item>(
-  title: string,
+async function* inChunks<Item extends { readonly key: string }>(
   items: AsyncIterable<Item> | Iterable<Item>,
   format: (item: Item) => string,
+): AsyncGenerator<LineChunk, void> {
+  let [key, text] = ['', ''];
+  for await (const item of items) {
+    ({ key } = item);
+    if ((text += format(item)).length < CHUNK_LENGTH) continue;
+    yield { key, text };
+    text = '';
+  }
+  if (text !== '') yield { key, text };
+}
+
+async function* counted(
+  title: string,
+  chunks: AsyncIterable<LineChunk>,
+  onLines: (count: number) => void,
 ): AsyncGenerator<string, void> {
   const progress = startProgress(title, undefined, 'keys');
   let keys = 0;
   try {
-    for await (const item of items) {
-      if ((keys += 1) % PROGRESS_KEYS === 0) progress.update(keys);
-      yield format(item);
+    for await (const { text } of chunks) {
+      const count = text.split('\n').length - 1;
+      onLines(count);
+      progress.update((keys += count));
+      yield text;
     }
   } finally {
     progress.stop();
@@ -75,7 +96,7 @@ async function hasTransactions(nodes: ReadyNodes): Promise<boolean> {
 
 /** No line is final before the end, because a transaction may still change its key. */
 async function copyInto(
-  lines: ScratchTable<string>,
+  lines: LineTable,
   nodes: ReadyNodes,
   title: string,
   options: CopyOptions,
@@ -83,12 +104,12 @@ async function copyInto(
 ): Promise<void> {
   await using copy = new TrackedCopy(nodes, options);
   await copy.begin(output);
-  for (const pages of [copy.read(title, copy.reader.userKeys()), copy.overrides(title)])
-    for await (const entries of pages)
-      for (const entry of entries) {
-        if (entry.record.length === 0) lines.delete(entry.key);
-        else if (!isReservedKey(entry.key)) lines.set(entry.key, lineOf(entry));
-      }
+  const isUserKey = ({ key }: BackupEntry): boolean => !isReservedKey(key);
+  for await (const entries of copy.read(title, copy.reader.userKeys()))
+    for await (const chunk of inChunks(entries.filter(isUserKey), lineOf)) lines.append(chunk);
+  for await (const entries of copy.overrides(title))
+    for (const entry of entries.filter(isUserKey))
+      lines.set(entry.key, entry.record.length === 0 ? undefined : lineOf(entry));
 }
 
 function lineOf({ key, record }: BackupEntry): string {
