@@ -1,7 +1,7 @@
-/** Runs dist/src/bin/quick.cjs, the fast-starting bundle of put, get, del and scan (src/bin/quick.ts). */
+/** Runs dist/src/bin/quick.cjs, the fast-starting bundle of put, get, del, scan and count (src/bin/quick.ts). */
 import { readFileSync, statSync } from 'node:fs';
 
-const COMMANDS = ['put', 'set', 'get', 'del', 'scan'];
+const COMMANDS = ['put', 'set', 'get', 'del', 'scan', 'count'];
 const root = new URL('../../', import.meta.url);
 
 /**

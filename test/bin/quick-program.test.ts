@@ -33,9 +33,9 @@ async function fulcrum(root: string, ...args: readonly string[]): Promise<string
   return stdout.trim().split('\n');
 }
 
-test('put, get, del and scan run from their own bundle without rebuilding the checkout', async (t) => {
+test('put, get, del, scan and count run from their own bundle without rebuilding the checkout', async (t) => {
   const root = await checkout(t);
-  for (const command of ['get', 'put', 'del', 'scan'])
+  for (const command of ['get', 'put', 'del', 'scan', 'count'])
     t.deepEqual(await fulcrum(root, command, 'k'), [`quick ${command} k`]);
   t.deepEqual(await fulcrum(root, 'status'), ['prepared', 'whole status']);
   t.deepEqual(await fulcrum(root, 'get', '--help'), ['prepared', 'whole get --help']);

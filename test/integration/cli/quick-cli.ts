@@ -1,4 +1,4 @@
-/** Runs the bundle of put, get, del and scan as src/bin/fulcrum.mjs does, but never rebuilds the checkout. */
+/** Runs the bundle of put, get, del, scan and count as src/bin/fulcrum.mjs does, but never rebuilds the checkout. */
 import { runBundle } from '../../../src/bin/run-bundle.js';
 
 runBundle('quick.cjs');
