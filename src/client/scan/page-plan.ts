@@ -9,9 +9,6 @@ import type { Engine } from '../calls/engine.js';
 import type { PageRequestOptions } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 
-/** An iteration starts with a small page and multiplies the size for each further one, up to the limit of a page. */
-export const PAGE_GROWTH_FACTOR = 4;
-
 export interface PageDeps {
   readonly engine: Engine;
   readonly clock: Clock;

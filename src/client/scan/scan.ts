@@ -26,7 +26,7 @@ import {
   type ScanItem,
   type ScanOptions,
 } from './scan-options.js';
-import { decodeItems, PAGE_GROWTH_FACTOR, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
+import { decodeItems, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
 import { Prefetch } from './prefetch.js';
 import { readPage } from './scan-page.js';
 
@@ -34,7 +34,9 @@ interface ScannerDeps extends PageDeps {
   readonly seal: CursorSigner;
 }
 
+/** `scan` starts with a small page and multiplies the size for each further one, up to the limit of a page. */
 const FIRST_PAGE_SIZE = 64;
+const PAGE_GROWTH_FACTOR = 4;
 /** After this fraction of its timeout, a page is returned partially filled rather than risk timing out. */
 const SOFT_DEADLINE_SHARE = 0.5;
 

@@ -1,6 +1,6 @@
 /**
- * Finds the full records of consecutive keys for a backup with range reads, which are sequential and add nothing to the
- * record cache (docs/protocol.md rule 22e). Only this node reads the values.
+ * Finds the full records of consecutive keys for a backup (docs/protocol.md rule 22e): in the record cache, or else with
+ * range reads, which are sequential and add nothing to the cache. Only this node reads the values.
  */
 import { isDamaged } from '../../core/register/damaged-record.js';
 import { LIST_BATCH_MAX } from '../../core/defaults.js';
@@ -58,9 +58,20 @@ export class BackupRangeRead {
   }
 
   start(): void {
-    const range = rangeOver([...this.#indexByWantedKey.keys()]);
-    if (range === undefined || rangeProblem(range) !== undefined) this.#finish();
+    const keys = [...this.#indexByWantedKey.keys()];
+    const range = rangeOver(keys.slice(this.request.ballots.length === 0 ? 0 : this.#addCachedRecords(keys)));
+    if (range === undefined || rangeProblem(range) !== undefined || this.#bytesLeft < 0) this.#finish();
     else this.#readLocal(range);
+  }
+
+  /** Returns the number of leading keys that were cached. A record with the listed ballot has the listed state. */
+  #addCachedRecords(keys: readonly string[]): number {
+    for (const [at, key] of keys.entries()) {
+      const record = this.#bytesLeft < 0 ? undefined : this.deps.context.replica.cachedNewest(key);
+      if (record?.state?.hasValue !== true) return at;
+      this.#addLocalRecord(key, record);
+    }
+    return keys.length;
   }
 
   #readLocal(range: KeyRange): void {

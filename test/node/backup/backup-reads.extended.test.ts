@@ -135,6 +135,22 @@ test('with listed ballots, the peers pass over the keys once and read no single 
   t.false(stores.some(({ reads }) => reads.flat().some((key) => SORTED.includes(key))));
 });
 
+test('with listed ballots, the store is read only from the first uncached key on', (t) => {
+  const cluster = new TestCluster();
+  for (const key of ['a', 'b', 'd']) cluster.written('n1', key, key, 'ALL');
+  for (const { store } of cluster.members.values()) store.records.set('c', store.records.get('a')!);
+  const { keys, ballots } = ballotsOf(cluster, 'n3');
+  const { store } = cluster.of('n1');
+  const [headers, starts] = [store.headers.bind(store), [] as string[]];
+  const spy: typeof headers = (range, query, done) => {
+    starts.push(range.from);
+    headers(range, query, done);
+  };
+  Object.assign(store, { headers: spy });
+  t.deepEqual(recordsOf(cluster, 'n1', keys, ballots).records.map(valueOf), ['a', 'b', 'a', 'd']);
+  t.deepEqual(starts, ['c']);
+});
+
 test('a record that has changed since its ballot was listed is not returned without the other replicas', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
