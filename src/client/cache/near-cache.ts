@@ -179,9 +179,15 @@ export class NearCache {
 
   /** Returns the version and age of a cached entry, however old. Sends no request and does not affect `stats`. */
   held(key: string): CacheEntryInfo | undefined {
+    const known = this.peek(key);
+    return known && { version: known.entry.version, ageMs: known.ageMs };
+  }
+
+  /** @internal Like `held`, with the entry itself and the policy that the receipt of a hit would state. */
+  peek(key: string): { readonly entry: CachedValue; readonly ageMs: number; readonly policy: Policy } | undefined {
     const nowMs = this.#deps.clock.monotonicMs();
-    const known = this.#getUnexpiredEntry(key, nowMs);
-    return known === undefined ? undefined : { version: known.version, ageMs: Math.max(0, nowMs - known.atMs) };
+    const entry = this.#getUnexpiredEntry(key, nowMs);
+    return entry && { entry, ageMs: Math.max(0, nowMs - entry.atMs), policy: this.#deps.nodes.policy };
   }
 
   /** Returns how many milliseconds a result's value certainly has left before it expires; Infinity if it has no TTL. */
