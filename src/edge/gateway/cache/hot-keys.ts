@@ -20,6 +20,9 @@ interface KeyCounters {
 
 export class HotKeys {
   readonly #countersByKey = new Map<string, KeyCounters>();
+  /** The keys that had the lowest count at the last search, newest first. Counts only grow, so no other key can have it. */
+  #candidates: string[] = [];
+  #lowestCount = 0;
 
   constructor(private readonly capacity: number) {}
 
@@ -45,9 +48,22 @@ export class HotKeys {
   }
 
   #evictLeastFrequent(): number {
-    let [minName, min] = ['', Infinity];
-    for (const [name, { count }] of this.#countersByKey) if (count < min) [minName, min] = [name, count];
-    this.#countersByKey.delete(minName);
-    return min;
+    for (;;) {
+      const name = this.#candidates.pop();
+      if (name === undefined) this.#findCandidates();
+      else if (this.#countersByKey.get(name)!.count === this.#lowestCount) {
+        this.#countersByKey.delete(name);
+        return this.#lowestCount;
+      }
+    }
+  }
+
+  #findCandidates(): void {
+    this.#lowestCount = Infinity;
+    this.#countersByKey.forEach(({ count }, name) => {
+      if (count < this.#lowestCount) [this.#lowestCount, this.#candidates] = [count, []];
+      if (count === this.#lowestCount) this.#candidates.push(name);
+    });
+    this.#candidates.reverse();
   }
 }
