@@ -13,5 +13,5 @@ export function buildHostAllowlist(host: string, allowed: readonly string[]): Ho
 /** Whether to reject a Host header. IP addresses and a missing header are safe: DNS rebinding always sends a name. */
 export function isDisallowedHost(names: HostAllowlist, host: string): boolean {
   const name = host.toLowerCase().replace(/:\d+$/, '');
-  return host !== '' && isIP(name.replace(/^\[(.*)\]$/, '$1')) === 0 && !names.includes(name);
+  return host !== '' && !names.includes(name) && isIP(name.replace(/^\[(.*)\]$/, '$1')) === 0;
 }

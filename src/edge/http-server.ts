@@ -37,8 +37,9 @@ export function send(
   body: string | Uint8Array,
 ): void {
   // On a 304, Content-Length would have to describe the omitted body, so leave it out. A 204 must not have it.
-  const length = status === 304 || status === 204 ? {} : { 'content-length': Buffer.byteLength(body) };
-  response.writeHead(status, { ...headers, ...length });
+  const fields = status === 304 || status === 204 ? [] : ['content-length', String(Buffer.byteLength(body))];
+  for (const name in headers) fields.push(name, headers[name]!);
+  response.writeHead(status, fields);
   response.end(body);
 }
 

@@ -10,7 +10,7 @@ import { mediaTypeOf, textOf } from '../body-decoding.js';
 import { JSON_TYPE } from '../http-server.js';
 import { toJson, valueFromJsonText } from '../../core/values/json-value.js';
 
-interface Representation {
+export interface Representation {
   readonly type: string;
   readonly body: string | Uint8Array;
 }

@@ -1,7 +1,7 @@
 /** Parses the Cache-Control header of requests and builds it for responses. */
 
 /** A request's Cache-Control directives (RFC 9111, section 5.2.1). */
-export interface CacheDirectives {
+interface CacheDirectives {
   /** Revalidate with the cluster before serving a cached value. */
   readonly noCache: boolean;
   /** Do not cache the response. */
@@ -16,8 +16,11 @@ export interface CacheDirectives {
   readonly maxStaleMs: number | undefined;
 }
 
+const NO_DIRECTIVES = directivesOf('');
+
 /** Parses Cache-Control, falling back to Pragma. Unknown and malformed directives are ignored. */
 export function directivesOf(cacheControl: string | undefined, pragma?: string): CacheDirectives {
+  if (cacheControl === undefined && pragma === undefined) return NO_DIRECTIVES;
   const given = new Map<string, string>();
   for (const one of (cacheControl ?? '').split(',')) {
     const [, name, argument] = /^\s*([\w-]+)(?:="?([^"]*)"?)?\s*$/.exec(one) ?? [];

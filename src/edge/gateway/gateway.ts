@@ -10,7 +10,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../client/client.js';
 import type { NearCache } from '../../client/cache/near-cache.js';
-import { PIPE_RECONNECT_MAX_MS, TOTAL_TIMEOUT_MS, VALUE_BYTES_MAX } from '../../core/defaults.js';
+import { PIPE_RECONNECT_MAX_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
 import type { UploadBudget } from '../../core/limits/upload-budget.js';
 import type { Clock } from '../../ports/clock.js';
@@ -19,6 +19,7 @@ import type { Log } from '../../ports/log.js';
 import type { MetricFamily, MetricsPage } from '../../ports/metrics.js';
 import { CacheAnalytics } from './cache/cache-analytics.js';
 import { cachePage, PAGE_HEADERS } from './cache/cache-page.js';
+import { RenderedHits } from './cache/rendered-reads.js';
 import { Cors } from './cors.js';
 import type { GatewayResponse, GatewayRequest } from './http-messages.js';
 import { freshnessOf, type Freshness, type FreshnessOptions } from './cache-directives.js';
@@ -28,8 +29,8 @@ import { tokenIn } from '../http-authorization.js';
 import { buildHostAllowlist, type HostAllowlist } from '../host-allowlist.js';
 import { startHttpListener, connectionSecurityOf } from '../http-listener.js';
 import { JSON_TYPE, send, sendStream } from '../http-server.js';
-import { readBody, RefusedBodyError } from '../body-decoding.js';
-import { RequestBody } from '../request-body.js';
+import { RefusedBodyError } from '../body-decoding.js';
+import { IncomingRequest } from './incoming-request.js';
 import { listPrefix } from './kv-listing.js';
 import { readKey } from './kv-read.js';
 import { watchPrefix } from './kv-watch.js';
@@ -79,8 +80,6 @@ export interface Gateway {
 
 /** Time limit for receiving a request. The SDK's timeout limits its processing. */
 const REQUEST_TIMEOUT_MS = 30_000;
-/** A value's JSON can be larger than its stored form. */
-const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const KV_PATH_PREFIX = '/kv/';
 /** A running node rejects a client again within this time: the longest backoff plus one connection attempt. */
 const REJECTION_INTERVAL_MAX_MS = 2 * PIPE_RECONNECT_MAX_MS;
@@ -115,6 +114,7 @@ class GatewayHandler {
   readonly #allowedHosts: HostAllowlist;
   readonly #cors: Cors;
   readonly #analytics = new CacheAnalytics();
+  readonly #hits = new RenderedHits();
   readonly #metrics: MetricsPage;
   /** Response counts by HTTP status. */
   readonly #responsesByStatus = new Map<number, number>();
@@ -137,20 +137,13 @@ class GatewayHandler {
   }
 
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const gone = new AbortController();
-    response.once('close', () => {
-      // Signal cancellation only if the client disconnected early. Calling `abort()` for every response would be
-      // costly, because it captures a stack trace.
-      if (!response.writableFinished) gone.abort();
-    });
-    const requestBody = new RequestBody(this.#options.uploads, request.socket);
-    const exchange = toGatewayRequest(request, requestBody, gone.signal);
+    const exchange = new IncomingRequest(request, response, this.#options.uploads);
     const answer = this.#isTransportAllowed(request)
       ? await this.#routeRequest(exchange)
       : problem(403, 'Remote access to this gateway requires HTTPS. Nothing was done.', {
           definite: true,
         });
-    requestBody.release();
+    exchange.releaseBody();
     const checked = this.#applyPreconditions(exchange, answer);
     const { status, headers, body, pieces } = exchange.path.startsWith(KV_PATH_PREFIX)
       ? this.#cors.share(request.headers, checked)
@@ -160,7 +153,7 @@ class GatewayHandler {
     // Disable keep-alive during shutdown, or if the request body is unread and would otherwise have to be drained.
     if (!request.complete || this.isEnding) response.setHeader('connection', 'close');
     try {
-      const all = { 'x-content-type-options': 'nosniff', ...headers };
+      const all = { ...headers, 'x-content-type-options': 'nosniff' };
       if (pieces === undefined || request.method === 'HEAD') send(response, status, all, body);
       else await sendStream(response, status, all, body, pieces);
     } catch (error) {
@@ -169,7 +162,7 @@ class GatewayHandler {
     }
     // Stop the source of a streamed response. A HEAD request or a failed precondition never reads the stream, so its
     // subscription to key changes would otherwise leak.
-    if (answer.pieces !== undefined) gone.abort();
+    if (answer.pieces !== undefined) exchange.abort();
   }
 
   /** Applies a read's preconditions to a response without validators: a listing, a stream or a status page. */
@@ -180,8 +173,9 @@ class GatewayHandler {
   }
 
   #isTransportAllowed(request: IncomingMessage): boolean {
+    if (this.#options.tls === undefined) return true;
     const { isLocal, isEncrypted } = connectionSecurityOf(request);
-    return isLocal || isEncrypted || this.#options.tls === undefined;
+    return isLocal || isEncrypted;
   }
 
   #report(): object {
@@ -227,12 +221,12 @@ class GatewayHandler {
     return { ...answer, headers: { ...answer.headers, vary: 'authorization' } };
   }
 
-  async #handleKeyRequest(
+  #handleKeyRequest(
     exchange: GatewayRequest,
     client: Client,
     cache: NearCache,
     user?: string,
-  ): Promise<GatewayResponse> {
+  ): GatewayResponse | Promise<GatewayResponse> {
     const { clock } = this.#options;
     const writer = { client, clock, user };
     const { method, path } = exchange;
@@ -245,7 +239,7 @@ class GatewayHandler {
     if (method === 'PUT') return putKey(writer, key, exchange);
     if (method === 'DELETE') return deleteKey(writer, key, exchange);
     if (method !== 'GET') return wrongMethod('GET, HEAD, PUT, DELETE');
-    const deps = { client, cache, clock, freshness: this.#freshness, analytics: this.#analytics };
+    const deps = { client, cache, clock, freshness: this.#freshness, analytics: this.#analytics, hits: this.#hits };
     return readKey(deps, key, exchange);
   }
 
@@ -291,19 +285,6 @@ function keyOf(encoded: string): string {
   } catch (cause) {
     throw invalidArgument(`The key ${encoded} is not valid percent-encoded UTF-8.`, cause);
   }
-}
-
-function toGatewayRequest(request: IncomingMessage, body: RequestBody, signal: AbortSignal): GatewayRequest {
-  const { url = '/', method = 'GET', headers } = request;
-  const queryAt = url.indexOf('?');
-  return {
-    method: method === 'HEAD' ? 'GET' : method,
-    path: queryAt < 0 ? url : url.slice(0, queryAt),
-    query: new URLSearchParams(queryAt < 0 ? '' : url.slice(queryAt)),
-    headers,
-    body: (user) => readBody(Object.assign(body, { user }), request, headers, BODY_BYTES_MAX),
-    signal,
-  };
 }
 
 function wrongMethod(allow: string): GatewayResponse {

@@ -24,6 +24,7 @@ export function parseBooleanParam(query: URLSearchParams, name: string): boolean
 
 /** Rejects unknown parameters, so that typos are not silently ignored. */
 export function rejectUnknownParams(query: URLSearchParams, known: readonly string[]): void {
+  if (query.size === 0) return;
   for (const name of query.keys()) {
     if (!known.includes(name)) refuse(`unknown parameter ${name}; supported parameters are ${known.join(', ')}`);
   }

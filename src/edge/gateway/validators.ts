@@ -28,5 +28,10 @@ export function writeTimestampMs(version: string | undefined): number | undefine
 /** Returns {@link writeTimestampMs}, or undefined while another write could still get the same date. */
 export function lastModifiedMs(version: string | undefined, nowMs: number): number | undefined {
   const atMs = writeTimestampMs(version);
-  return atMs !== undefined && atMs + 1_000 + CLOCK_SKEW_MARGIN_MS <= nowMs ? atMs : undefined;
+  return atMs !== undefined && isDateFinal(atMs, nowMs) ? atMs : undefined;
+}
+
+/** Whether no further write can get the date `atMs`. */
+export function isDateFinal(atMs: number, nowMs: number): boolean {
+  return atMs + 1_000 + CLOCK_SKEW_MARGIN_MS <= nowMs;
 }
