@@ -4,6 +4,7 @@ import { keyProblem } from '../../../src/core/limits/key-value-limits.js';
 import { ReplyWriter } from '../../../src/edge/redis/resp/reply-writer.js';
 import { ErrorReply, MapReply, OK, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { CommandArgs } from '../../../src/edge/redis/resp/command-args.js';
+import { appendBytes } from '../../../src/edge/redis/rules/append-bytes.js';
 import { literalPrefix, matchesGlob } from '../../../src/edge/redis/rules/glob.js';
 import { BYTES_PREFIX, bytesOfKey, keyFromArgument, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
 import { decimalSum } from '../../../src/edge/redis/rules/decimals.js';
@@ -132,4 +133,27 @@ test('later replies do not overwrite a buffer returned by ReplyWriter.take()', (
     return { value, bytes: writer.take() };
   });
   for (const { value, bytes } of sent) t.is(replyAt(bytes, 0)?.reply, value.toString('latin1'));
+});
+
+test('appending to any earlier result concatenates, and changes no other result', async (t) => {
+  const appends = fc.array(fc.tuple(fc.nat(2), fc.uint8Array({ maxLength: 4 })), { minLength: 30, maxLength: 60 });
+  await fc.assert(
+    fc.property(appends, (list) => {
+      const [results, expected] = [[Buffer.from('start')] as Buffer[], [Buffer.from('start')]];
+      for (const [back, more] of list) {
+        const at = Math.max(0, results.length - 1 - back);
+        results.push(appendBytes(results[at]!, more));
+        expected.push(Buffer.concat([expected[at]!, more]));
+      }
+      return results.every((result, at) => result.equals(expected[at]!));
+    }),
+  );
+  t.pass();
+});
+
+test('a run of appends allocates in proportion to its result', (t) => {
+  const buffers = new Set<ArrayBufferLike>();
+  let bytes: Uint8Array = Buffer.alloc(0);
+  for (let count = 0; count < 1_000; count += 1) buffers.add((bytes = appendBytes(bytes, Buffer.alloc(100))).buffer);
+  t.true(buffers.values().reduce((sum, { byteLength }) => sum + byteLength, 0) < 10 * bytes.length);
 });

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { valueProblem } from '../../../core/limits/key-value-limits.js';
 import type { GetResult } from '../../../client/results.js';
+import { appendBytes } from '../rules/append-bytes.js';
 import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from '../rules/expiry-rules.js';
 import { parseInteger, parseSafeInteger } from '../rules/numbers.js';
 import { parseSetOptions, DEFAULT_SET_OPTIONS, SYNTAX_ERROR, type SetOptions } from '../rules/set-options.js';
@@ -248,7 +249,7 @@ function msetnx(values: KeyValues, keys: readonly string[], words: CommandArgs):
 function append(words: CommandArgs): Edit {
   const more = words.bytes(2);
   return (held) => {
-    const bytes = Buffer.concat([bytesToChange(held), more]);
+    const bytes = appendBytes(bytesToChange(held), more);
     return { reply: bytes.length, next: withNewBytes(held, bytes) };
   };
 }
