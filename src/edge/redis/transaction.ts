@@ -1,6 +1,7 @@
 /** The queue of commands between MULTI and EXEC, and the keys that they access. */
 import { ErrorReply, StatusReply, type RespReply } from './resp/reply.js';
 import type { KeysEdit, TransactionResult } from './store/key-transaction.js';
+import type { RequiredVersion } from './store/read-modify-write.js';
 
 /** Maximum size of the queue, equal to the size limit of a single command. */
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
@@ -13,9 +14,7 @@ const QUEUE_TOO_LARGE = new ErrorReply(
 );
 
 /** The state of a key when WATCH read it. */
-export interface WatchedKey {
-  /** The version of the value or of its deletion. Undefined if the key has neither. */
-  readonly version: string | undefined;
+export interface WatchedKey extends RequiredVersion {
   /** The monotonic time of the WATCH. */
   readonly sinceMs: number;
 }

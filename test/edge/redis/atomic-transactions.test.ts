@@ -4,6 +4,7 @@ import test from 'ava';
 import { invalidArgument, permanentRefusal } from '../../../src/core/errors.js';
 import { LEVELS } from '../../../src/core/level.js';
 import { POLICIES } from '../../../src/core/policy.js';
+import { fc } from '../../property-testing.js';
 import { until } from '../../until.js';
 import { encoded, replyText } from './raw-redis.js';
 import { startTestEndpoint } from './redis-rig.js';
@@ -112,7 +113,38 @@ test('a transaction on several keys is one commit, and reads only the keys whose
   const invalidTime = "-ERR invalid expire time in 'set' command";
   t.deepEqual(await redis.transact(...lines), ['OK', 1, 'OK', 'OK', invalidTime, null, 9]);
   t.deepEqual(await redis.transact('GET a', 'TTL d'), ['1', 5]);
-  t.deepEqual(store.calls, ['get a', 'get f', 'commit a b c d', 'snapshot a d']);
+  t.deepEqual(store.calls, ['get f', 'commit a b c d', 'snapshot a d']);
+});
+
+test('EXEC does not read a watched key again that it only overwrites', async (t) => {
+  const { redis, store } = await startTestEndpoint(t);
+  for (const line of ['SET k 1', 'WATCH k']) await redis.say(line);
+  store.calls.length = 0;
+  t.deepEqual(await redis.transact('SET k 2', 'INCR k'), ['OK', 3]);
+  t.deepEqual(store.calls, ['compareAndSet k']);
+});
+
+test('a transaction has the replies and the effect of its commands sent one by one', async (t) => {
+  const [together, apart] = [await startTestEndpoint(t), await startTestEndpoint(t)];
+  const overwriting = ['SET K 1', 'SET K 2 EX 9', 'SET K 3 PXAT 1', 'MSET K 4 b 5'];
+  const failing = ['SET K 1 EX 0', 'SET K 1 WRONG', 'MSET K 4 b'];
+  const reading = ['GET K', 'INCR K', 'APPEND K 7', 'EXPIRE K 5', 'DEL K', 'SET K 6 KEEPTTL', 'MGET K a', 'RENAME K c'];
+  const line = fc
+    .tuple(fc.constantFrom(...overwriting, ...failing, ...reading), fc.constantFrom('a', 'a', 'a', 'b', 'c'))
+    .map(([form, key]) => form.replace(' K', ` ${key}`));
+  const state = ['MGET a b c', 'TTL a', 'TTL b', 'TTL c'];
+  const cases = fc.tuple(
+    fc.constantFrom('PING', 'WATCH a', 'WATCH a b'),
+    fc.array(line, { minLength: 1, maxLength: 4 }),
+  );
+  for (const [watch, lines] of await fc.sample(cases, { numRuns: 200 })) {
+    await together.redis.say(watch);
+    const expected = [];
+    for (const one of [...lines, ...state]) expected.push(await apart.redis.say(one));
+    const replies = (await together.redis.transact(...lines)) as unknown[];
+    const after = await Promise.all(state.map((one) => together.redis.say(one)));
+    t.deepEqual([...replies, ...after], expected, [watch, ...lines].join('; '));
+  }
 });
 
 const REFUSED = /^-EXECABORT .* Nothing was done.* pipeline\(transaction=False\)/;

@@ -3,7 +3,7 @@ import type { Clock } from '../../../ports/clock.js';
 import { toErrorReply } from '../error-replies.js';
 import { LimitError, type RespReply } from '../resp/reply.js';
 import type { KeysEdit, KeyValues, TransactionResult } from '../store/key-transaction.js';
-import { unlessExpired, type AsyncEdit } from '../store/read-modify-write.js';
+import { unlessExpired, UNREAD, type AsyncEdit } from '../store/read-modify-write.js';
 import type { QueuedCommand, WatchedKeys } from '../transaction.js';
 import type { CommandCall } from './command.js';
 import { REPLY_BYTES_MAX } from './multi-key.js';
@@ -13,8 +13,10 @@ const COMMANDS_PER_YIELD = 128;
 
 const REPLIES_TOO_LARGE = new LimitError(`ERR The replies of the transaction exceed ${REPLY_BYTES_MAX} bytes.`);
 
-interface Step {
-  readonly keys: readonly string[];
+/** A command needs the value of a key that was not read. Nothing was written. */
+class ValueNeeded extends Error {}
+
+interface Step extends Pick<QueuedCommand, 'keys' | 'isBlind'> {
   readonly edit: KeysEdit;
 }
 
@@ -56,8 +58,15 @@ export async function execAtomically(
   const { turns, level } = session;
   let result: TransactionResult;
   if (keys.length > 1) {
-    const readKeys = new Set([...watched.keys(), ...commands.flatMap((one) => (one.isBlind ? [] : one.keys))]);
-    result = await turns.transact({ keys, readKeys: [...readKeys], watched, isWrite, level, edit }, session);
+    const transact = (read: readonly string[]): Promise<TransactionResult> => {
+      const readKeys = [...new Set([...watched.keys(), ...read])];
+      return turns.transact({ keys, readKeys, watched, isWrite, level, edit }, session);
+    };
+    result = await transact(keysToRead(commands)).catch((error: unknown) => {
+      if (!(error instanceof ValueNeeded)) throw error;
+      // A command that should have overwritten a key has failed.
+      return transact(commands.flatMap((command) => (command.isBlind ? [] : command.keys)));
+    });
   } else {
     const key = keys[0]!;
     const [change, required] = [editOfOneKey(key, edit), watched.get(key)];
@@ -66,6 +75,13 @@ export async function execAtomically(
   call.receipt = result.receipt;
   if (isWrite) session.lastWrite = result.receipt ?? session.lastWrite;
   return result.reply;
+}
+
+/** Returns the keys whose first command depends on their value. */
+function keysToRead(commands: readonly QueuedCommand[]): string[] {
+  const read = new Set<string>();
+  for (const { keys, isBlind } of commands.toReversed()) for (const key of keys) read[isBlind ? 'delete' : 'add'](key);
+  return [...read];
 }
 
 function editOfOneKey(key: string, edit: KeysEdit): AsyncEdit {
@@ -79,14 +95,14 @@ function editOfOneKey(key: string, edit: KeysEdit): AsyncEdit {
 async function stepsOf(commands: readonly QueuedCommand[]): Promise<Step[]> {
   const steps: Step[] = [];
   let bytes = 0;
-  for (const { keys, toEdit, execute } of commands) {
-    if (keys.length > 0) steps.push({ keys, edit: editOrFailure(toEdit) });
+  for (const { keys, isBlind, toEdit, execute } of commands) {
+    if (keys.length > 0) steps.push({ keys, isBlind, edit: editOrFailure(toEdit) });
     else {
       const { reply } = await execute();
       bytes += replySizeBytes(reply);
       if (bytes > REPLY_BYTES_MAX) throw REPLIES_TOO_LARGE;
       if (reply instanceof LimitError) throw reply;
-      steps.push({ keys, edit: () => reply });
+      steps.push({ keys, isBlind, edit: () => reply });
     }
   }
   return steps;
@@ -114,7 +130,8 @@ function combineSteps(steps: readonly Step[], clock: Clock): KeysEdit {
   return async (values, nowMs) => {
     const replies: RespReply[] = [];
     let bytes = 0;
-    for (const { keys, edit } of steps) {
+    for (const { keys, isBlind, edit } of steps) {
+      if (!isBlind && keys.some((key) => values.get(key) === UNREAD)) throw new ValueNeeded();
       try {
         replies.push(await edit(values, nowMs));
       } catch (error) {

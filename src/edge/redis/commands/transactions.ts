@@ -63,8 +63,9 @@ async function watch(call: CommandCall): Promise<RespReply> {
     );
   const sinceMs = endpoint.clock.monotonicMs();
   const read = async (key: string): Promise<[string, WatchedKey]> => {
-    const { version } = recordReceipt(call, await session.turns.read(key, session.level === 'ALL' ? 'ALL' : 'QUORUM'));
-    return [key, { version, sinceMs }];
+    const level = session.level === 'ALL' ? 'ALL' : 'QUORUM';
+    const { found, version } = recordReceipt(call, await session.turns.read(key, level));
+    return [key, { found, version, sinceMs }];
   };
   session.watch = new Map([...before, ...(await Promise.all(added.map(read)))]);
   return OK;

@@ -20,6 +20,7 @@ import { resolveUnknownOutcome } from './unknown-outcomes.js';
 import { retryTransient } from './transient-retry.js';
 import {
   applyChanges,
+  UNREAD,
   type EditResult,
   type AsyncEdit,
   type KnownValue,
@@ -191,15 +192,20 @@ export class KeyQueues {
     });
   }
 
-  /** Like `change`, but rejects with `VersionChanged` unless the key has the required version. It is never batched. */
+  /**
+   * Like `change`, but rejects with `VersionChanged` unless the key has the required version. It is never batched.
+   * `change` may first get `UNREAD`, and must throw or return it if it needs the value.
+   */
   changeIfAt(key: string, change: AsyncEdit, asked: RequestedLevel, required: RequiredVersion): Promise<EditResult> {
     const level = asked === 'ALL' ? 'ALL' : 'QUORUM';
     const turn = new KeyBatch('change', level);
     turn.isOpen = false;
+    // A compare-and-set cannot check the version of a deletion.
+    const known = required.found ? { held: UNREAD, version: required.version! } : undefined;
     return new Promise((resolve, reject) => {
       const waiting = [{ change, resolve, reject }];
       void this.#enqueue(key, turn, this.#lastBatchByKey.get(key), () =>
-        applyChanges(this.deps, { key, level, waiting, known: undefined, required }),
+        applyChanges(this.deps, { key, level, waiting, known, required }),
       );
     });
   }

@@ -8,7 +8,13 @@ import type { Receipt } from '../../../core/receipt.js';
 import type { Clock } from '../../../ports/clock.js';
 import type { Random } from '../../../ports/random.js';
 import type { RespReply } from '../resp/reply.js';
-import { expiryOptions, VersionChanged, type ExpiringValue, type RequiredVersion } from './read-modify-write.js';
+import {
+  expiryOptions,
+  UNREAD,
+  VersionChanged,
+  type ExpiringValue,
+  type RequiredVersion,
+} from './read-modify-write.js';
 import { retryTransient } from './transient-retry.js';
 import { resolveUnknownOutcome } from './unknown-outcomes.js';
 
@@ -43,8 +49,6 @@ interface TransactionDeps {
 
 type KeyState = Pick<GetResult, 'key' | 'found' | 'value' | 'version' | 'expiresAtMs'>;
 
-/** Stands for the value of a key that was not read. */
-const UNREAD: ExpiringValue = { value: undefined, expiresAtMs: undefined };
 /** How often a transaction is sent if it keeps getting lost. Conflicts are limited only by the timeout. */
 const SENDS_MAX = 3;
 

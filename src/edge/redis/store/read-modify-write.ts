@@ -21,6 +21,9 @@ export interface ExpiringValue {
   readonly expiresAtMs: number | undefined;
 }
 
+/** Stands for the value of a key that was not read. */
+export const UNREAD: ExpiringValue = { value: undefined, expiresAtMs: undefined };
+
 /**
  * Computes a command's reply and the key's new value (`next`) from its current value (`held`). Null means that the key
  * has no value. If `next` is `held`, nothing is written.
@@ -64,12 +67,13 @@ interface EditBatch {
   readonly waiting: readonly PendingEdit[];
   /** The expected current value. If it is correct, no read is needed. */
   readonly known: KnownValue | undefined;
-  /** If set, the edits fail with `VersionChanged` unless the key has this version. `known` must then be undefined. */
+  /** If set, the edits fail with `VersionChanged` unless the key has this version, which `known` must then have too. */
   readonly required?: RequiredVersion;
 }
 
 /** A version as returned by a read, which includes the version of a deletion. */
 export interface RequiredVersion {
+  readonly found: boolean;
   readonly version: string | undefined;
 }
 
