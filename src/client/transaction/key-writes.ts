@@ -33,8 +33,9 @@ export function appendWrite(
   const result = andThen(earlier, (writes) =>
     andThen(next, (write): KeyWrites => {
       if (writes === undefined) return [write];
-      const combined = writes.length === 1 ? combine(writes[0], write) : undefined;
-      return typeof combined === 'object' ? [combined] : [...writes, write];
+      const last = writes.at(-1)!;
+      const combined = writes.length === 1 || !isAddition(last) ? combine(last, write) : undefined;
+      return typeof combined === 'object' ? (writes.with(-1, combined) as [ItemWrite]) : [...writes, write];
     }),
   );
   for (const pending of [next, result]) if (pending instanceof Promise) pending.catch(() => undefined);
