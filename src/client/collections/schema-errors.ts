@@ -29,7 +29,7 @@ export function throwInvalidStoredValue(
 export function issuesOf(issues: readonly SchemaIssue[]): ValueIssue[] {
   return Array.from(issues, ({ message, path = [] }) => ({
     message,
-    path: Array.from(path, (part) => (typeof part === 'object' ? part.key : part)),
+    path: [...path].map((part) => (typeof part === 'object' ? part.key : part)),
   }));
 }
 

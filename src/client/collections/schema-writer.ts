@@ -9,7 +9,15 @@ import {
   type StoredForm,
 } from './stored-form.js';
 import { UnchangedParts, type Base } from './unchanged-parts.js';
-import { ABSENT, isSamePlainData, isWithinAny, tagOf, type Difference, type ValueDiff } from './value-diff.js';
+import {
+  ABSENT,
+  isSamePlainData,
+  isWithinAny,
+  tagOf,
+  type Difference,
+  type Edit,
+  type ValueDiff,
+} from './value-diff.js';
 
 export interface CheckedValue<Output> {
   /** The value to store. */
@@ -66,10 +74,12 @@ export class SchemaWriter {
       : new UnchangedParts(diff, base, output);
     if (unmatched.length > 0) refuseUnmatchedItems(key, unmatched[0]!);
     const edits = [...hidden, ...converted.filter(({ value }) => value !== ABSENT && value !== undefined)];
-    const kept = yield* harmlessEdits(diff, edits, (chosen) => diff.edited(form.stored, chosen), output);
+    const build = (chosen: readonly Edit[]): unknown => diff.edited(form.stored, chosen);
+    const withAll = build(edits);
+    const kept = isSamePlainData(withAll, form.stored) ? edits : yield* harmlessEdits(diff, edits, build, output);
     if (usesHidden || new Set(hidden).difference(new Set(kept)).size > 0)
       yield* this.#refuseIgnoredChange(key, input, output, diff.differences(input, output).filter(isAmbiguous));
-    return { stored: diff.edited(form.stored, kept), value: output };
+    return { stored: kept === edits ? withAll : build(kept), value: output };
   }
 
   /** A schema that renames a field ignores a value given under the new name. */

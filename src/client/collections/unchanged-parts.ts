@@ -5,6 +5,7 @@ import {
   haveSameShape,
   isObject,
   isSamePlainData,
+  keysOf,
   type Container,
   type Edit,
   type Path,
@@ -42,10 +43,16 @@ export class UnchangedParts {
       for (const part of diff.differences(output, next)) this.changed.push([...path, ...part.path]);
       return;
     }
-    const [was, read, now] = [stored, output, next].map((value) => diff.containerOf(value));
-    const isListKept = [was, read, now].every((container) => container?.kind === 'array');
-    if (was !== undefined && read !== undefined && haveSameShape(was, read) && now?.kind === read.kind) {
-      if (isListKept) this.#compareItems(was, read, now, path);
+    const [was, read, now] = [diff.containerOf(stored), diff.containerOf(output), diff.containerOf(next)];
+    const isListKept = isList(was) && isList(read) && isList(now);
+    if (
+      was !== undefined &&
+      read !== undefined &&
+      now !== undefined &&
+      haveSameShape(was, read) &&
+      now.kind === read.kind
+    ) {
+      if (isListKept) this.#compareItems(was.content, read.content, now.content, path);
       else this.#compareFields(was, read, now, path);
     } else if (diff.isSame(output, next)) {
       this.converted.push({ path, value: stored });
@@ -56,38 +63,48 @@ export class UnchangedParts {
   }
 
   #compareFields(was: Container, read: Container, now: Container, path: Path): void {
-    for (const key of new Set([...was.children.keys(), ...read.children.keys(), ...now.children.keys()])) {
+    for (const key of keysOf(was, read, now)) {
       const [stored, output, next] = [childOf(was, key), childOf(read, key), childOf(now, key)];
       if (stored !== ABSENT && output === ABSENT) this.hidden.push({ path: [...path, key], value: stored });
       if (output === ABSENT && next === ABSENT) continue;
       if (output === ABSENT || next === ABSENT) this.changed.push([...path, key]);
-      else this.#compare(stored, output, next, [...path, key]);
+      else if (!isUntouched(stored, output, next)) this.#compare(stored, output, next, [...path, key]);
     }
   }
 
-  #compareItems(was: Container, read: Container, now: Container, path: Path): void {
-    const { origins, hasKey } = matchItems(this.diff, [...read.children.values()], [...now.children.values()]);
-    for (const [index, next] of now.children) {
-      const origin = origins.get(index as number);
+  #compareItems(was: Items, read: Items, now: Items, path: Path): void {
+    const { origins, hasKey } = matchItems(this.diff, [...read], [...now]);
+    for (const [index, next] of now.entries()) {
+      const origin = origins.get(index);
       if (origin === undefined) this.changed.push([...path, index]);
-      else this.#compare(childOf(was, origin), childOf(read, origin), next, [...path, index]);
+      else this.#compare(was[origin], read[origin], next, [...path, index]);
     }
-    if (origins.size === now.children.size) return;
+    if (origins.size === now.length) return;
     // An item that seems removed may instead have been changed into one that seems new.
-    const kept = new Set<unknown>(origins.values());
-    for (const [index, output] of read.children) {
-      if (kept.has(index) || (hasKey && (origins.has(index as number) || !now.children.has(index)))) continue;
-      if (this.diff.differences(childOf(was, index), output).some(({ changedTo }) => changedTo === ABSENT))
+    const kept = new Set(origins.values());
+    for (const [index, output] of read.entries()) {
+      if (kept.has(index) || (hasKey && (origins.has(index) || index >= now.length))) continue;
+      if (this.diff.differences(was[index], output).some(({ changedTo }) => changedTo === ABSENT))
         this.unmatched.push(path);
     }
   }
 }
 
+function isList(container: Container | undefined): container is Container & { kind: 'array' } {
+  return container?.kind === 'array';
+}
+
+function isUntouched(stored: unknown, output: unknown, next: unknown): boolean {
+  return Object.is(output, next) && isSamePlainData(stored, output);
+}
+
+type Items = readonly unknown[];
+
 /** Maps the index of an item in the new array to its index in the old one. */
 type Origins = Map<number, number>;
 
 /** Matches items by a field that identifies them, if there is one, and otherwise by equality. */
-function matchItems(diff: ValueDiff, old: unknown[], next: unknown[]): { origins: Origins; hasKey: boolean } {
+function matchItems(diff: ValueDiff, old: Items, next: Items): { origins: Origins; hasKey: boolean } {
   const byKey = matchByKeyField(diff, old, next);
   if (byKey !== undefined) return { origins: byKey, hasKey: true };
   const [before, after] = [old, next].map((items) => items.map((item) => diff.fingerprint(item) ?? Symbol()));
@@ -108,13 +125,13 @@ function matchItems(diff: ValueDiff, old: unknown[], next: unknown[]): { origins
  * A key field has a different value in every item. Of several, `id` wins. Otherwise the one with the most matches wins,
  * unless another contradicts it.
  */
-function matchByKeyField(diff: ValueDiff, old: unknown[], next: unknown[]): Origins | undefined {
+function matchByKeyField(diff: ValueDiff, old: Items, next: Items): Origins | undefined {
   const [before, after] = [old, next].map((items) => items.map((item) => diff.containerOf(item)));
   const keyOf = (value: unknown): unknown => (isObject(value) ? diff.fingerprint(value) : value);
   const indexesBy = (items: (Container | undefined)[], field: unknown): Map<unknown, number> =>
     new Map(items.map((item, index) => [item && keyOf(childOf(item, field)), index]));
   const matches: Origins[] = [];
-  for (const field of before![0]?.children.keys() ?? []) {
+  for (const field of before![0] === undefined ? [] : keysOf(before![0])) {
     const [from, to] = [indexesBy(before!, field), indexesBy(after!, field)];
     if (from.size < old.length || to.size < next.length || from.has(undefined)) continue;
     const origins: Origins = new Map();

@@ -19,11 +19,11 @@ export interface Difference extends Edit {
   readonly changedTo: unknown;
 }
 
-/** The content of a plain object, an array, or a Map with primitive keys. */
-export interface Container {
-  readonly kind: 'object' | 'array' | 'map';
-  readonly children: Map<unknown, unknown>;
-}
+/** A view of a plain object, an array, or a Map with primitive keys. */
+export type Container =
+  | { readonly kind: 'object'; readonly content: Readonly<Record<string, unknown>> }
+  | { readonly kind: 'array'; readonly content: readonly unknown[] }
+  | { readonly kind: 'map'; readonly content: ReadonlyMap<unknown, unknown> };
 
 export class ValueDiff {
   constructor(private readonly codec: ValueCodec) {}
@@ -63,15 +63,15 @@ export class ValueDiff {
   /** An instance of an application's class counts as the plain object that it is stored as. */
   containerOf(value: unknown): Container | undefined {
     if (!isObject(value)) return undefined;
-    if (Array.isArray(value)) return { kind: 'array', children: new Map(value.entries()) };
+    if (Array.isArray(value)) return { kind: 'array', content: value };
     const tag = tagOf(value);
     if (tag === '[object Map]') {
-      const children = new Map(value as Map<unknown, unknown>);
-      return children.keys().some(isObject) ? undefined : { kind: 'map', children };
+      const content = new Map(value as Map<unknown, unknown>);
+      return content.keys().some(isObject) ? undefined : { kind: 'map', content };
     }
     if (tag !== '[object Object]') return undefined;
     if (!isPlainObject(value) && ('toJSON' in value || this.roundTrip(value) === ABSENT)) return undefined;
-    return { kind: 'object', children: new Map(Object.entries(value)) };
+    return { kind: 'object', content: value as Record<string, unknown> };
   }
 
   /** Lists the smallest parts that differ. Two parts that cannot be stored, such as functions, count as equal. */
@@ -88,8 +88,10 @@ export class ValueDiff {
       } else if (compared.get(value) !== changedTo) {
         // A schema's output may contain itself.
         compared.set(value, changedTo);
-        for (const key of new Set([...one.children.keys(), ...other.children.keys()]))
-          compare(childOf(one, key), childOf(other, key), [...path, key]);
+        for (const key of keysOf(one, other)) {
+          const [child, changedChild] = [childOf(one, key), childOf(other, key)];
+          if (!Object.is(child, changedChild)) compare(child, changedChild, [...path, key]);
+        }
         compared.delete(value);
       }
     };
@@ -103,23 +105,54 @@ export class ValueDiff {
     if (whole !== undefined) return whole.value;
     const container = edits.length === 0 ? undefined : this.containerOf(value);
     if (container === undefined) return value;
-    const { kind, children } = container;
-    for (const [key, inner] of Map.groupBy(edits, ({ path }) => path[depth])) {
-      const child = this.edited(childOf(container, key), inner, depth + 1);
-      if (child === ABSENT) children.delete(key);
-      else children.set(key, child);
-    }
-    if (kind === 'map') return children;
-    return kind === 'array' ? [...children.values()] : Object.fromEntries(children as Map<string, unknown>);
+    const groups =
+      edits.length === 1 ? [[edits[0]!.path[depth], edits] as const] : Map.groupBy(edits, ({ path }) => path[depth]);
+    const copy = shallowCopy(container);
+    for (const [key, inner] of groups) setChild(copy, key, this.edited(childOf(container, key), inner, depth + 1));
+    return Array.isArray(copy) ? copy.filter((item) => item !== ABSENT) : copy;
   }
 }
 
-export function childOf({ children }: Container, key: unknown): unknown {
-  return children.has(key) ? children.get(key) : ABSENT;
+function shallowCopy({ kind, content }: Container): object {
+  if (kind === 'map') return new Map(content);
+  if (kind === 'array') return [...content];
+  const copy = { ...content };
+  // A schema may add such fields, and they cannot be stored.
+  for (const symbol of Object.getOwnPropertySymbols(copy)) Reflect.deleteProperty(copy, symbol);
+  return copy;
+}
+
+/** Leaves ABSENT in an array, so that the other items keep their indexes. */
+function setChild(copy: object, key: unknown, child: unknown): void {
+  if (Array.isArray(copy)) copy[typeof key === 'number' && key < copy.length ? key : copy.length] = child;
+  else if (copy instanceof Map) copy[child === ABSENT ? 'delete' : 'set'](key, child);
+  else if (child === ABSENT) Reflect.deleteProperty(copy, String(key));
+  else if (Object.hasOwn(copy, String(key))) (copy as Record<string, unknown>)[String(key)] = child;
+  // An assignment to a new `__proto__` would set the prototype.
+  else Object.defineProperty(copy, String(key), { value: child, enumerable: true, writable: true, configurable: true });
+}
+
+export function childOf({ kind, content }: Container, key: unknown): unknown {
+  if (kind === 'map') return content.has(key) ? content.get(key) : ABSENT;
+  if (kind === 'array') return typeof key === 'number' && key < content.length ? content[key] : ABSENT;
+  return typeof key === 'string' && Object.prototype.propertyIsEnumerable.call(content, key) ? content[key] : ABSENT;
+}
+
+/** Returns the keys that any of the containers has, in the order of their first occurrence. */
+export function keysOf(...containers: readonly Container[]): unknown[] {
+  let keys: unknown[] = [];
+  for (const { kind, content } of containers) {
+    const own = kind === 'object' ? Object.keys(content) : [...content.keys()];
+    if (keys.length === 0) keys = own;
+    else if (own.some((key, at) => at >= keys.length || key !== keys[at])) keys = [...new Set([...keys, ...own])];
+  }
+  return keys;
 }
 
 export function haveSameShape(one: Container, other: Container): boolean {
-  return one.kind === other.kind && (one.kind !== 'array' || one.children.size === other.children.size);
+  return one.kind === 'array' && other.kind === 'array'
+    ? one.content.length === other.content.length
+    : one.kind === other.kind;
 }
 
 /**
@@ -127,20 +160,25 @@ export function haveSameShape(one: Container, other: Container): boolean {
  * as they were written. False past the limits of a value.
  */
 export function isSamePlainData(one: unknown, other: unknown): boolean {
-  let itemsLeft = VALUE_BYTES_MAX;
-  const isSame = (a: unknown, b: unknown, depth: number): boolean => {
-    if (--itemsLeft < 0 || depth > NESTING_MAX) return false;
-    if (!isObject(a) || !isObject(b)) return Object.is(a, b) && typeof a !== 'function' && typeof a !== 'symbol';
-    const type = plainTypeOf(a);
-    if (type === undefined || type !== plainTypeOf(b)) return false;
-    if (type === 'Date') return Object.is(a.valueOf(), b.valueOf());
-    const names = Object.keys(a);
-    return (
-      names.length === Object.keys(b).length &&
-      names.every((name) => Object.hasOwn(b, name) && isSame(Reflect.get(a, name), Reflect.get(b, name), depth + 1))
-    );
-  };
-  return isSame(one, other, 1);
+  return itemsLeftAfter(one, other, VALUE_BYTES_MAX, 1) >= 0;
+}
+
+/** Returns how many more items may be compared, or a negative number if the values are not the same plain data. */
+function itemsLeftAfter(a: unknown, b: unknown, itemsMax: number, depth: number): number {
+  let left = itemsMax - 1;
+  if (left < 0 || depth > NESTING_MAX) return -1;
+  if (!isObject(a) || !isObject(b))
+    return Object.is(a, b) && typeof a !== 'function' && typeof a !== 'symbol' ? left : -1;
+  const type = plainTypeOf(a);
+  if (type === undefined || type !== plainTypeOf(b)) return -1;
+  if (type === 'Date') return Object.is(a.valueOf(), b.valueOf()) ? left : -1;
+  const names = Object.keys(a);
+  if (names.length !== Object.keys(b).length) return -1;
+  for (const name of names) {
+    if (left < 0 || !Object.hasOwn(b, name)) return -1;
+    left = itemsLeftAfter((a as Record<string, unknown>)[name], (b as Record<string, unknown>)[name], left, depth + 1);
+  }
+  return left;
 }
 
 function isPlainData(value: unknown): boolean {
@@ -149,15 +187,43 @@ function isPlainData(value: unknown): boolean {
 
 /** Returns a test of whether a path equals or continues one of `paths`. */
 export function isWithinAny(paths: readonly Path[]): (path: Path) => boolean {
-  const keys = new Set(paths.map(pathKey));
-  return (path) => prefixKeys(path).some((key) => keys.has(key));
+  const tree = treeOf(paths);
+  return (path) => {
+    let node: PathTree | undefined = tree;
+    for (let depth = 0; node?.isEnd === false && depth < path.length; depth += 1) node = branchOf(node, path[depth]);
+    return node?.isEnd === true;
+  };
 }
 
 /** Returns the edits that replace one of `paths`, or a part that contains it. */
 export function editsCovering<E extends Edit>(edits: readonly E[], paths: readonly Path[]): E[] {
-  if (edits.length === 0) return [];
-  const keys = new Set(paths.flatMap(prefixKeys));
-  return edits.filter(({ path }) => keys.has(pathKey(path)));
+  if (edits.length === 0 || paths.length === 0) return [];
+  const tree = treeOf(paths);
+  return edits.filter(({ path }) => path.reduce(branchOf, tree) !== undefined);
+}
+
+/** A set of paths. Parts are compared as text, because a schema may report an index as a string. */
+interface PathTree {
+  isEnd: boolean;
+  branches: Map<string, PathTree> | undefined;
+}
+
+function treeOf(paths: readonly Path[]): PathTree {
+  const root: PathTree = { isEnd: false, branches: undefined };
+  for (const path of paths) {
+    let node = root;
+    for (const part of path) {
+      const next = branchOf(node, part) ?? { isEnd: false, branches: undefined };
+      (node.branches ??= new Map()).set(String(part), next);
+      node = next;
+    }
+    node.isEnd = true;
+  }
+  return root;
+}
+
+function branchOf(node: PathTree | undefined, part: unknown): PathTree | undefined {
+  return node?.branches?.get(String(part));
 }
 
 /** Works across realms, unlike `instanceof`. Also tells primitives apart. */
@@ -171,20 +237,11 @@ export function isObject(value: unknown): value is object {
 
 function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function plainTypeOf(value: object): string | undefined {
   if (isPlainObject(value)) return 'Object';
   const { name } = value.constructor;
   return name === 'Array' || name === 'Date' ? name : undefined;
-}
-
-function pathKey(path: Path): string {
-  return prefixKeys(path).at(-1)!;
-}
-
-function prefixKeys(path: Path): string[] {
-  let key = '';
-  return ['', ...path.map((part) => (key += JSON.stringify(String(part))))];
 }
