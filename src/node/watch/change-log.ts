@@ -4,9 +4,10 @@
  */
 import { CHANGED_KEYS_MAX, CHANGE_BATCH_MAX, WATCH_HEARTBEAT_MS, WATCH_BATCH_DELAY_MS } from '../../core/defaults.js';
 import { isNoBallot, type ProcessId } from '../../core/register/ballot.js';
-import { compareKeys, publicRange } from '../../core/scan/key-range.js';
-import { ChangeHistory, type ChangesAfter } from '../../core/watch/change-history.js';
+import { isInRange, publicRange } from '../../core/scan/key-range.js';
+import { ChangeHistory, type ChangesAfter, type KeyChange } from '../../core/watch/change-history.js';
 import { changeLogId } from '../../core/watch/gap-detection.js';
+import { RangeIndex } from '../../core/watch/range-index.js';
 import type {
   ChangedRange,
   ChangePage,
@@ -17,23 +18,32 @@ import type {
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { StoreBatch, StoreChange } from '../../ports/store.js';
 
-/** Up-to-date watchers of the same key ranges. New changes are read once per group. */
+/** Up-to-date watchers of the same key ranges, which share each page of new changes. */
 interface WatcherGroup {
-  readonly isAsked: (key: string) => boolean;
   readonly followed: Set<Subscription>;
-  /** The position in the change history that this group of watchers has reached. */
-  position: number;
+  /** The functions that remove the group's ranges from the index. */
+  readonly removals: (() => void)[];
   /** Whether these watchers have been sent any changes since the last heartbeat. */
   isTold: boolean;
+  /** The last position that these watchers were sent. */
+  position: number;
+  /** Spreads the heartbeats of many groups over the rounds. */
+  readonly turn: number;
 }
 
 interface Subscription {
   readonly follower: ChangeSubscriber;
+  /** The follower's ranges without the reserved keys. */
+  readonly ranges: readonly ChangedRange[];
   readonly name: string;
   position: number;
   isOver: boolean;
 }
 
+/** For each this many watchers, heartbeats are one round further apart, so that idle watchers do not slow writes. */
+const HEARTBEATS_PER_ROUND = 1_000;
+/** Keeps the pause between heartbeats below 60 s, after which nginx by default closes a silent stream. */
+const ROUNDS_PER_HEARTBEAT_MAX = 10;
 const FELL_BEHIND = 'this watcher fell behind the retained change history: start a new watch';
 
 export class ChangeLog implements ChangeSource {
@@ -42,6 +52,11 @@ export class ChangeLog implements ChangeSource {
   readonly #history = new ChangeHistory(CHANGED_KEYS_MAX);
   readonly #subscriptions = new Set<Subscription>();
   readonly #groups = new Map<string, WatcherGroup>();
+  readonly #groupsByRange = new RangeIndex<WatcherGroup>();
+  /** The position in the history that all groups have reached. */
+  #position = 0;
+  #groupsCreated = 0;
+  #heartbeatRound = 0;
   #isRecordingHistory = false;
   #notifyTimer: Timer | undefined;
   #heartbeatTimer: Timer | undefined;
@@ -58,7 +73,7 @@ export class ChangeLog implements ChangeSource {
     for (const { changes } of frames) for (const change of changes) this.#add(change);
     for (const change of records) this.#add(change);
     if (this.#history.end > before && this.#groups.size > 0)
-      this.#notifyTimer ??= this.#clock.setTimer(WATCH_BATCH_DELAY_MS, () => this.#notifyAll());
+      this.#notifyTimer ??= this.#clock.setTimer(WATCH_BATCH_DELAY_MS, () => this.#notifyGroups());
   };
 
   follow(follower: ChangeSubscriber): ChangeSubscription {
@@ -67,8 +82,8 @@ export class ChangeLog implements ChangeSource {
     const { since } = follower;
     const reaches = since?.log === this.#logId && this.#history.reaches(since.position);
     const position = reaches ? since.position : this.#history.end;
-    const name = JSON.stringify(follower.ranges);
-    const followed: Subscription = { follower, name, position, isOver: false };
+    const ranges = follower.ranges.flatMap((range) => publicRange({ ...range, reverse: false }) ?? []);
+    const followed: Subscription = { follower, ranges, name: JSON.stringify(ranges), position, isOver: false };
     this.#subscriptions.add(followed);
     if (this.#send(followed, { changes: [], position })) this.#catchUp(followed);
     return {
@@ -94,7 +109,7 @@ export class ChangeLog implements ChangeSource {
 
   /** Sends history to a lagging watcher until it catches up or applies backpressure. */
   #catchUp(followed: Subscription): void {
-    const isAsked = keyFilter(followed.follower.ranges);
+    const isAsked = (key: string): boolean => followed.ranges.some((range) => isInRange(key, range));
     while (followed.position < this.#history.end) {
       if (followed.isOver) return;
       if (!this.#history.reaches(followed.position)) return followed.follower.end(FELL_BEHIND);
@@ -105,41 +120,48 @@ export class ChangeLog implements ChangeSource {
   }
 
   #join(followed: Subscription): void {
-    const { name, follower, isOver } = followed;
+    const { name, isOver } = followed;
     if (isOver) return;
-    // Send pending changes to the existing group of watchers before joining it. Sending deletes the group if all its
-    // watchers apply backpressure, so look it up again afterwards.
-    const existing = this.#groups.get(name);
-    if (existing !== undefined) this.#notify(existing);
-    let group = this.#groups.get(name);
-    if (group === undefined) {
-      group = { isAsked: keyFilter(follower.ranges), followed: new Set(), position: this.#history.end, isTold: false };
-      this.#groups.set(name, group);
-    }
-    group.followed.add(followed);
+    // This watcher already has the changes that the groups are waiting for.
+    this.#notifyGroups();
+    (this.#groups.get(name) ?? this.#addGroup(followed)).followed.add(followed);
+  }
+
+  #addGroup({ name, ranges, position }: Subscription): WatcherGroup {
+    const turn = (this.#groupsCreated += 1);
+    const group: WatcherGroup = { followed: new Set(), removals: [], isTold: false, position, turn };
+    for (const range of ranges) group.removals.push(this.#groupsByRange.add(range, group));
+    this.#groups.set(name, group);
+    return group;
   }
 
   #leave(followed: Subscription): void {
     const group = this.#groups.get(followed.name);
-    if (group?.followed.delete(followed) === true && group.followed.size === 0) this.#groups.delete(followed.name);
+    if (group?.followed.delete(followed) !== true || group.followed.size > 0) return;
+    this.#groups.delete(followed.name);
+    for (const remove of group.removals) remove();
   }
 
-  #notifyAll(): void {
+  /** Sends each new change to the groups that watch its key. Other groups cost nothing. */
+  #notifyGroups(): void {
+    this.#notifyTimer?.cancel();
     this.#notifyTimer = undefined;
-    for (const group of [...this.#groups.values()]) this.#notify(group);
-  }
-
-  #notify(group: WatcherGroup): void {
-    const { isAsked } = group;
-    while (group.position < this.#history.end) {
-      const page = this.#history.after(group.position, CHANGE_BATCH_MAX, isAsked);
-      group.position = page.position;
-      if (page.changes.length > 0) this.#sendToGroup(group, page);
+    const isWatched = (key: string): boolean => this.#groupsByRange.valuesAt(key).length > 0;
+    while (this.#position < this.#history.end && this.#groups.size > 0) {
+      const { changes, position } = this.#history.after(this.#position, CHANGE_BATCH_MAX, isWatched);
+      this.#position = position;
+      const changesByGroup = new Map<WatcherGroup, KeyChange[]>();
+      for (const change of changes)
+        for (const group of this.#groupsByRange.valuesAt(change.key))
+          changesByGroup.getOrInsert(group, []).push(change);
+      for (const [group, own] of changesByGroup) this.#sendToGroup(group, { changes: own, position });
     }
+    this.#position = this.#history.end;
   }
 
   #sendToGroup(group: WatcherGroup, page: ChangesAfter): void {
     group.isTold = true;
+    group.position = page.position;
     const fullPage = this.#pageOf(page);
     for (const followed of [...group.followed]) {
       followed.position = page.position;
@@ -150,9 +172,14 @@ export class ChangeLog implements ChangeSource {
   /** Sends idle watchers the current position, so that their resume point stays within the retained history. */
   #sendHeartbeats(): void {
     this.#heartbeatTimer = this.#clock.setTimer(WATCH_HEARTBEAT_MS, () => this.#sendHeartbeats());
+    this.#notifyGroups();
+    this.#heartbeatRound += 1;
+    const rounds = Math.min(Math.ceil(this.#subscriptions.size / HEARTBEATS_PER_ROUND), ROUNDS_PER_HEARTBEAT_MAX);
     for (const group of [...this.#groups.values()]) {
-      this.#notify(group);
-      if (!group.isTold) this.#sendToGroup(group, { changes: [], position: group.position });
+      const isTurn = (this.#heartbeatRound + group.turn) % rounds === 0;
+      const isNearEviction = this.#position - group.position > CHANGED_KEYS_MAX / 2;
+      if (!group.isTold && (isTurn || isNearEviction))
+        this.#sendToGroup(group, { changes: [], position: this.#position });
       group.isTold = false;
     }
   }
@@ -165,10 +192,4 @@ export class ChangeLog implements ChangeSource {
   #pageOf({ changes, position }: ChangesAfter): ChangePage {
     return { log: this.#logId, position, changes, end: this.#history.end };
   }
-}
-
-/** Returns a predicate that matches the keys in these ranges, excluding reserved keys. */
-function keyFilter(ranges: readonly ChangedRange[]): (key: string) => boolean {
-  const open = ranges.map((range) => publicRange({ ...range, reverse: false })).filter((range) => range !== undefined);
-  return (key) => open.some(({ from, to }) => compareKeys(key, from) >= 0 && (to === '' || compareKeys(key, to) < 0));
 }

@@ -2,10 +2,12 @@ import test from 'ava';
 import { CHANGED_KEYS_MAX, WATCH_HEARTBEAT_MS } from '../../../src/core/defaults.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
+import { isInRange } from '../../../src/core/scan/key-range.js';
 import { ChangeHistory } from '../../../src/core/watch/change-history.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { ChangePage, ChangeSubscription } from '../../../src/ports/changes.js';
 import { FakeClock } from '../../client/fake-clock.js';
+import { fc } from '../../property-testing.js';
 
 const PROCESS = { node: 'n1', incarnation: '00000000000000aa' };
 let writes = 0;
@@ -73,6 +75,60 @@ test('watchers of the same ranges receive the same page from a single read', asy
   const last = readers.map(({ pages }) => pages.at(-1));
   t.deepEqual(keysOf(readers[0]!), ['b', 'c']);
   t.is(new Set(last).size, 1);
+});
+
+test('each watcher receives the changes in its ranges that were made while it watched, once', async (t) => {
+  const key = fc.constantFrom('a', 'ab', 'b', 'c', 'd');
+  const bounds = fc.uniqueArray(key, { minLength: 2, maxLength: 4 }).map((keys) => keys.toSorted());
+  const step = fc.oneof(fc.record({ key }), fc.record({ bounds }), fc.record({ stop: fc.nat(3) }));
+  await fc.assert(
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
+      const clock = new FakeClock();
+      const log = new ChangeLog(PROCESS, clock);
+      const open: { isIn: (key: string) => boolean; got: string[]; expected: string[]; stop: () => void }[] = [];
+      const all: typeof open = [];
+      for (const [at, one] of steps.entries()) {
+        if ('key' in one) {
+          // Unique keys, because the history merges the changes of one key.
+          const written = `${one.key}/${at}`;
+          changed(log, [written]);
+          for (const { isIn, expected } of open) if (isIn(written)) expected.push(written);
+        } else if ('bounds' in one) {
+          const ranges = one.bounds.flatMap((from, index) =>
+            index % 2 === 0 ? { from, to: one.bounds[index + 1] ?? '' } : [],
+          );
+          const got: string[] = [];
+          const take = ({ changes }: ChangePage): boolean => got.push(...changes.map((change) => change.key)) >= 0;
+          const following = log.follow({ ranges, since: undefined, take, end: () => undefined });
+          const isIn = (written: string): boolean => ranges.some((range) => isInRange(written, range));
+          open.push({ isIn, got, expected: [], stop: () => following.stop() });
+          all.push(open.at(-1)!);
+        } else {
+          await clock.pass(10);
+          open.splice(one.stop, 1)[0]?.stop();
+        }
+      }
+      await clock.pass(10);
+      for (const { got, expected } of all) t.deepEqual(got, expected);
+    }),
+  );
+});
+
+test('many idle watchers share a fixed number of heartbeats, unless their positions near eviction', async (t) => {
+  const clock = new FakeClock();
+  const log = new ChangeLog(PROCESS, clock);
+  const readers = Array.from({ length: 3_000 }, (_, index) => reader(log, `z${index}`));
+  const withHeartbeats = (count: number): number => readers.filter(({ pages }) => pages.length === 1 + count).length;
+  await clock.pass(WATCH_HEARTBEAT_MS + 1);
+  t.is(withHeartbeats(1), 1_000);
+  await clock.pass(2 * WATCH_HEARTBEAT_MS);
+  t.is(withHeartbeats(1), 3_000);
+  changed(
+    log,
+    Array.from({ length: CHANGED_KEYS_MAX / 2 + 1 }, () => 'a'),
+  );
+  await clock.pass(WATCH_HEARTBEAT_MS);
+  t.is(withHeartbeats(2), 3_000);
 });
 
 test('a watcher that applies backpressure receives nothing until it resumes from its position', async (t) => {
