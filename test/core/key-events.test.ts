@@ -4,7 +4,7 @@ import type { Ballot } from '../../src/core/register/ballot.js';
 import { applyOperations } from '../../src/core/register/mutation.js';
 import { makeOperation, type Mutation } from '../../src/core/register/operation.js';
 import { State } from '../../src/core/register/state.js';
-import { versionOf } from '../../src/core/register/version.js';
+import { formatVersion, versionOf } from '../../src/core/register/version.js';
 import { ChangeHistory } from '../../src/core/watch/change-history.js';
 import { eventsBetween, KEY_EVENT_NAMES } from '../../src/core/watch/key-events.js';
 import { fc } from '../property-testing.js';
@@ -42,6 +42,19 @@ test('the events of a write are those of Redis, whatever the expiry of the previ
         t.is(names.join(), [...(isExpired ? ['expired'] : []), ...expected].join());
         state = next;
       }
+    }),
+  );
+});
+
+test('the change history returns the events that it was given, whether or not a version has the ballot', async (t) => {
+  const version = fc.tuple(fc.constantFrom(1, 2), fc.nat(1)).map(([time, index]) => versionOf(ballotAt(time), index));
+  const event = fc.record({ name: fc.constantFrom('set', 'del'), version });
+  await fc.assert(
+    fc.property(fc.array(event, { maxLength: 2 }), (events) => {
+      const history = new ChangeHistory(1);
+      history.add('a', ballotAt(1), false, events);
+      const list = events.map((one) => ({ name: one.name, version: formatVersion(one.version) }));
+      t.deepEqual(history.after(0, 1, () => true).changes[0]!.events, { list });
     }),
   );
 });

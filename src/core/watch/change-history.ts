@@ -3,7 +3,7 @@
  * key's latest change with each kind of event.
  */
 import { sameBallot, type Ballot } from '../register/ballot.js';
-import { formatVersion } from '../register/version.js';
+import { formatVersion, NO_VERSION, sameVersion, versionOf } from '../register/version.js';
 import { supersedes, type KeyEvent, type KeyEventName } from './key-events.js';
 
 export interface KeyChange {
@@ -31,6 +31,13 @@ export interface ChangesAfter {
   readonly position: number;
 }
 
+/** Stands for the usual events, one `set` whose version follows from the ballot, so that no entry has to keep its own. */
+const PLAIN_WRITE: readonly KeyEvent[] = [{ name: 'set', version: NO_VERSION }];
+
+function isPlainWrite(events: readonly KeyEvent[], accepted: Ballot): boolean {
+  return events.length === 1 && events[0]!.name === 'set' && sameVersion(events[0]!.version, versionOf(accepted, 0));
+}
+
 export class ChangeHistory {
   /** Changes in position order. Superseded entries are compacted away periodically. */
   #entries: Entry[] = [];
@@ -55,9 +62,10 @@ export class ChangeHistory {
   }
 
   /** Appends a change. Returns false if it duplicates the key's latest change. */
-  add(key: string, accepted: Ballot, deleted = false, events: readonly KeyEvent[] = []): boolean {
+  add(key: string, accepted: Ballot, deleted = false, given: readonly KeyEvent[] = []): boolean {
     const earlier = this.#newestByKey.get(key);
     if (earlier !== undefined && sameBallot(earlier.accepted, accepted)) return false;
+    const events = isPlainWrite(given, accepted) ? PLAIN_WRITE : given;
     this.#lastPosition += 1;
     const entry = { key, accepted, deleted, events, position: this.#lastPosition, isCurrent: true, earlier };
     this.#entries.push(entry);
@@ -75,7 +83,10 @@ export class ChangeHistory {
     for (let at = this.#indexAfter(position); at < this.#entries.length; at += 1) {
       const { key, accepted, deleted, events, isCurrent, position: through } = this.#entries[at]!;
       if (!isCurrent || !isAsked(key)) continue;
-      const list = events.map(({ name, version }) => ({ name, version: formatVersion(version) }));
+      const list = events.map(({ name, version }) => ({
+        name,
+        version: formatVersion(events === PLAIN_WRITE ? versionOf(accepted, 0) : version),
+      }));
       changes.push({ key, accepted, deleted, events: { list } });
       if (changes.length === limit) return { changes, position: through };
     }

@@ -28,7 +28,7 @@ export function eventsBetween(before: State | null, after: State | null): readon
 
 /** Whether `later` has an event of each name in `earlier`. */
 export function supersedes(later: readonly KeyEvent[], earlier: readonly KeyEvent[]): boolean {
-  return earlier.every(({ name }) => later.some((event) => event.name === name));
+  return later === earlier || earlier.every(({ name }) => later.some((event) => event.name === name));
 }
 
 function writeEvents(previousExpiry: number, { version, expiresAt }: State): readonly KeyEvent[] {
