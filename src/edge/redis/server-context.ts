@@ -82,10 +82,11 @@ export class ServerContext {
 
   #createUserEntry(store: KeyStore, user: string | undefined, leave: () => void): UserEntry {
     const { clock, random } = this;
+    const eventFilter = new EventFilter();
     const shared = this.#stateByClient.get(store) ?? {
       turns: new KeyQueues({ store, clock, random }),
-      changeFeed: new KeyChangeFeed(store),
-      eventFilter: new EventFilter(),
+      changeFeed: new KeyChangeFeed(store, eventFilter),
+      eventFilter,
       credentials: new CredentialStatus(store),
     };
     this.#stateByClient.set(store, shared);

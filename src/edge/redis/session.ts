@@ -109,14 +109,12 @@ export class RedisSession {
     return withDatabasePrefix(this.database, keyFromArgument(words, index));
   }
 
-  /** Resolves once the change feed is active. */
-  get feedReady(): Promise<void> {
-    return this.#requiredUserEntry.changeFeed.begun;
+  get changeFeed(): KeyChangeFeed {
+    return this.#requiredUserEntry.changeFeed;
   }
 
   subscribe(subscriptions: Subscriptions): void {
-    this.#unsubscribe = this.#requiredUserEntry.changeFeed.listen({
-      changed: (changes) => subscriptions.changed(changes),
+    this.#unsubscribe = this.changeFeed.listen({
       missed: () => this.#disconnect('some changes were missed. Subscribe again and reread the keys'),
       failed: ({ message }) => this.#disconnect(message),
     });
@@ -124,14 +122,14 @@ export class RedisSession {
   }
 
   unsubscribe(): void {
+    this.subscriptions?.clear();
     this.#unsubscribe?.();
     this.#unsubscribe = this.subscriptions = undefined;
   }
 
   track(tracking: ClientCacheTracker): void {
     this.untrack();
-    this.#untrack = this.#requiredUserEntry.changeFeed.listen({
-      changed: (changes) => tracking.changed(changes),
+    this.#untrack = this.changeFeed.listen({
       missed: () => tracking.missed(),
       failed: ({ message }) => this.#disconnect(message),
     });
@@ -139,6 +137,7 @@ export class RedisSession {
   }
 
   untrack(): void {
+    this.tracking?.stop();
     this.#untrack?.();
     this.#untrack = this.tracking = undefined;
   }

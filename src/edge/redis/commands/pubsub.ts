@@ -54,11 +54,12 @@ async function runSubscribe({ words, session }: CommandCall, how: 'subscribe' | 
   const subscriptions = session.subscriptions ?? createSubscriptions(session);
   if (subscriptions.count + names.length > CHANNELS_MAX)
     throw new ErrorReply('ERR too many channels for one connection');
-  const present = how === 'subscribe' ? subscriptions.channels : subscriptions.patterns;
-  await session.feedReady;
+  await session.changeFeed.begun;
   return new MultiReply(
     names.map((name) => {
-      present.add(name);
+      // Nothing would end the subscription if the connection has closed meanwhile.
+      if (session.subscriptions === subscriptions)
+        subscriptions.add(how === 'subscribe' ? 'channels' : 'patterns', name);
       return new PushReply([how, Buffer.from(name, 'latin1'), subscriptions.count]);
     }),
   );
@@ -66,10 +67,10 @@ async function runSubscribe({ words, session }: CommandCall, how: 'subscribe' | 
 
 function runUnsubscribe({ words, session }: CommandCall, how: 'unsubscribe' | 'punsubscribe'): RespReply {
   const { subscriptions } = session;
-  const present = how === 'unsubscribe' ? subscriptions?.channels : subscriptions?.patterns;
-  const names = words.count > 1 ? latin1ArgsFrom(words, 1) : [...(present ?? [])];
+  const kind = how === 'unsubscribe' ? 'channels' : 'patterns';
+  const names = words.count > 1 ? latin1ArgsFrom(words, 1) : [...(subscriptions?.[kind].keys() ?? [])];
   const replies = names.map((name) => {
-    present?.delete(name);
+    subscriptions?.delete(kind, name);
     return new PushReply([how, Buffer.from(name, 'latin1'), subscriptions?.count ?? 0]);
   });
   if (subscriptions?.count === 0) session.unsubscribe();
@@ -78,7 +79,7 @@ function runUnsubscribe({ words, session }: CommandCall, how: 'unsubscribe' | 'p
 
 function createSubscriptions(session: RedisSession): Subscriptions {
   const told = (text: string): Uint8Array => Buffer.from(text, 'latin1');
-  const subscriptions = new Subscriptions(session.eventFilter, (channel, payload, pattern) => {
+  const subscriptions = new Subscriptions(session.changeFeed.publisher, (channel, payload, pattern) => {
     const found = pattern === undefined ? ['message'] : ['pmessage', told(pattern)];
     session.push(new PushReply([...found, told(channel), told(payload)]));
   });
@@ -104,12 +105,13 @@ export async function runClientTracking({ words, session, endpoint }: CommandCal
     );
   session.track(
     new ClientCacheTracker(
+      session.changeFeed.tracking,
       other === undefined ? pushInvalidator(session) : redirectInvalidator(other),
       session,
       prefixes,
     ),
   );
-  await session.feedReady;
+  await session.changeFeed.begun;
   return OK;
 }
 

@@ -1,6 +1,12 @@
 /** Feed of key changes, shared by all connections of one user. It is open only while it has listeners. */
 import type { Client } from '../../../client/client.js';
 import type { KeyListener } from '../../../client/watch/key-listener.js';
+import type { EventFilter } from './event-filter.js';
+import { Publisher } from './publisher.js';
+import { TrackingTable } from './tracking.js';
+
+/** A connection that uses the feed. It receives changes through `publisher` or `tracking`. */
+type FeedListener = Omit<KeyListener, 'changed'>;
 
 interface FeedSubscription {
   /** Resolves once the feed is active. */
@@ -9,10 +15,17 @@ interface FeedSubscription {
 }
 
 export class KeyChangeFeed {
-  readonly #listeners = new Set<KeyListener>();
+  readonly publisher: Publisher;
+  readonly tracking = new TrackingTable();
+  readonly #listeners = new Set<FeedListener>();
   #subscription: FeedSubscription | undefined;
 
-  constructor(private readonly store: Pick<Client, 'subscribeToKeys'>) {}
+  constructor(
+    private readonly store: Pick<Client, 'subscribeToKeys'>,
+    filter: EventFilter,
+  ) {
+    this.publisher = new Publisher(filter);
+  }
 
   /**
    * Resolves once the subscription to key changes is active on the nodes. From then on, a listener's `missed` callback
@@ -23,7 +36,7 @@ export class KeyChangeFeed {
   }
 
   /** Adds a listener and returns a function that removes it. */
-  listen(listener: KeyListener): () => void {
+  listen(listener: FeedListener): () => void {
     this.#subscription ??= this.#subscribe();
     this.#listeners.add(listener);
     return () => {
@@ -43,7 +56,8 @@ export class KeyChangeFeed {
     begun.catch(() => undefined);
     const stop = this.store.subscribeToKeys({
       changed: (changes) => {
-        for (const one of this.#listeners) one.changed(changes);
+        this.tracking.changed(changes);
+        this.publisher.changed(changes);
       },
       missed: () => {
         if (begin === undefined) for (const one of this.#listeners) one.missed();

@@ -1,12 +1,8 @@
-/** Keyspace notifications. `__keyspace@DB__:KEY` carries the event name, and `__keyevent@DB__:EVENT` carries the key. */
-import type { KeyListener } from '../../../client/watch/key-listener.js';
-import { compareBallots, type Ballot } from '../../../core/register/ballot.js';
-import type { KeyChange } from '../../../core/watch/change-history.js';
-import { KEY_EVENT_NAMES, type KeyEventName } from '../../../core/watch/key-events.js';
-import { DATABASE_COUNT, splitStoredKey } from '../rules/databases.js';
+/** The channels and patterns to which a connection can subscribe, and those to which it has. */
+import { KEY_EVENT_NAMES } from '../../../core/watch/key-events.js';
+import { DATABASE_COUNT } from '../rules/databases.js';
 import { matchesGlob } from '../rules/glob.js';
-import { latin1OfKey } from '../rules/key-names.js';
-import type { EventFilter } from './event-filter.js';
+import type { MessageHandler, Publisher, SubscriptionKind } from './publisher.js';
 
 const DATABASES = Array.from({ length: DATABASE_COUNT }, (_, database) => database);
 const KEYSPACE_PREFIXES = DATABASES.map((database) => `__keyspace@${database}__:`);
@@ -15,17 +11,6 @@ const KEYEVENT_CHANNELS = DATABASES.flatMap((database) =>
 );
 /** The channel on which RESP2 clients receive cache invalidations. */
 export const INVALIDATION_CHANNEL = '__redis__:invalidate';
-/** Number of keys tracked for deduplication, which is needed because every replica reports each change. */
-const DEDUP_KEYS_MAX = 10_000;
-
-/** Delivers a message. `pattern` is set only for pattern subscriptions. Strings hold bytes as Latin-1. */
-type MessageHandler = (channel: string, payload: string, pattern: string | undefined) => void;
-
-/** The last published change of a key, and the version of its last event of each name. */
-interface Published {
-  readonly accepted: Ballot;
-  readonly versions: Partial<Record<KeyEventName, string>>;
-}
 
 /** Whether Fulcrum can publish on this channel. */
 export function canPublishOn(channel: string): boolean {
@@ -39,13 +24,13 @@ export function canPublishOnMatch(pattern: string): boolean {
   return KEYEVENT_CHANNELS.some((channel) => matchesGlob(pattern, channel));
 }
 
-export class Subscriptions implements Pick<KeyListener, 'changed'> {
-  readonly channels = new Set<string>();
-  readonly patterns = new Set<string>();
-  readonly #publishedByKey = new Map<string, Published>();
+export class Subscriptions {
+  /** The function that ends each subscription, by its name. */
+  readonly channels = new Map<string, () => void>();
+  readonly patterns = new Map<string, () => void>();
 
   constructor(
-    private readonly filter: EventFilter,
+    private readonly publisher: Publisher,
     private readonly notify: MessageHandler,
   ) {}
 
@@ -53,35 +38,16 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
     return this.channels.size + this.patterns.size;
   }
 
-  changed(changes: readonly KeyChange[]): void {
-    for (const change of changes) {
-      for (const event of this.#newEvents(change)) {
-        const { database, key: name } = splitStoredKey(change.key);
-        const key = latin1OfKey(name);
-        if (this.filter.allows('K', event)) this.#publish(`__keyspace@${database}__:${key}`, event);
-        if (this.filter.allows('E', event)) this.#publish(`__keyevent@${database}__:${event}`, key);
-      }
-    }
+  add(kind: SubscriptionKind, name: string): void {
+    if (!this[kind].has(name)) this[kind].set(name, this.publisher.subscribe(kind, name, this.notify));
   }
 
-  #publish(channel: string, payload: string): void {
-    if (this.channels.has(channel)) this.notify(channel, payload, undefined);
-    for (const pattern of this.patterns) if (matchesGlob(pattern, channel)) this.notify(channel, payload, pattern);
+  delete(kind: SubscriptionKind, name: string): void {
+    this[kind].get(name)?.();
+    this[kind].delete(name);
   }
 
-  /** Returns the events of a change that no replica has reported before, and that are not outdated. */
-  #newEvents({ key, accepted, deleted, events }: KeyChange): KeyEventName[] {
-    const known = this.#publishedByKey.get(key);
-    if (known !== undefined && compareBallots(accepted, known.accepted) <= 0) return [];
-    const versions = known?.versions ?? {};
-    const added = events?.list.filter(({ name, version }) => versions[name] !== version);
-    if (added?.length === 0) return [];
-    for (const { name, version } of added ?? []) versions[name] = version;
-    this.#publishedByKey.delete(key);
-    this.#publishedByKey.set(key, { accepted, versions });
-    if (this.#publishedByKey.size > DEDUP_KEYS_MAX)
-      this.#publishedByKey.delete(this.#publishedByKey.keys().next().value!);
-    // During a rolling upgrade, an older node reports only whether the key has a value.
-    return added?.map(({ name }) => name) ?? [deleted ? 'del' : 'set'];
+  clear(): void {
+    for (const kind of ['channels', 'patterns'] as const) for (const name of this[kind].keys()) this.delete(kind, name);
   }
 }
