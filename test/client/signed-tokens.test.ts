@@ -23,7 +23,7 @@ for (const secret of [undefined, 'hush']) {
 
   test(`a watch cursor is valid only in its own cluster, ${how}`, (t) => {
     const of = (cluster: string): WatchCursors => new WatchCursors(hmacCursorSigner, RANGE, cluster, secret);
-    const cursor = of('shop').make({ positions: new Map(), through: 'k' }, 0);
+    const cursor = of('shop').make({ positions: new Map(), through: 'k', atMs: 0 });
     t.is(of('shop').read(cursor, 0).through, 'k');
     t.throws(() => of('restored').read(cursor, 0), REFUSED);
   });

@@ -68,6 +68,11 @@ export class ChangeDeduplicator {
     }
   }
 
+  /** Records a value that a scan has found, and returns whether it is new to the watcher. */
+  isNewValue({ key, version }: GetResult, accepted: Ballot): boolean {
+    return this.#isNewState(key, { accepted, version, found: true, isHidden: false });
+  }
+
   async #isHidden(key: string, stored: StoredValue): Promise<boolean> {
     if (stored.value !== null) return isLockQueue(key, stored);
     const previous = this.#lastDeliveredState(key);

@@ -1,4 +1,5 @@
 /** Keeps a change stream open to every node, reconnecting after failures and following membership changes. */
+import type { Ring } from '../../core/placement/ring.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import {
   GapDetector,
@@ -7,16 +8,14 @@ import {
   type ChangeLogPositions,
 } from '../../core/watch/gap-detection.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../ports/changes.js';
-import type { Clock, Timer } from '../../ports/clock.js';
+import type { Clock } from '../../ports/clock.js';
 import { Stopwatch } from '../../ports/stopwatch.js';
 import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import type { NodePool } from '../nodes/node-pool.js';
 import { IsolationProbe } from './isolation-probe.js';
 import type { SharedReads } from './shared-reads.js';
+import type { StreamPoller } from './stream-poller.js';
 import { StreamRoutes } from './stream-routes.js';
-
-/** The interval for checking membership and reopening failed streams. */
-const POLL_MS = 500;
 
 interface Stream {
   end: () => void;
@@ -29,6 +28,7 @@ interface ChangeStreamsDeps {
   readonly clock: Clock;
   readonly nodes: Pick<NodePool, 'members' | 'ring'>;
   readonly reads: Pick<SharedReads, 'read'>;
+  readonly poller: StreamPoller;
 }
 
 interface ChangeStreamsEvents {
@@ -51,7 +51,8 @@ export class ChangeStreams {
   readonly #streams = new Map<string, Stream>();
   #gapDetector: GapDetector;
   #isEstablished = false;
-  #timer: Timer | undefined;
+  /** The membership for which all streams are open and have no gap. There is nothing to check while it is current. */
+  #settledRing: Ring | undefined;
   readonly #routes = new StreamRoutes();
   #probe: IsolationProbe | undefined;
   #lastError: Error | undefined;
@@ -87,13 +88,10 @@ export class ChangeStreams {
     return this.#isEstablished && this.#gapDetector.isRead(this.#deps.nodes.ring.userReplicaSets);
   }
 
-  /**
-   * Opens a change stream to each node that has none, resuming at its last position, and schedules itself to run again.
-   */
+  /** Opens a change stream to each node that has none, resuming at its last position. Runs again until `stop`. */
   start(): void {
-    this.#timer?.cancel();
-    this.#timer = this.#deps.clock.setTimer(POLL_MS, () => this.start());
-    const { members } = this.#deps.nodes;
+    this.#deps.poller.add(this.#poll);
+    const { members, ring } = this.#deps.nodes;
     for (const node of [...this.#streams.keys()]) if (members.every(({ id }) => id !== node)) this.#closeStream(node);
     const nowMs = this.#deps.clock.monotonicMs();
     // A connected node counts as reachable until opening its stream fails, because a busy process can be slow to open
@@ -111,10 +109,15 @@ export class ChangeStreams {
     this.#checkCoverage();
     if (hasTooFew) this.#checkIsolation(unreachable, nowMs);
     else this.#probe = undefined;
+    if (this.#gapDetector.isComplete && members.every(({ id }) => this.#isOpen(id))) this.#settledRing = ring;
   }
 
+  readonly #poll = (): void => {
+    if (this.#settledRing !== this.#deps.nodes.ring) this.start();
+  };
+
   stop(): void {
-    this.#timer?.cancel();
+    this.#deps.poller.delete(this.#poll);
     for (const node of [...this.#streams.keys()]) this.#closeStream(node);
   }
 
@@ -191,6 +194,7 @@ export class ChangeStreams {
 
   #closeStream(node: string): void {
     this.#isConnected = false;
+    this.#settledRing = undefined;
     const stream = this.#streams.get(node);
     this.#streams.delete(node);
     stream?.end();

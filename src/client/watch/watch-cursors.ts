@@ -12,13 +12,10 @@ import { refuse } from '../calls/settings.js';
  */
 export const CURSOR_LIFETIME_MS = 3 * 3_600_000;
 
-interface WatchCursor {
+export interface TimestampedCursor {
   readonly positions: ChangeLogPositions;
   /** The last key delivered by a snapshot: '' at its start, or undefined if no snapshot is in progress. */
   readonly through: string | undefined;
-}
-
-export interface TimestampedCursor extends WatchCursor {
   /** The cluster's time at which the watch was last connected. */
   readonly atMs: number;
 }
@@ -44,9 +41,9 @@ export class WatchCursors {
     this.#secret = macKey('watch', cluster, secret);
   }
 
-  make({ positions, through }: WatchCursor, nowMs: number): string {
+  make({ positions, through, atMs }: TimestampedCursor): string {
     const listed = [...positions].map(([node, { log, position }]) => [node, log, position] as const);
-    const written: SerializedCursor = [rangeFingerprint(this.range), Math.round(nowMs), listed, through ?? null];
+    const written: SerializedCursor = [rangeFingerprint(this.range), Math.round(atMs), listed, through ?? null];
     const encoded = new TextEncoder().encode(JSON.stringify(written));
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }

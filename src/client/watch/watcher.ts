@@ -9,13 +9,17 @@ import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
 import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { Stopwatch } from '../../ports/stopwatch.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
 import type { Engine } from '../calls/engine.js';
 import { KeyPages } from '../scan/key-pages.js';
-import type { GetResult } from '../results.js';
+import type { PageResult } from '../scan/page-plan.js';
+import { toGetResult, type GetResult } from '../results.js';
 import { ChangeStreams } from './change-streams.js';
 import type { SharedReads } from './shared-reads.js';
+import type { StreamPoller } from './stream-poller.js';
 import { ChangeDeduplicator, type ReadOutcome } from './change-deduplicator.js';
+import { SNAPSHOT_PAGE_TIMEOUT_MS, valuePages } from './value-pages.js';
 import { CURSOR_LIFETIME_MS, type TimestampedCursor, type WatchCursors } from './watch-cursors.js';
 import type { DeliveredChange, WatchedChange } from './watch-options.js';
 
@@ -31,7 +35,6 @@ const REREAD_MAX_MS = 1_000;
  * If the change reaches more replicas later, they report it again. Failed reads are retried without limit.
  */
 const REREADS_MAX = 12;
-const LISTING_TIMEOUT_MS = 10_000;
 const DISCONNECTED_TOO_LONG =
   'the watch was disconnected or not read for more than three hours, and deletions since then may have been purged. ' +
   'Discard the state built from it, and start a new watch with `snapshot: true`';
@@ -40,7 +43,9 @@ export interface WatcherDeps {
   readonly transport: ChangeTransport;
   readonly clock: Clock;
   readonly engine: Engine;
+  readonly codec: ValueCodec;
   readonly reads: SharedReads;
+  readonly poller: StreamPoller;
   readonly cursors: WatchCursors;
 }
 
@@ -59,6 +64,8 @@ interface PendingChange {
 /** The progress of a scan over the watched range. */
 interface SnapshotProgress {
   readonly reportsDeletion: boolean;
+  /** The pages of a scan, which omits deleted keys. Without them, the keys are listed and then read one by one. */
+  readonly values?: AsyncIterator<PageResult, void>;
   listing: KeyPages | undefined;
   /** The last key that the snapshot delivered. */
   through: string;
@@ -119,7 +126,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#positions = known?.positions;
     this.#sinceStart = new Stopwatch(deps.clock);
     this.#initialAgeMs = known === undefined ? 0 : this.#clusterTimeMs + this.#presumedSleepMs - known.atMs;
-    if (from === 'snapshot') this.#snapshot = { reportsDeletion: false, listing: undefined, through: '' };
+    if (from === 'snapshot') {
+      const values = valuePages(deps, range, this.#abortController.signal);
+      this.#snapshot = { reportsDeletion: false, values, listing: undefined, through: '' };
+    }
     if (known?.through !== undefined)
       this.#snapshot = { reportsDeletion: true, listing: undefined, through: known.through };
     this.#changeStreams = new ChangeStreams({ ...deps, nodes: deps.engine.nodes }, range, known?.positions, {
@@ -137,12 +147,13 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    * makes the resumed watch scan the whole range.
    */
   get cursor(): string {
-    const known = { positions: this.#positions ?? new Map(), through: this.#snapshot?.through };
+    return this.#deps.cursors.make(this.#progress);
+  }
+
+  get #progress(): TimestampedCursor {
     // The time since the last message includes a presumed sleep, which the cluster's time lacks.
-    return this.#deps.cursors.make(
-      known,
-      this.#clusterTimeMs - Math.max(0, this.#disconnectedMs - this.#presumedSleepMs),
-    );
+    const atMs = this.#clusterTimeMs - Math.max(0, this.#disconnectedMs - this.#presumedSleepMs);
+    return { positions: this.#positions ?? new Map(), through: this.#snapshot?.through, atMs };
   }
 
   get #presumedSleepMs(): number {
@@ -233,8 +244,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         await this.#waitForWork();
         if (this.#failure !== undefined) throw this.#failure;
         if (this.#abortController.signal.aborted) return undefined;
-        if (this.#snapshot !== undefined && this.#positions !== undefined)
-          yield* this.#deliverSnapshotPage(this.#snapshot);
+        const snapshot = this.#positions === undefined ? undefined : this.#snapshot;
+        const scanned = await snapshot?.values?.next();
+        if (scanned?.done === false) for (const change of this.#scannedChanges(snapshot!, scanned.value)) yield change;
+        else if (snapshot !== undefined) yield* this.#deliverSnapshotPage(snapshot);
         yield* this.#deliverChanges();
       }
     } catch (error) {
@@ -329,7 +342,18 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#scheduledRereads.set(key, { change, timer });
   }
 
-  /** Delivers the next page of the snapshot. */
+  *#scannedChanges(snapshot: SnapshotProgress, { keys, replies, position }: PageResult): Generator<WatchedChange<T>> {
+    for (const [at, reply] of replies.entries()) {
+      if (this.#snapshot !== snapshot || this.#abortController.signal.aborted) return;
+      const result = toGetResult(keys[at]!, reply, this.#deps.codec);
+      if (result instanceof Error) throw result;
+      snapshot.through = result.key;
+      if (this.#deduplicator.isNewValue(result, reply.accepted)) yield this.#changeOf(result, true);
+    }
+    if (position === undefined && this.#snapshot === snapshot) this.#snapshot = undefined;
+  }
+
+  /** Lists the next keys of the snapshot, and delivers those that can be read. */
   async *#deliverSnapshotPage(snapshot: SnapshotProgress): AsyncGenerator<WatchedChange<T>, void, undefined> {
     const keys = await this.#fetchSnapshotKeys(snapshot);
     for (let at = 0; at < keys.length;) {
@@ -356,7 +380,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     try {
       return await snapshot.listing.next(
         LIST_BATCH_MAX,
-        engine.exactNow() + LISTING_TIMEOUT_MS,
+        engine.exactNow() + SNAPSHOT_PAGE_TIMEOUT_MS,
         this.#abortController.signal,
       );
     } catch (error) {
@@ -373,7 +397,19 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   #changeOf({ key, value, version, found, expiresAtMs, receipt }: GetResult, isSnapshot: boolean): WatchedChange<T> {
-    const state = { value: value as T | undefined, version, deleted: !found, expiresAtMs };
-    return { key, ...state, snapshot: isSnapshot, cursor: this.cursor, receipt };
+    const [{ cursors }, progress] = [this.#deps, this.#progress];
+    return {
+      key,
+      value: value as T | undefined,
+      version,
+      deleted: !found,
+      expiresAtMs,
+      snapshot: isSnapshot,
+      // Signing a cursor costs more than the rest of a delivery, and most cursors are never read.
+      get cursor(): string {
+        return cursors.make(progress);
+      },
+      receipt,
+    };
   }
 }

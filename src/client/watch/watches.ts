@@ -5,25 +5,29 @@ import type { KeyRange } from '../../core/scan/key-range.js';
 import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Dispatch } from '../calls/dispatch.js';
-import type { ValueCodec } from '../../ports/value-codec.js';
-import { onAbort } from '../calls/aborts.js';
+import { Aborts } from '../calls/aborts.js';
 import { refuse, signalOf } from '../calls/settings.js';
 import { SharedReads } from './shared-reads.js';
 import { ChangeStreams } from './change-streams.js';
 import type { KeyListener } from './key-listener.js';
+import { StreamPoller } from './stream-poller.js';
 import { Watcher, type WatcherDeps } from './watcher.js';
 import { WatchCursors } from './watch-cursors.js';
 import { WATCH_OPTION_NAMES, watchedRange, type WatchOptions } from './watch-options.js';
 import { lockQueuesAmong, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 
-interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {
+interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads' | 'poller'> {
   readonly dispatch: Dispatch;
-  readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   /** The async context of the reads that watches share. */
   readonly shared: AsyncContext;
   readonly cursorSecret: string | undefined;
+}
+
+interface AbortableWatch {
+  signal: AbortSignal | null;
+  readonly end: () => void;
 }
 
 const EVERY_KEY = { from: '', to: '' };
@@ -37,6 +41,9 @@ const CLIENT_CLOSED_MESSAGE = 'the client is closed, so changes cannot be watche
 export class Watches {
   readonly #deps: WatchesDeps;
   readonly #reads: SharedReads;
+  readonly #poller: StreamPoller;
+  /** Watches share one listener per signal, because adding a listener takes longer for each one that it has. */
+  readonly #aborts = new Aborts<AbortableWatch>(({ end }) => end());
   readonly #openWatchers = new Set<Watcher>();
   readonly #keySubscriptions = new Map<ChangeStreams, KeyListener>();
   #isClosed = false;
@@ -44,6 +51,7 @@ export class Watches {
   constructor(deps: WatchesDeps) {
     this.#deps = deps;
     this.#reads = new SharedReads(deps.dispatch, deps.codec, deps.shared);
+    this.#poller = new StreamPoller(deps.clock, deps.shared);
   }
 
   /**
@@ -67,21 +75,22 @@ export class Watches {
     const cursors = this.#cursors(range);
     const nowMs = this.#deps.dispatch.clusterTimeMs() + this.#deps.engine.nodes.clusterClock.presumedSleepMs();
     const from = cursor === undefined ? (snapshot ? 'snapshot' : 'now') : cursors.read(cursor, nowMs);
-    let stopListening = (): void => undefined;
-    const watcher: Watcher = new Watcher({ ...this.#deps, reads: this.#reads, cursors }, range, from, () => {
+    const abortable: AbortableWatch = { signal: null, end: () => void watcher.return() };
+    const deps = { ...this.#deps, reads: this.#reads, poller: this.#poller, cursors };
+    const watcher: Watcher = new Watcher(deps, range, from, () => {
       this.#openWatchers.delete(watcher);
-      stopListening();
+      this.#aborts.unwatch(abortable);
     });
     this.#openWatchers.add(watcher);
-    if (signal?.aborted === true) void watcher.return();
-    else stopListening = onAbort(signal, () => void watcher.return());
+    if (signal?.aborted === true) abortable.end();
+    else if (signal !== undefined) this.#aborts.watch(abortable, signal);
     return watcher;
   }
 
   /** Reports changed keys without their values. Returns a function that unsubscribes. */
   follow(listener: KeyListener): () => void {
     if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
-    const deps = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads };
+    const deps = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads, poller: this.#poller };
     const nodes = new ChangeStreams(deps, EVERY_KEY, undefined, {
       changed: (changes) => {
         if (changes.length > 0) listener.changed(changes);

@@ -8,6 +8,8 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
 import { Ring } from '../../../src/core/placement/ring.js';
 import type { ChangeLogPositions } from '../../../src/core/watch/gap-detection.js';
+import { StreamPoller } from '../../../src/client/watch/stream-poller.js';
+import { NO_CONTEXTS } from '../../../src/ports/async-contexts.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { ChangeListener, ChangePage, ChangeTransport, ChangeSubscription } from '../../../src/ports/changes.js';
 import { FakeClock } from '../fake-clock.js';
@@ -116,7 +118,8 @@ class World implements ChangeTransport {
     const members = NODES.map((id) => ({ id, pipe: { address: id, open: true } }));
     const nodes = { members, ring: new Ring({ nodes: NODES, replicas: 3 }) };
     const reads = { read: () => new Promise(() => undefined) };
-    const deps = { transport: this, clock: this.clock, nodes, reads } as unknown as ConstructorParameters<
+    const poller = new StreamPoller(this.clock, NO_CONTEXTS.shared);
+    const deps = { transport: this, clock: this.clock, nodes, reads, poller } as unknown as ConstructorParameters<
       typeof ChangeStreams
     >[0];
     const watcher = new ChangeStreams(deps, { from: '', to: '' }, positions, {

@@ -1,4 +1,5 @@
 /** Tests watches against a scripted cluster with injected read failures. */
+import { getEventListeners } from 'node:events';
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { keyAfter } from '../../../src/core/scan/key-range.js';
@@ -35,6 +36,8 @@ async function watching(answer: (key: string) => Reply): Promise<Connected & { r
   here.cluster.script = (_, request: Request) => {
     if (request.kind === 'get') return answer(request.key);
     if (request.kind !== 'scan') return undefined;
+    // Like a node's, a page of values fails if a key cannot be read.
+    if (request.returns === 'values') return KEYS.map(answer).find(({ kind }) => kind === 'error');
     const keys = KEYS.filter((key) => request.from === '' || key >= request.from || keyAfter(key) === request.from);
     return {
       kind: 'page',
@@ -116,6 +119,30 @@ test('at the limit of open watches, a new watch is refused until another one end
   t.throws(() => client.watch(), { code: 'OVERLOADED', message: /limit of 16000/ });
   await watches[0]!.return();
   await t.notThrowsAsync(client.watch().begun);
+});
+
+test('watches that share a signal add one listener to it, and all end with it', async (t) => {
+  const here = await watching(() => valueReply(null));
+  const stop = new AbortController();
+  const watches = Array.from({ length: 5 }, () => here.client.watch({ signal: stop.signal }));
+  await watches[0]!.return();
+  t.is(getEventListeners(stop.signal, 'abort').length, 1);
+  stop.abort();
+  for (const watch of watches) t.like(await watch.next(), { done: true });
+  t.is(getEventListeners(stop.signal, 'abort').length, 0);
+});
+
+test('idle watches set no timers of their own', async (t) => {
+  const { client, clock } = await watching(() => valueReply(null));
+  await Promise.all(Array.from({ length: 1_000 }, () => client.watch().begun));
+  const setTimer = clock.setTimer.bind(clock);
+  let timers = 0;
+  clock.setTimer = (ms, run) => {
+    timers += 1;
+    return setTimer(ms, run);
+  };
+  await clock.pass(1_000);
+  t.true(timers < 100, `${timers} timers`);
 });
 
 test('close() ends watches, notifies key listeners and refuses new watches', async (t) => {

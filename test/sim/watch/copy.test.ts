@@ -52,13 +52,15 @@ async function setUp(keys = KEYS, seed = 1) {
 }
 
 test('copying keys survives a three-minute outage of the source cluster', async (t) => {
-  const { cluster, copied, copy } = await setUp();
-  const running = copy((key) => key === KEYS[0] && cluster.partitionAll()).run();
+  // More keys than the two pages that a snapshot has read when it delivers its first key.
+  const keys = Array.from({ length: 1_200 }, (_, i) => `k${1_000 + i}`);
+  const { cluster, copied, copy } = await setUp(keys);
+  const running = copy((key) => key === keys[0] && cluster.partitionAll()).run();
   await cluster.pass(180_000);
-  t.true(copied.size < KEYS.length);
+  t.true(copied.size < keys.length);
   cluster.heal();
   await cluster.settle(running);
-  t.is(copied.size, KEYS.length);
+  t.is(copied.size, keys.length);
 });
 
 test('a resumed copy includes the key whose write failed, and writes no key twice', async (t) => {

@@ -56,7 +56,7 @@ test.serial('a resumed snapshot delivers the keys of its range that follow any p
     const first = db.watch(range);
     await cluster.settle(first.begun);
     const { positions, atMs } = cursors.read(first.cursor, 0);
-    const watch = db.watch({ ...range, cursor: cursors.make({ positions, through }, atMs) });
+    const watch = db.watch({ ...range, cursor: cursors.make({ positions, through, atMs }) });
     const keys = Array.fromAsync(watch, ({ key }) => key);
     await cluster.settle(watch.caughtUp);
     await Promise.all([first.return(), watch.return()]);
