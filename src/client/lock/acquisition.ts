@@ -1,5 +1,5 @@
 /** One `lock` call: waits for its turn and for the lock to be free or expired, then claims it by compare-and-set. */
-import { CLOCK_BOUND_MS } from '../../core/defaults.js';
+import { CLOCK_BOUND_MS, WATCH_BATCH_DELAY_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { pause } from '../calls/aborts.js';
 import type { GetResult } from '../results.js';
@@ -28,6 +28,10 @@ import { WaitQueue } from './wait-queue.js';
 
 /** A waiter wakes at least this often, to refresh its queue entry. */
 const SLEEP_MAX_MS = 1_000;
+/** A hand-over takes at least these requests in sequence: the release, a read, the claim, and leaving the queue. */
+const HANDOVER_REQUESTS = 4;
+/** A waiter with at most this many others ahead watches the lock, so that the watch is open when its turn comes. */
+const WATCHING_POSITION_MAX = 2;
 const CONFLICT_BACKOFF_MS = 50;
 /**
  * Write errors after which acquisition continues, because the next read of the lock shows whether the write succeeded.
@@ -48,6 +52,8 @@ export class Acquisition {
   readonly #queue: WaitQueue;
   #observedVersion: ObservedLockVersion | undefined;
   #mayHaveClaimed = false;
+  /** The position in the queue at the previous wait. Infinity if that wait was too short to expect progress. */
+  #previousPosition = Infinity;
 
   constructor(
     private readonly context: LockContext,
@@ -69,7 +75,7 @@ export class Acquisition {
         if (outcome instanceof Lease) return outcome;
         const leftMs = deadlineMs - this.#nowMs;
         if (isLast || (leftMs <= 0 && this.failure !== undefined)) throw lockTimeoutError(key, this.failure);
-        if (leftMs > 0) await changes.wait(Math.min(outcome, leftMs, SLEEP_MAX_MS), signal);
+        if (leftMs > 0) await this.#wait(changes, Math.min(outcome, leftMs, SLEEP_MAX_MS));
       }
     } catch (error) {
       await Promise.all([this.#queue.leave(), this.#undoClaim()]);
@@ -81,6 +87,23 @@ export class Acquisition {
 
   get #nowMs(): number {
     return this.context.clock.monotonicMs();
+  }
+
+  /**
+   * Waits until another attempt may be useful. A waiter sleeps through the hand-overs ahead of it, so that a release
+   * wakes only the first ones. Further back, it watches the lock only if the queue has stopped moving.
+   */
+  async #wait(changes: ChangeWaiter, maxMs: number): Promise<void> {
+    const { signal } = this.request;
+    const { position } = this.#queue;
+    const endMs = this.#nowMs + maxMs;
+    const isMoving = position < this.#previousPosition;
+    this.#previousPosition = maxMs > CONFLICT_BACKOFF_MS ? position : Infinity;
+    if (changes.hasStarted || !isMoving || position <= WATCHING_POSITION_MAX) await changes.wait(maxMs, signal);
+    // This is a lower bound, because sleeping too long would leave the lock idle.
+    const handoverMs = WATCH_BATCH_DELAY_MS + HANDOVER_REQUESTS * this.#queue.roundTripMs;
+    const sleepMs = Math.min((position - 1) * handoverMs, endMs - this.#nowMs);
+    if (sleepMs > 0) await pause(this.context.clock, sleepMs, signal);
   }
 
   /** Tries once to acquire the lock. Returns the lease, or the milliseconds to wait before the next attempt. */
@@ -98,7 +121,8 @@ export class Acquisition {
         isFirst: this.#observedVersion === undefined,
       };
     const heldMs = record?.holder == null ? 0 : this.#remainingMs(record, this.#observedVersion);
-    if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.isNext)) return this.#claim(read, record);
+    if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.position === 0))
+      return this.#claim(read, record);
     if (this.#nowMs < deadlineMs) await this.#queue.join();
     return heldMs > 0 ? heldMs : POLL_MS;
   }

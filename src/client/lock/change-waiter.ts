@@ -12,17 +12,24 @@ export class ChangeWaiter {
   #isWatching = false;
   #hasChanged = false;
   #wake: (() => void) | undefined;
+  /** Lets the watch read the next change. Until then, changes cost no reads. */
+  #resume: (() => void) | undefined;
 
   constructor(
     private readonly context: LockContext,
     private readonly key: string,
   ) {}
 
+  get hasStarted(): boolean {
+    return this.#hasStarted;
+  }
+
   /** Waits up to `maxMs` for the key to change. Returns immediately if it has changed since the previous call. */
   async wait(maxMs: number, signal: AbortSignal | undefined): Promise<void> {
     if (!this.#hasStarted) void this.#watchKey();
     this.#hasStarted = true;
     if (!this.#hasChanged) {
+      this.#resume?.();
       const changed = new Promise<void>((resolve) => (this.#wake = resolve));
       await pause(this.context.clock, this.#isWatching ? maxMs : Math.min(maxMs, POLL_MS), signal, changed);
     }
@@ -42,6 +49,7 @@ export class ChangeWaiter {
       do {
         this.#hasChanged = true;
         this.#wake?.();
+        await new Promise<void>((resolve) => (this.#resume = resolve));
       } while ((await this.#watch.next()).done !== true);
     } catch {
       // The watch failed, so fall back to polling. A persistent error will surface in the polling reads.

@@ -44,6 +44,8 @@ export class WaitQueue {
   #version = 'absent';
   #ticket: number | undefined;
   #refreshAtMs = 0;
+  #reads = 0;
+  #fastestReadMs = Infinity;
 
   constructor(
     private readonly context: LockContext,
@@ -54,14 +56,23 @@ export class WaitQueue {
     this.#isEnabled = keyProblem(this.#key) === undefined;
   }
 
-  /** Whether no live waiter is ahead of this contender. */
-  get isNext(): boolean {
-    return this.#otherLiveWaiters().every(({ ticket }) => ticket >= (this.#ticket ?? Infinity));
+  /** The number of live waiters ahead of this contender. */
+  get position(): number {
+    return this.#otherLiveWaiters().filter(({ ticket }) => ticket < (this.#ticket ?? Infinity)).length;
+  }
+
+  /** The duration of the fastest read. It is 0 until there are two, because a single one may have been delayed. */
+  get roundTripMs(): number {
+    return this.#reads < 2 ? 0 : this.#fastestReadMs;
   }
 
   async read(options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number }): Promise<void> {
     if (!this.#isEnabled) return;
-    const { found, value, version } = await this.context.calls.get(this.#key, { level: 'QUORUM', ...options });
+    const { calls, clock } = this.context;
+    const startedMs = clock.monotonicMs();
+    const { found, value, version } = await calls.get(this.#key, { level: 'QUORUM', ...options });
+    this.#reads += 1;
+    this.#fastestReadMs = Math.min(this.#fastestReadMs, clock.monotonicMs() - startedMs);
     if (found && !isQueue(value))
       refuse(`${JSON.stringify(this.#key)} holds a value that is not a lock queue: use another key for the lock`);
     this.#waiters = found ? (value as QueueRecord).waiters : [];
