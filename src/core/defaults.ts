@@ -160,8 +160,8 @@ export const LISTED_KEY_BYTES_MAX = 128 * 1024;
 /** How long a scan waits for the remaining nodes once enough have replied: ten times the usual latency. */
 export const LIST_GRACE_MS = 100;
 
-/** Distinct keys in a node's change history for watches, at about 400 bytes each. */
-export const CHANGED_KEYS_MAX = 200_000;
+/** The size of a node's change history for watches: 200,000 changes of keys with 50 characters. */
+export const CHANGE_HISTORY_BYTES_MAX = 96 * 1024 * 1024;
 /** Maximum changes per watch notification. */
 export const CHANGE_BATCH_MAX = 1_000;
 /** How long changes are buffered before watchers are notified. */

@@ -5,7 +5,7 @@ import { applyOperations } from '../../src/core/register/mutation.js';
 import { makeOperation, type Mutation } from '../../src/core/register/operation.js';
 import { State } from '../../src/core/register/state.js';
 import { formatVersion, versionOf } from '../../src/core/register/version.js';
-import { ChangeHistory } from '../../src/core/watch/change-history.js';
+import { ChangeHistory, entryBytes } from '../../src/core/watch/change-history.js';
 import { eventsBetween, KEY_EVENT_NAMES } from '../../src/core/watch/key-events.js';
 import { fc } from '../property-testing.js';
 
@@ -51,7 +51,7 @@ test('the change history returns the events that it was given, whether or not a 
   const event = fc.record({ name: fc.constantFrom('set', 'del'), version });
   await fc.assert(
     fc.property(fc.array(event, { maxLength: 2 }), (events) => {
-      const history = new ChangeHistory(1);
+      const history = new ChangeHistory(Infinity);
       history.add('a', ballotAt(1), false, events);
       const list = events.map((one) => ({ name: one.name, version: formatVersion(one.version) }));
       t.deepEqual(history.after(0, 1, () => true).changes[0]!.events, { list });
@@ -62,8 +62,8 @@ test('the change history returns the events that it was given, whether or not a 
 test('the change history returns the last change of each key, and its last event of each name', async (t) => {
   const change = fc.record({ key: fc.constantFrom('a', 'b', 'c'), names: fc.subarray([...KEY_EVENT_NAMES]) });
   await fc.assert(
-    fc.property(fc.array(change, { maxLength: 40 }), fc.nat(40), fc.constantFrom(2, 3), (changes, since, keysMax) => {
-      const history = new ChangeHistory(keysMax);
+    fc.property(fc.array(change, { maxLength: 40 }), fc.nat(40), fc.constantFrom(4, 15), (changes, since, size) => {
+      const history = new ChangeHistory(size * entryBytes('a'));
       for (const [at, { key, names }] of changes.entries()) {
         const events = names.map((name) => ({ name, version: versionOf(ballotAt(at), 0) }));
         history.add(key, ballotAt(at), false, events);

@@ -146,7 +146,7 @@ export class NodeAssembly {
     this.#options = options;
     this.restartRequest = new Promise((resolve) => (this.#requestRestart = () => resolve(undefined)));
     this.#platform = createPlatform(self.node, topology.chaos === true);
-    this.#changes = new ChangeLog(self, systemClock);
+    this.#changes = new ChangeLog(self, systemClock, this.#memoryScale);
     this.#directory = new MemberDirectory({ ...options, node: self.node, onMove: () => this.#announce() });
     this.#startup = new StartupReporter(systemClock, options.log);
     const { measureSpace } = this.#platform;

@@ -38,18 +38,27 @@ function isPlainWrite(events: readonly KeyEvent[], accepted: Ballot): boolean {
   return events.length === 1 && events[0]!.name === 'set' && sameVersion(events[0]!.version, versionOf(accepted, 0));
 }
 
+/** Approximate memory per entry, without its key. */
+const ENTRY_BYTES = 400;
+
+export function entryBytes(key: string): number {
+  return ENTRY_BYTES + key.length * 2;
+}
+
 export class ChangeHistory {
+  /** The approximate memory in use, including the superseded and evicted entries that await compaction. */
+  bytes = 0;
   /** Changes in position order. Superseded entries are compacted away periodically. */
   #entries: Entry[] = [];
   /** The index of the first entry that has not been evicted. */
   #firstRetainedIndex = 0;
   readonly #newestByKey = new Map<string, Entry>();
-  #currentCount = 0;
+  #currentBytes = 0;
   #lastEvictedPosition = 0;
   #lastPosition = 0;
 
-  /** @param keysMax - the number of distinct keys to keep; the oldest changes are evicted beyond it */
-  constructor(private readonly keysMax: number) {}
+  /** @param bytesMax - the oldest changes are evicted beyond this size */
+  constructor(private readonly bytesMax: number) {}
 
   /** The position of the last change. */
   get end(): number {
@@ -61,6 +70,11 @@ export class ChangeHistory {
     return position >= this.#lastEvictedPosition && position <= this.#lastPosition;
   }
 
+  /** Whether enough changes have followed this position to fill half the history, if keys have 200 characters. */
+  isNearEviction(position: number): boolean {
+    return (this.#lastPosition - position) * ENTRY_BYTES > this.bytesMax / 4;
+  }
+
   /** Appends a change. Returns false if it duplicates the key's latest change. */
   add(key: string, accepted: Ballot, deleted = false, given: readonly KeyEvent[] = []): boolean {
     const earlier = this.#newestByKey.get(key);
@@ -70,10 +84,11 @@ export class ChangeHistory {
     const entry = { key, accepted, deleted, events, position: this.#lastPosition, isCurrent: true, earlier };
     this.#entries.push(entry);
     this.#newestByKey.set(key, entry);
-    this.#currentCount += 1;
+    this.#currentBytes += entryBytes(key);
+    this.bytes += entryBytes(key);
     this.#unlinkSuperseded(entry, events);
-    while (this.#newestByKey.size > this.keysMax) this.#dropFirst();
-    if (this.#entries.length > 2 * this.#currentCount + 1_000) this.#compact();
+    while (this.#currentBytes > this.bytesMax) this.#dropFirst();
+    if (this.bytes > Math.min(1.25 * this.bytesMax, 2 * this.#currentBytes + 1_000 * ENTRY_BYTES)) this.#compact();
     return true;
   }
 
@@ -98,7 +113,7 @@ export class ChangeHistory {
     this.#firstRetainedIndex += 1;
     this.#lastEvictedPosition = position;
     if (!isCurrent) return;
-    this.#currentCount -= 1;
+    this.#currentBytes -= entryBytes(key);
     let later = this.#newestByKey.get(key)!;
     if (later.position === position) return void this.#newestByKey.delete(key);
     while (later.earlier!.position !== position) later = later.earlier!;
@@ -109,7 +124,7 @@ export class ChangeHistory {
   #unlinkSuperseded(entry: Entry, laterEvents: readonly KeyEvent[]): void {
     while (entry.earlier !== undefined && supersedes(laterEvents, entry.earlier.events)) {
       entry.earlier.isCurrent = false;
-      this.#currentCount -= 1;
+      this.#currentBytes -= entryBytes(entry.key);
       entry.earlier = entry.earlier.earlier;
     }
     if (entry.earlier !== undefined) this.#unlinkSuperseded(entry.earlier, [...laterEvents, ...entry.earlier.events]);
@@ -118,6 +133,7 @@ export class ChangeHistory {
   #compact(): void {
     this.#entries = this.#entries.slice(this.#firstRetainedIndex).filter(({ isCurrent }) => isCurrent);
     this.#firstRetainedIndex = 0;
+    this.bytes = this.#currentBytes;
   }
 
   /** Binary search for the first entry after `position`. */

@@ -2,7 +2,12 @@
  * Streams this node's committed key changes to watchers. History is recorded from the first subscription on. A watcher
  * that applies backpressure keeps only a position in the shared history, so it needs no buffer.
  */
-import { CHANGED_KEYS_MAX, CHANGE_BATCH_MAX, WATCH_HEARTBEAT_MS, WATCH_BATCH_DELAY_MS } from '../../core/defaults.js';
+import {
+  CHANGE_BATCH_MAX,
+  CHANGE_HISTORY_BYTES_MAX,
+  WATCH_HEARTBEAT_MS,
+  WATCH_BATCH_DELAY_MS,
+} from '../../core/defaults.js';
 import { isNoBallot, type ProcessId } from '../../core/register/ballot.js';
 import { isInRange, publicRange } from '../../core/scan/key-range.js';
 import { ChangeHistory, type ChangesAfter, type KeyChange } from '../../core/watch/change-history.js';
@@ -49,7 +54,7 @@ const FELL_BEHIND = 'this watcher fell behind the retained change history: start
 export class ChangeLog implements ChangeSource {
   readonly #logId: string;
   readonly #clock: Clock;
-  readonly #history = new ChangeHistory(CHANGED_KEYS_MAX);
+  readonly #history: ChangeHistory;
   readonly #subscriptions = new Set<Subscription>();
   readonly #groups = new Map<string, WatcherGroup>();
   readonly #groupsByRange = new RangeIndex<WatcherGroup>();
@@ -61,7 +66,8 @@ export class ChangeLog implements ChangeSource {
   #notifyTimer: Timer | undefined;
   #heartbeatTimer: Timer | undefined;
 
-  constructor({ node, incarnation }: ProcessId, clock: Clock) {
+  constructor({ node, incarnation }: ProcessId, clock: Clock, memoryScale = 1) {
+    this.#history = new ChangeHistory(CHANGE_HISTORY_BYTES_MAX * memoryScale);
     this.#logId = changeLogId(node, incarnation);
     this.#clock = clock;
   }
@@ -177,8 +183,7 @@ export class ChangeLog implements ChangeSource {
     const rounds = Math.min(Math.ceil(this.#subscriptions.size / HEARTBEATS_PER_ROUND), ROUNDS_PER_HEARTBEAT_MAX);
     for (const group of [...this.#groups.values()]) {
       const isTurn = (this.#heartbeatRound + group.turn) % rounds === 0;
-      const isNearEviction = this.#position - group.position > CHANGED_KEYS_MAX / 2;
-      if (!group.isTold && (isTurn || isNearEviction))
+      if (!group.isTold && (isTurn || this.#history.isNearEviction(group.position)))
         this.#sendToGroup(group, { changes: [], position: this.#position });
       group.isTold = false;
     }

@@ -1,9 +1,11 @@
 import test from 'ava';
-import { CHANGED_KEYS_MAX, WATCH_HEARTBEAT_MS } from '../../../src/core/defaults.js';
+import { CHANGE_HISTORY_BYTES_MAX, WATCH_HEARTBEAT_MS } from '../../../src/core/defaults.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
 import { isInRange } from '../../../src/core/scan/key-range.js';
-import { ChangeHistory } from '../../../src/core/watch/change-history.js';
+import { versionOf } from '../../../src/core/register/version.js';
+import { ChangeHistory, entryBytes } from '../../../src/core/watch/change-history.js';
+import { KEY_EVENT_NAMES } from '../../../src/core/watch/key-events.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { ChangePage, ChangeSubscription } from '../../../src/ports/changes.js';
 import { FakeClock } from '../../client/fake-clock.js';
@@ -47,7 +49,7 @@ function reader(log: ChangeLog, from = '', since?: ChangePage, takes = (): boole
 const keysOf = ({ pages }: Reader): string[] => pages.flatMap(({ changes }) => changes.map(({ key }) => key));
 
 test('the change history returns only the latest change of a frequently written key', (t) => {
-  const history = new ChangeHistory(3);
+  const history = new ChangeHistory(3 * entryBytes('even'));
   for (let time = 1; time <= 5_000; time += 1) history.add(time % 2 === 0 ? 'even' : 'odd', ballot(time));
   const told = history.after(0, 10, () => true);
   t.deepEqual(
@@ -64,6 +66,28 @@ test('the change history returns only the latest change of a frequently written 
   history.add('c', ballot(6_001));
   t.false(history.reaches(4_998), 'the change history drops its oldest entries when it is full');
   t.true(history.reaches(4_999));
+});
+
+test('the change history stays within its memory budget, whatever the keys and events', async (t) => {
+  const bytesMax = 10_000;
+  const key = fc.tuple(fc.nat(30), fc.constantFrom(1, 100, 1_000)).map(([id, length]) => `${id}`.padEnd(length));
+  const change = fc.record({ key, names: fc.subarray([...KEY_EVENT_NAMES]) });
+  await fc.assert(
+    fc.property(fc.array(change, { maxLength: 100, size: 'max' }), (changes) => {
+      const history = new ChangeHistory(bytesMax);
+      return changes.every(({ key, names }, at) => {
+        history.add(
+          key,
+          ballot(at),
+          false,
+          names.map((name) => ({ name, version: versionOf(ballot(at), 0) })),
+        );
+        const kept = history.after(0, Infinity, () => true).changes.reduce((sum, one) => sum + entryBytes(one.key), 0);
+        return kept <= Math.min(bytesMax, history.bytes) && history.bytes <= 1.25 * bytesMax;
+      });
+    }),
+  );
+  t.pass();
 });
 
 test('watchers of the same ranges receive the same page from a single read', async (t) => {
@@ -116,7 +140,7 @@ test('each watcher receives the changes in its ranges that were made while it wa
 
 test('many idle watchers share a fixed number of heartbeats, unless their positions near eviction', async (t) => {
   const clock = new FakeClock();
-  const log = new ChangeLog(PROCESS, clock);
+  const log = new ChangeLog(PROCESS, clock, (100 * entryBytes('a')) / CHANGE_HISTORY_BYTES_MAX);
   const readers = Array.from({ length: 3_000 }, (_, index) => reader(log, `z${index}`));
   const withHeartbeats = (count: number): number => readers.filter(({ pages }) => pages.length === 1 + count).length;
   await clock.pass(WATCH_HEARTBEAT_MS + 1);
@@ -125,7 +149,7 @@ test('many idle watchers share a fixed number of heartbeats, unless their positi
   t.is(withHeartbeats(1), 3_000);
   changed(
     log,
-    Array.from({ length: CHANGED_KEYS_MAX / 2 + 1 }, () => 'a'),
+    Array.from({ length: 50 }, () => 'a'),
   );
   await clock.pass(WATCH_HEARTBEAT_MS);
   t.is(withHeartbeats(2), 3_000);
@@ -153,7 +177,8 @@ test('a watcher that applies backpressure receives nothing until it resumes from
 
 test('a watcher that falls behind the history is closed, and an idle one gets its resume position', async (t) => {
   const clock = new FakeClock();
-  const log = new ChangeLog(PROCESS, clock);
+  const keys = 100;
+  const log = new ChangeLog(PROCESS, clock, (keys * entryBytes('key')) / CHANGE_HISTORY_BYTES_MAX);
   const quiet = reader(log, 'z');
   let isFree = true;
   const slow = reader(log, '', undefined, () => isFree);
@@ -162,20 +187,16 @@ test('a watcher that falls behind the history is closed, and an idle one gets it
   await clock.pass(10);
   changed(
     log,
-    Array.from({ length: CHANGED_KEYS_MAX + 2 }, (_, index) => `key/${index}`),
+    Array.from({ length: keys + 2 }, (_, index) => `key/${index}`),
   );
   isFree = true;
   slow.following.resume();
   t.regex(slow.ended[0]!, /fell behind the retained change history/);
   await clock.pass(WATCH_HEARTBEAT_MS);
-  t.like(quiet.pages.at(-1), { changes: [], position: CHANGED_KEYS_MAX + 3 });
+  t.like(quiet.pages.at(-1), { changes: [], position: keys + 3 });
   const again = reader(log, 'z', quiet.pages.at(-1));
-  t.is(again.pages[0]!.position, CHANGED_KEYS_MAX + 3);
-  t.is(
-    reader(log, 'z', quiet.pages[0]).pages[0]!.position,
-    CHANGED_KEYS_MAX + 3,
-    'the position is no longer in the history',
-  );
+  t.is(again.pages[0]!.position, keys + 3);
+  t.is(reader(log, 'z', quiet.pages[0]).pages[0]!.position, keys + 3, 'the position is no longer in the history');
   log.stop();
   t.regex(again.ended[0]!, /stopping/);
 });
