@@ -5,7 +5,7 @@
 import { compareKeys, isInRange } from '../../core/scan/key-range.js';
 import type { CreatedBounds } from '../../core/scan/range-rows.js';
 
-const CAPACITY = 65_536;
+export const CREATED_KEYS_MAX = 65_536;
 
 export class CreatedKeys {
   readonly #keys: string[] = [];
@@ -14,7 +14,7 @@ export class CreatedKeys {
   /** The number of keys whose creation is durable, and therefore visible to a read of the store. */
   durable = 0;
 
-  constructor(private readonly capacity = CAPACITY) {}
+  constructor(private readonly capacity = CREATED_KEYS_MAX) {}
 
   add(key: string): void {
     this.#keys[this.count % this.capacity] = key;

@@ -46,7 +46,7 @@ import type { GetRequest } from '../../core/requests/request.js';
 import type { MetadataChange, StoreBatch, LoggedStore } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
 import { BulkWriter } from './bulk-writer.js';
-import { CreatedKeys } from './created-keys.js';
+import { CREATED_KEYS_MAX, CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
 import { BallotLoader } from './ballot-loader.js';
 import { RangeLoader } from './range-loader.js';
@@ -153,7 +153,7 @@ export class Replica {
   constructor(options: ReplicaOptions) {
     this.#options = options;
     this.#floor = options.floor;
-    this.created = new CreatedKeys(options.createdKeysMax);
+    this.created = new CreatedKeys(options.createdKeysMax ?? Math.ceil(CREATED_KEYS_MAX * (options.memoryScale ?? 1)));
     this.histories = new HistoryTable(HISTORY_BYTES_MAX * (options.memoryScale ?? 1), options.historyEntriesMax);
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     const onDamaged = (key: string): void => this.#watcher.damaged?.(key);

@@ -5,6 +5,7 @@ import { lwwState } from '../../../src/core/register/mutation.js';
 import { applyOwnerWrite, type OwnerWriteMessage } from '../../../src/core/register/owner-path.js';
 import type { PeerMessage } from '../../../src/core/register/peer-message.js';
 import { State } from '../../../src/core/register/state.js';
+import { CREATED_KEYS_MAX } from '../../../src/node/replica/created-keys.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { RecordChange } from '../../../src/node/replica/record-watcher.js';
 import { ballotAt, bytes, deleteOperation, putOperation, stateWith, text } from '../../core/register/operations.js';
@@ -36,7 +37,7 @@ class Bench {
   onChanged: () => void = () => undefined;
   readonly replica: Replica;
 
-  constructor(cacheBytesMax = 1_000_000) {
+  constructor(cacheBytesMax = 1_000_000, memoryScale = 1) {
     const ignore = (): void => undefined;
     this.replica = new Replica({
       piggyback: () => undefined,
@@ -45,6 +46,7 @@ class Bench {
       store: this.store,
       random: { unit: () => 0.5, hex64: () => 'b'.repeat(16) },
       cacheBytesMax,
+      memoryScale,
       ownerWriteCodec: replicationCodec,
       recordCodec,
       floor: NO_BALLOT,
@@ -330,4 +332,10 @@ test('a header that shows a concurrent write is confirmed only once the write is
   t.deepEqual([held, bench.after()], [[], []]);
   store.release();
   t.deepEqual(bench.after(), ['accepted', 'same']);
+});
+
+test('a replica with less memory remembers fewer created keys', (t) => {
+  const { created } = new Bench(undefined, 4 / CREATED_KEYS_MAX).replica;
+  for (const key of 'abcde') created.add(key);
+  t.deepEqual([created.remembers(0), created.remembers(1)], [false, true]);
 });
