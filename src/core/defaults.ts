@@ -300,6 +300,8 @@ export const LINK_FAILURE_DECAY_MS = 10_000;
 
 /** Maximum bytes of hints per target node. Anti-entropy repairs the writes that do not fit. */
 export const HINT_BYTES_MAX = 128 * 1024 * 1024;
+/** The memory for the index of all hints. */
+export const HINT_INDEX_BYTES_MAX = 128 * 1024 * 1024;
 /** The bytes that a hinted handoff entry takes in memory and on disk, in addition to the write that it holds. */
 export const HINT_OVERHEAD_BYTES = 128;
 /** How long a write that reached too few replicas waits for other nodes to confirm storing it for hinted handoff. */

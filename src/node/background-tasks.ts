@@ -45,7 +45,7 @@ interface BackgroundDeps {
   readonly store: Store;
   readonly codec: MetadataCodec;
   readonly memory: PersistentMetadata;
-  /** The fraction of the leaf index cache to use. */
+  /** The fraction of the leaf index cache and the hint index to use. */
   readonly memoryScale?: number | undefined;
   /** Minimum age of a tombstone before it may be purged. */
   readonly graceMs: number;
@@ -91,7 +91,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     this.trees = new MerkleIndex({ ...deps, throttle: this.throttle });
     this.keyRepair = new KeyRepair(context, ring);
     const onOwnHint = (hint: StoredHint): void => context.backlog.restore(hint);
-    this.#hints = new HintedHandoff({ context, store, codec, keyRepair: this.keyRepair, onOwnHint });
+    this.#hints = new HintedHandoff({ ...deps, keyRepair: this.keyRepair, onOwnHint });
     this.#ledger = new LocalConflictLedger({ context, store, codec });
     this.#collector = new TombstoneCollector({ context, ring, store, graceMs: deps.graceMs });
     this.#sweeper = new ExpirySweeper({ context, ring, store, execute: deps.execute });

@@ -44,6 +44,7 @@ export interface ClusterOptions {
   readonly replicas?: number;
   readonly policy?: Policy;
   readonly cacheBytesMax?: number;
+  readonly memoryScale?: number;
   readonly transferLimits?: NodeOptions['transferLimits'];
   /** False makes each replica coordinate the writes that it receives. */
   readonly forwardsWrites?: boolean;
@@ -216,6 +217,7 @@ export class TestCluster {
     cluster: { nodes: readonly string[]; replicas: number; policy: Policy },
     {
       cacheBytesMax = CACHE_BYTES,
+      memoryScale,
       tombstoneGraceMs,
       floor,
       counterfactualShare,
@@ -261,6 +263,7 @@ export class TestCluster {
       counterfactualShare,
       transferLimits,
       cacheBytesMax,
+      memoryScale,
       ...(tombstoneGraceMs !== undefined && { tombstoneGraceMs }),
     });
     return { node, store, clock, transport, fatal, disk };

@@ -54,13 +54,20 @@ interface TargetHints {
   bytes: number;
 }
 
+/** Approximate memory per hint, without its key. */
+const INDEX_ENTRY_BYTES = 256;
+
 export class HintIndex {
+  /** The approximate memory in use, for all targets. */
+  memoryBytes = 0;
   readonly #targets = new Map<string, TargetHints>();
   /** No hint was stored before this time, so `expired` need not look at any until it is old enough. */
   #oldestStoredAtMs = Infinity;
 
   /** Adds a new hint, or one loaded from disk at startup. */
-  add(target: string, hint: Hint): AddHintResult {
+  add(target: string, { key, ballot, bytes, storedAtMs }: Hint): AddHintResult {
+    // The argument may have other fields, such as the value of a stored hint.
+    const hint = { key, ballot, bytes, storedAtMs };
     const targetHints = this.#targetOf(target);
     const before = targetHints.hints.get(hint.key);
     if (before !== undefined && compareBallots(hint.ballot, before.ballot) <= 0) return 'known';
@@ -68,6 +75,7 @@ export class HintIndex {
     if (targetHints.bytes + costOf(hint) > HINT_BYTES_MAX) return 'overflow';
     targetHints.hints.set(hint.key, hint);
     targetHints.bytes += costOf(hint);
+    this.memoryBytes += memoryOf(hint);
     this.#oldestStoredAtMs = Math.min(this.#oldestStoredAtMs, hint.storedAtMs);
     return 'store';
   }
@@ -122,6 +130,7 @@ export class HintIndex {
   /** Removes and returns a target's hints after a decommission or policy change. The caller deletes them from disk. */
   forget(target: string): Hint[] {
     const hints = [...this.#targetOf(target).hints.values()];
+    for (const hint of hints) this.memoryBytes -= memoryOf(hint);
     this.#targets.delete(target);
     return hints;
   }
@@ -141,6 +150,7 @@ export class HintIndex {
     if (hint === undefined) return;
     targetHints.hints.delete(hint.key);
     targetHints.bytes -= costOf(hint);
+    this.memoryBytes -= memoryOf(hint);
   }
 
   #targetOf(target: string): TargetHints {
@@ -152,6 +162,10 @@ export class HintIndex {
     }
     return targetHints;
   }
+}
+
+function memoryOf(hint: Hint): number {
+  return hint.key.length * 2 + INDEX_ENTRY_BYTES;
 }
 
 /** Returns a hint's size for the quota. Keys take two bytes per UTF-16 code unit. */

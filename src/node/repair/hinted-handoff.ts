@@ -5,7 +5,12 @@
  */
 import { messageOf } from '../../core/errors.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { HINT_BYTES_PER_SECOND, HINT_LIFETIME_MS, HINT_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import {
+  HINT_BYTES_PER_SECOND,
+  HINT_INDEX_BYTES_MAX,
+  HINT_LIFETIME_MS,
+  HINT_SWEEP_PERIOD_MS,
+} from '../../core/defaults.js';
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { HintIndex, type Hint, type StoredHint } from '../../core/repair/hints.js';
 import type { PeerStats } from '../../core/live/node-stats.js';
@@ -22,6 +27,8 @@ interface HintedHandoffDeps {
   readonly store: Store;
   readonly codec: MetadataCodec;
   readonly keyRepair: KeyRepair;
+  /** The fraction of {@link HINT_INDEX_BYTES_MAX} to use. Default: 1. */
+  readonly memoryScale?: number | undefined;
   /** Called with each stored asynchronous write (rule 33). */
   readonly onOwnHint: (hint: StoredHint) => void;
 }
@@ -47,7 +54,8 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   /** Stores a hint. `done` receives true once it is durable, or false if it does not fit. */
   keep(target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
     const { clock, replica, space } = this.deps.context;
-    if (space.isFull) return done(false);
+    const isIndexFull = this.#index.memoryBytes >= HINT_INDEX_BYTES_MAX * (this.deps.memoryScale ?? 1);
+    if (space.isFull || isIndexFull) return done(false);
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
     const bytes = this.deps.codec.packHint({ target, key, ballot, state, storedAtMs });
     switch (this.#index.add(target, { key, ballot, bytes: bytes.length, storedAtMs })) {

@@ -72,6 +72,34 @@ test('each target has its own hint quota', (t) => {
   t.deepEqual(book.targets(), [TARGET, 'n4']);
 });
 
+test('the index does not retain the value of a stored hint', (t) => {
+  const stored = { ...hint('k', ballotAt(1)), state: 'value' };
+  t.deepEqual(bookOf(stored).forget(TARGET), [hint('k', ballotAt(1))]);
+});
+
+test('the index counts the memory of exactly the hints that it holds', async (t) => {
+  const action = fc.constantFrom('add', 'add', 'deliver', 'expire', 'forget');
+  const step = fc.tuple(
+    action,
+    fc.constantFrom('n2', 'n3'),
+    fc.constantFrom('a', 'b', 'c'),
+    fc.integer({ min: 1, max: 3 }),
+  );
+  const each = bookOf(hint('a', ballotAt(1))).memoryBytes;
+  await fc.assert(
+    fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+      const book = new HintIndex();
+      for (const [name, target, key, time] of steps) {
+        if (name === 'add') book.add(target, hint(key, ballotAt(time), time));
+        else if (name === 'deliver') book.ended(target, key, ballotAt(time), 'delivered');
+        else if (name === 'expire') book.expired(HINT_LIFETIME_MS + time);
+        else book.forget(target);
+      }
+      t.is(book.memoryBytes, each * (book.stats('n2').hints + book.stats('n3').hints));
+    }),
+  );
+});
+
 test('hints are sent oldest first and are not resent while in flight', (t) => {
   const book = bookOf(hint('b', ballotAt(2)), hint('a', ballotAt(1)));
   t.deepEqual(keysOf(book.next(TARGET, 0).hints), ['b', 'a']);

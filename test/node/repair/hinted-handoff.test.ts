@@ -1,4 +1,5 @@
 import test from 'ava';
+import { HINT_INDEX_BYTES_MAX } from '../../../src/core/defaults.js';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import type { Sent } from '../fake-network.js';
 import { TestCluster } from '../test-cluster.js';
@@ -21,8 +22,8 @@ function kept(cluster: TestCluster): number {
 }
 
 /** A five-node cluster in which a key's second and third replicas are unreachable. */
-function partitioned(): { cluster: TestCluster; key: string; replicas: readonly string[] } {
-  const cluster = new TestCluster({ nodes: NODES, policy: 'PA/EC' });
+function partitioned(memoryScale = 1): { cluster: TestCluster; key: string; replicas: readonly string[] } {
+  const cluster = new TestCluster({ nodes: NODES, policy: 'PA/EC', memoryScale });
   const key = cluster.key();
   const replicas = cluster.replicasOf(key);
   for (const replica of replicas.slice(1)) cluster.network.isolate(replica);
@@ -35,6 +36,25 @@ test('a degraded write stores a hint for each unreachable replica, and the recei
   const { receipt } = cluster.mutated(cluster.put(replicas[0]!, key, 'v'));
   t.like(receipt, { degraded: true, hinted: 2, guarantee: 'eventual', acks: 1 });
   t.is(kept(cluster), 2);
+});
+
+test('writes succeed without hints once the index fills its share of the memory, and are repaired later', (t) => {
+  const indexBytes = 32 * 1024;
+  const { cluster, replicas } = partitioned(indexBytes / HINT_INDEX_BYTES_MAX);
+  const keys = Array.from({ length: 60 }, () => cluster.key())
+    .flatMap((key) => Array.from({ length: 20 }, (_, at) => `${key}/${at}`.padEnd(1_024)))
+    .filter((key) => replicas.every((replica) => cluster.replicasOf(key).includes(replica)))
+    .slice(0, 60);
+  for (const key of keys) cluster.mutated(cluster.put(replicas[0]!, key, 'v'));
+  for (const node of NODES) {
+    const hints = cluster.of(node).store.storedMetadata.list('hint', '', '', Infinity).length;
+    t.true(hints <= indexBytes / 2_048, `${hints} hints at ${node}`);
+  }
+  t.true(kept(cluster) > 0);
+  for (const replica of replicas.slice(1)) cluster.network.reconnect(replica);
+  t.true(
+    awaitThat(cluster, () => keys.every((key) => replicas.every((replica) => held(cluster, replica, key) === 'v'))),
+  );
 });
 
 test('a hint is delivered and deleted once its replica is reachable', (t) => {
