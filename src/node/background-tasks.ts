@@ -93,7 +93,7 @@ export class BackgroundTasks implements RecordWatcher, HintSender {
     const onOwnHint = (hint: StoredHint): void => context.backlog.restore(hint);
     this.#hints = new HintedHandoff({ ...deps, keyRepair: this.keyRepair, onOwnHint });
     this.#ledger = new LocalConflictLedger({ context, store, codec });
-    this.#collector = new TombstoneCollector({ context, ring, store, graceMs: deps.graceMs });
+    this.#collector = new TombstoneCollector({ ...deps, aheadKeys: () => this.trees.aheadKeys() });
     this.#sweeper = new ExpirySweeper({ context, ring, store, execute: deps.execute });
     const [trees, marks, keyRepair, hints] = [this.trees, this.#watermarks, this.keyRepair, this.#hints];
     this.#antiEntropy = new AntiEntropy({ context, trees, keyRepair, ring, watermarks: marks });

@@ -18,8 +18,8 @@ export function findPurgeableBallot(
   before: Micros,
 ): Ballot | undefined {
   const [first] = replicas;
-  if (first === undefined || replicas.length < count) return undefined;
-  const agree = replicas.every((one) => sameBallot(one.accepted, first.accepted) && isRemovable(one, before));
+  if (first === undefined || replicas.length < count || !isRemovable(first, before)) return undefined;
+  const agree = replicas.every((one) => sameBallot(one.accepted, first.accepted) && isExpendable(one, before));
   return agree ? first.accepted : undefined;
 }
 
@@ -35,7 +35,11 @@ export function floorAfterPurge(record: ReplicaRecord, accepted: Ballot, before:
   return record.maxOpTime > top.time ? { ...top, time: record.maxOpTime, sub: BALLOT_SUB_MAX } : top;
 }
 
-function isRemovable({ promised, accepted, isTombstone, maxOpTime }: Inspection, before: Micros): boolean {
-  const top = maxBallot(promised, accepted);
-  return (isTombstone || isNoBallot(accepted)) && !isNoBallot(top) && top.time < before && maxOpTime < before;
+function isRemovable(record: Inspection, before: Micros): boolean {
+  return isExpendable(record, before) && !isNoBallot(maxBallot(record.promised, record.accepted));
+}
+
+/** Whether a replica has only an old tombstone, only an old promise, or no record. */
+function isExpendable({ promised, accepted, isTombstone, maxOpTime }: Inspection, before: Micros): boolean {
+  return (isTombstone || isNoBallot(accepted)) && maxBallot(promised, accepted).time < before && maxOpTime < before;
 }

@@ -15,6 +15,8 @@ export interface IndexPass {
   readonly until: Micros;
   /** No earlier pass has covered this time or a later one. */
   readonly unseenFrom: Micros;
+  /** True for the first pass, and then once per hour. */
+  readonly isFull: boolean;
 }
 
 export class IndexPasses {
@@ -50,7 +52,7 @@ export class IndexPasses {
       this.#retryAtMs = nowMs;
     }
     if (isFull) this.#fullPassAtMs = nowMs + FULL_PASS_PERIOD_MS;
-    replica.whenWritten(() => run({ from, until, unseenFrom }));
+    replica.whenWritten(() => run({ from, until, unseenFrom, isFull }));
   }
 
   /** Records that the running pass leaves an entry in the index, so that a later pass reads it again. */

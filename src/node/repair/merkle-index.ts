@@ -175,11 +175,14 @@ export class MerkleIndex {
    * state.
    */
   ahead(after: string): { readonly keys: readonly string[]; readonly more: boolean } {
-    const left = this.#ahead
-      .keys()
+    const left = this.aheadKeys()
       .filter((key) => compareKeys(key, after) > 0)
       .sort(compareKeys);
     return { keys: left.slice(0, AHEAD_KEYS_PER_PAGE), more: left.length > AHEAD_KEYS_PER_PAGE };
+  }
+
+  aheadKeys(): string[] {
+    return this.#ahead.keys();
   }
 
   /** Tracks whether the key's Paxos promise or latest operation time is newer than its accepted state. */

@@ -1,6 +1,9 @@
 /**
  * Purges tombstones that every replica has and whose grace period has passed (docs/protocol.md rule 17). A key's first
  * replica coordinates the purge, and only while all replicas are reachable.
+ *
+ * A failed round can leave a record with only a promise. Such records are in no index, and the first replica may have
+ * none, so each node looks for its own.
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { findPurgeableBallot, inspect } from '../../core/repair/tombstone-gc.js';
@@ -22,6 +25,8 @@ interface TombstoneCollectorDeps {
   readonly store: Store;
   /** Minimum age of a tombstone before it may be purged. */
   readonly graceMs: number;
+  /** Returns the keys whose promise or latest operation time is newer than their accepted state. */
+  readonly aheadKeys: () => readonly string[];
 }
 
 /** How much each due tombstone that could not be purged delays the next attempt. */
@@ -79,7 +84,17 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   #run(): void {
     const { context, graceMs } = this.deps;
     const until = Math.max(0, context.links.clocks.discardTime(graceMs) - graceMs * 1_000 - 1);
-    this.#passes.begin(until, (pass) => this.#readPage(pass, { time: pass.from, key: '' }));
+    this.#passes.begin(until, (pass) => {
+      const purge = (key: string, done: () => void): void => this.#purgePromise(key, done);
+      forEachLimited(pass.isFull ? this.deps.aheadKeys() : [], TOMBSTONE_GC_BATCH_SIZE, purge, () =>
+        this.#readPage(pass, { time: pass.from, key: '' }),
+      );
+    });
+  }
+
+  #purgePromise(key: string, done: () => void): void {
+    if (this.isStopped || !this.#reachesAllReplicas(key)) return done();
+    this.deps.context.replica.durable(key, ({ state }) => (state === null ? this.collect(key, () => done()) : done()));
   }
 
   #readPage(pass: IndexPass, after: IndexedTombstone): void {
@@ -116,10 +131,12 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   }
 
   #isPurgeCoordinator(key: string): boolean {
+    return this.deps.ring.replicasOf(key)[0] === this.deps.context.self.node && this.#reachesAllReplicas(key);
+  }
+
+  #reachesAllReplicas(key: string): boolean {
     const { context, ring } = this.deps;
-    const replicas = ring.replicasOf(key);
-    const { node } = context.self;
-    return replicas[0] === node && replicas.every((replica) => replica === node || context.links.reachable(replica));
+    return ring.replicasOf(key).every((replica) => replica === context.self.node || context.links.reachable(replica));
   }
 
   #warn(error: Error): void {

@@ -1,9 +1,12 @@
 /** Checks that delayed writes cannot resurrect a key after its tombstone is purged (docs/protocol.md rule 17). */
 import test, { type ExecutionContext } from 'ava';
-import type { Ballot } from '../../../src/core/register/ballot.js';
+import { compareBallots, type Ballot } from '../../../src/core/register/ballot.js';
 import type { AcceptMessage } from '../../../src/core/register/peer-message.js';
 import type { RepairRequest } from '../../../src/core/repair/repair-message.js';
 import type { State } from '../../../src/core/register/state.js';
+import { TOMBSTONE_GC_PERIOD_MS } from '../../../src/core/defaults.js';
+import { decodeMetadata } from '../../../src/node/replica/persistent-metadata.js';
+import { ballotAt } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -116,6 +119,45 @@ test('a purged key can be created again exactly once', (t) => {
   t.is(created.existed, false);
   t.is(cluster.error(cluster.put('n1', key, 'newer', { expect: 'absent' })).code, 'CONDITION_FAILED');
   t.is(Buffer.from(cluster.value(cluster.get('n3', key)).value!).toString(), 'new');
+});
+
+test('old records with only a promise are purged at any set of replicas, and the promise still holds', (t) => {
+  const cluster = new TestCluster({ tombstoneGraceMs: TOMBSTONE_GC_PERIOD_MS / 2 });
+  const promise = (key: string, nodes: readonly string[]): Ballot => {
+    const ballot = ballotAt(cluster.opTime());
+    for (const to of nodes) {
+      const [from, { epochs }] = [to === 'n1' ? 'n2' : 'n1', cluster.of(to).node];
+      const messages = [{ kind: 'prepare', key, ballot }] as const;
+      cluster.network.send(from, to, { kind: 'prepare', id: 1_000_000, bulk: false, epochs, messages });
+    }
+    cluster.timeline.advance(100);
+    return ballot;
+  };
+  const sets = [1, 2, 3, 4, 5, 6, 7].map((mask) => NODES.filter((_, at) => mask & (1 << at)));
+  const old = sets
+    .map((nodes) => ({ nodes, key: cluster.key('n1') }))
+    .map((one) => ({ ...one, ballot: promise(one.key, one.nodes) }));
+  const [live, young] = [cluster.key(), cluster.key()];
+  cluster.written('n1', live, 'kept', 'ALL');
+  promise(live, NODES);
+  const holders = (key: string): string[] => NODES.filter((node) => recordAt(cluster, node, key) !== undefined);
+  t.deepEqual(
+    old.map(({ key }) => holders(key)),
+    sets,
+  );
+  cluster.timeline.advance(TOMBSTONE_GC_PERIOD_MS * 0.75);
+  promise(young, NODES);
+  cluster.timeline.advance(TOMBSTONE_GC_PERIOD_MS * 0.5);
+  t.deepEqual(
+    old.flatMap(({ key }) => holders(key)),
+    [],
+  );
+  t.deepEqual([holders(live), holders(young)], [NODES, NODES]);
+  for (const { nodes, ballot } of old)
+    for (const node of nodes) {
+      const { floor } = decodeMetadata(cluster.of(node).store.storedMetadata.list('meta', '', '', 100), 'PC/EC');
+      t.true(compareBallots(floor, ballot) >= 0);
+    }
 });
 
 test('old tombstones are purged automatically and counted', (t) => {
