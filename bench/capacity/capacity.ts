@@ -28,6 +28,8 @@ const PROGRAM = fileURLToPath(new URL('./step-program.js', import.meta.url));
 const SIZES = [200_000, 2_000_000];
 const CALLS_PER_SECOND = 1_000;
 const TIMEOUT_SECONDS = 900;
+/** The steps that start from an empty cluster. */
+const EMPTY_STEPS: readonly StepName[] = ['idle', 'steady'];
 
 type CapacityOptions = Pick<
   BenchOptions,
@@ -73,11 +75,11 @@ class CapacityRun {
 
   async measure(size: number): Promise<void> {
     const steps = STEP_NAMES.filter((step) => this.options.steps?.includes(step) ?? true);
-    const needsData = steps.some((step) => step !== 'etcd' && step !== 'idle');
+    const needsData = steps.some((step) => step !== 'etcd' && !EMPTY_STEPS.includes(step));
     if (steps.includes('insert') || (needsData && this.#stored(size) === 0)) await this.#fill(size);
     for (const step of steps.filter((one) => one !== 'insert')) {
       if (step === 'etcd') await this.#compareWithEtcd(size);
-      else if (step === 'idle') await this.#run(step, size, size);
+      else if (EMPTY_STEPS.includes(step)) await this.#run(step, size, size);
       else if (this.#stored(size) > 0) await this.#run(step, size, this.#stored(size));
       else this.#add({ keys: size, step, name: 'No keys were inserted.', verdict: 'skipped' });
     }

@@ -1,4 +1,4 @@
-/** Sizes node processes for 1 GiB, and reads their memory use and written bytes from Linux's /proc. */
+/** Sizes node processes for a memory limit, and reads their memory use and written bytes from Linux's /proc. */
 import { readFileSync } from 'node:fs';
 import type { StepContext } from '../load/capacity-step.js';
 
@@ -10,9 +10,9 @@ interface Processes {
 }
 
 /** Gives later child processes the memory limit and heap size that they would see in a container. */
-export function sizeChildProcesses(): void {
-  const limit = `--import=data:text/javascript,process.constrainedMemory=()=>${MEMORY_MIB * 2 ** 20}`;
-  process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --max-old-space-size=${MEMORY_MIB / 2} ${limit}`;
+export function sizeChildProcesses(memoryMiB = MEMORY_MIB): void {
+  const limit = `--import=data:text/javascript,process.constrainedMemory=()=>${memoryMiB * 2 ** 20}`;
+  process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --max-old-space-size=${memoryMiB / 2} ${limit}`;
 }
 
 /** Returns a field of /proc/PID/FILE for each node that has the file. */

@@ -2,6 +2,7 @@
 import { sizeChildProcesses } from './node-usage.js';
 import { addNode, backup, lostDisk, lostZone, restart, restore, slowLink } from './operation-steps.js';
 import type { StepContext, StepMessage, StepName, StepPlan } from '../load/capacity-step.js';
+import { steady } from './steady-step.js';
 import { copy, count, etcd, gets, idle, insert } from './storage-steps.js';
 
 const STEPS: Readonly<Record<StepName, (context: StepContext) => Promise<void>>> = {
@@ -18,6 +19,7 @@ const STEPS: Readonly<Record<StepName, (context: StepContext) => Promise<void>>>
   'slow-link': slowLink,
   'lost-zone': lostZone,
   idle,
+  steady,
 };
 
 let sent: Promise<unknown> = Promise.resolve();

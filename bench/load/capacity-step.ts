@@ -14,6 +14,7 @@ export const STEP_NAMES = [
   'slow-link',
   'lost-zone',
   'idle',
+  'steady',
 ] as const;
 export type StepName = (typeof STEP_NAMES)[number];
 
