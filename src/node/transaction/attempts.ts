@@ -277,6 +277,7 @@ export abstract class TransactionCallBase {
     const blocked = items.filter((_, at) => replies[at]?.kind === 'error').map(({ key }) => key);
     for (const [at, reply] of replies.entries())
       if (isLocked(reply) && reply.existed === false) this.#newKeys.add(items[at]!.key);
+    if (this.#contended.length === 0) this.deps.slots.takeOwnership(this.slot, this.pending.deadlineMs);
     this.#contended = [...new Set([...this.#contended, ...blocked])];
     this.attemptAfterConflict();
   }

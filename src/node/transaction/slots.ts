@@ -1,7 +1,7 @@
 /** Reads and writes slots (docs/protocol.md rules T4 and T6). */
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import * as refusals from '../../core/requests/refusals.js';
-import type { Ballot } from '../../core/register/ballot.js';
+import { sameProcess, type Ballot } from '../../core/register/ballot.js';
 import type { OpWindow } from '../../core/register/op-window.js';
 import { OUTCOME_LOOKUP, type Expectation, type Mutation } from '../../core/register/operation.js';
 import { VERSION_INDEX_MAX, versionOf, type Version } from '../../core/register/version.js';
@@ -89,6 +89,20 @@ export class SlotStore {
   fail(number: number, decision: SlotOperation, deadlineMs: number, done: Done): void {
     const neverHolds = versionOf(decision.id, VERSION_INDEX_MAX);
     this.#write(number, { kind: 'delete', expect: neverHolds }, decision, deadlineMs, done);
+  }
+
+  /**
+   * Makes the primary the owner of the slot by a write that changes nothing, so that a commit which follows needs no
+   * claim or prepare round while it holds a contended key. A failure only costs that round.
+   */
+  takeOwnership(number: number, deadlineMs: number): void {
+    const { replica, ring, self, links } = this.context;
+    const key = slotKey(number);
+    if (links.ranking.primary(ring.replicasOf(key)) !== self.node) return;
+    replica.newest(key, ({ state }) => {
+      if (state?.owner == null || !sameProcess(state.owner, self))
+        this.fail(number, this.newDecision(number), deadlineMs, () => undefined);
+    });
   }
 
   /** Like {@link fail}, but does not compare fingerprints (rule 21). */
