@@ -267,7 +267,10 @@ export class ClientQueue implements WorkOwner<ClientRequest> {
     this.#activeMs = this.deps.context.clock.activeMs?.() ?? 0;
     this.#timer = this.deps.context.clock.setTimer(TICK_MS, this.#tick);
     this.#floor.measureDistance();
-    for (const { limit } of Object.values(this.#queues)) limit.setScale(this.#floor.scale);
+    const { read, write, contended } = this.#queues;
+    for (const { limit } of [write, contended]) limit.setScale(this.#floor.scale);
+    // Property 3: the floor falls to keep writes from ending unknown, which a read cannot. Reads would only wait longer.
+    read.limit.setScale(Math.max(1, this.#floor.scale));
   }
 
   readonly #tick = (): void => {

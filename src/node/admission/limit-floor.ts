@@ -1,7 +1,7 @@
 /**
  * Scales the floor of a node's limits on work in flight. The floor rises when requests are slow for a reason that more
- * of them do not make worse: the distance to the replicas, or any wait while the event loop has time to spare. It falls
- * while the event loop is too slow for the timeouts of the writes, as after a restart.
+ * of them do not make worse: the distance to the replicas, or any wait while the event loop has time to spare. For
+ * writes, it falls while the event loop is too slow for the timeouts of the writes, as after a restart.
  */
 import type { PeerLinks } from '../peers/peer-links.js';
 
