@@ -132,7 +132,7 @@ covers(
     get: ['get', (cache, key) => Promise.all([cache.get(key), cache.get(key, { maxAgeMs: 0 })])],
     fresh: ['get', (cache, key) => cache.fresh(key)],
   },
-  ['held', 'remainingTtlMs', 'invalidate', 'stats', 'report', 'watch', 'watchCommit'],
+  ['held', 'peek', 'remainingTtlMs', 'invalidate', 'stats', 'report', 'watch', 'watchCommit'],
 );
 
 test.serial(

@@ -6,7 +6,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import { TransientMap } from '../../core/util/transient-map.js';
 import type { OwnWrite } from '../replica/owner-path.js';
 
-export interface UncommittedWrite {
+interface UncommittedWrite {
   readonly pending: object;
   readonly write: OwnWrite;
   readonly batch: {

@@ -78,7 +78,8 @@ test('a backup read succeeds with one of three nodes down and fails with two dow
 for (const policy of POLICIES) {
   test(`${policy}: a backup read finds a write held by one replica, or reports that replica as missing`, (t) => {
     for (const isCutOff of [false, true]) {
-      const cluster = new TestCluster({ policy });
+      // The coordinator of a claim is never the only one to accept it.
+      const cluster = new TestCluster({ policy, makesClaims: false });
       const key = cluster.key('n1');
       cluster.network.passes = ({ frame }) => !isAccept(frame);
       cluster.written('n1', key, 'only here', 'ONE');

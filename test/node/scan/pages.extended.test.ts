@@ -137,7 +137,7 @@ test('a late page is UNAVAILABLE only if too few of its replicas are reachable',
 });
 
 test('each result kind treats deleted keys and minority values as documented', (t) => {
-  const cluster = new Scanned(['deleted', 'live']);
+  const cluster = new Scanned(['deleted', 'live'], { makesClaims: false });
   cluster.mutated(cluster.delete('n1', 'deleted', { level: 'ALL' }));
   const minority = cluster.key('n3');
   cluster.network.passes = ({ frame }) => !isAccept(frame);
@@ -210,7 +210,8 @@ for (const nodes of [FIVE.slice(0, 3), FIVE]) {
 test('a page is read again if the policy changes while it waits for a single key', (t) => {
   const cluster = new Scanned(['a']);
   const missed = cluster.key('n2');
-  cluster.network.passes = ({ to, frame }) => to !== 'n1' || !['prepare', 'accept', 'repair'].includes(frame.kind);
+  cluster.network.passes = ({ to, frame }) =>
+    to !== 'n1' || !['prepare', 'accept', 'claim', 'repair'].includes(frame.kind);
   cluster.written('n2', missed, 'v');
   const { node, store } = cluster.of('n1');
   store.holdReads = true;

@@ -1,5 +1,6 @@
 /** A wrong verdict moves a key that has a long queue, because its commits wait for slow disks (rules 14b and 32e). */
 import test from 'ava';
+import type { FulcrumError } from '../../../src/core/errors.js';
 import { Prng } from '../plan/prng.js';
 import { upTo } from '../updates/contention-setup.js';
 import { SdkSimulation } from '../updates/sdk-simulation.js';
@@ -8,7 +9,7 @@ const RUN_MS = 6_000;
 
 /** Returns the errors of the increments and of the commits, and how many failed calls were applied. */
 async function moveKey(seed: number, commitPeriodMs: number, writeMs = 100, verdictMs = 1_000) {
-  let result!: { increments: string[]; commits: string[]; surplus: number };
+  let result!: { increments: FulcrumError[]; commits: FulcrumError[]; surplus: number };
   await new SdkSimulation(seed).run(async (simulation) => {
     const { cluster, clock } = simulation;
     const db = await simulation.connect();
@@ -18,9 +19,11 @@ async function moveKey(seed: number, commitPeriodMs: number, writeMs = 100, verd
     const isForged = (): boolean => clock.monotonicMs() > fromMs && clock.monotonicMs() < fromMs + verdictMs;
     cluster.network.options.forgedVote = () => (isForged() ? simulation.replicasOf('total')[0] : undefined);
     let applied = 0;
-    const every = async (ms: number, call: (n: number) => Promise<unknown>): Promise<string[]> => {
+    const every = async (ms: number, call: (n: number) => Promise<unknown>): Promise<FulcrumError[]> => {
       const calls = Array.from({ length: RUN_MS / ms }, (_, n) => simulation.sleep(ms * n).then(() => call(n)));
-      const errors = (await Promise.allSettled(calls)).flatMap((one) => ('reason' in one ? String(one.reason) : []));
+      const errors = (await Promise.allSettled(calls)).flatMap((one) =>
+        'reason' in one ? (one.reason as FulcrumError) : [],
+      );
       applied += calls.length - errors.length;
       return errors;
     };
@@ -49,6 +52,6 @@ for (const seed of upTo(6)) {
   test(`seed ${seed}: moving a key that gets more commits than it can serve fails no increment`, async (t) => {
     const { increments, commits, surplus } = await moveKey(seed, 200);
     t.deepEqual(increments, []);
-    t.true(surplus >= 0 && surplus <= commits.filter((error) => error.includes('unknown')).length, `${surplus}`);
+    t.true(surplus >= 0 && surplus <= commits.filter(({ definite }) => !definite).length, `${surplus}`);
   });
 }
