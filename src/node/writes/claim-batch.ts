@@ -77,7 +77,7 @@ export class ClaimBatch extends OneRoundBatch<Claim> {
     return (isRouted || (state === null && isIdempotencyRecordKey(key))) && ring.isAt(key, replicas);
   }
 
-  /** Whether no round is under way, and a prepare round would learn no more than the local record has. */
+  /** Whether no round is running, and a prepare round would learn no more than the local record has. */
   #isUncontended(key: string, { promised, accepted, state }: ReplicaRecord): boolean {
     const { replica, uncommitted } = this.context;
     if (compareBallots(promised, maxBallot(accepted, replica.floor)) > 0) return false;
