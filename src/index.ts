@@ -1,5 +1,5 @@
 /** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
-import { validateTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
+import { validateTls, clientCredentials, userOf, type TlsOptions } from './adapters/cluster-file/tls-files.js';
 import { checkTokenIsProtected, readConnectionString } from './adapters/cluster-file/connection-string.js';
 import { environmentUrl, requireOneCluster } from './adapters/cluster-file/environment-url.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
@@ -113,7 +113,12 @@ export type {
 } from './client/cache/near-cache.js';
 export type { Session } from './client/session/session.js';
 export type { Change, UpdateResult } from './client/update/types.js';
-export type { Collection, CollectionChange } from './client/collections/collection.js';
+export type { Collection, CollectionChange, CollectionOptions } from './client/collections/collection.js';
+export type { ReadDefaults, SkipOptions } from './client/collections/collection-reads.js';
+export type { IndexValue } from './client/collections/indexes/index-keys.js';
+export type { CollectionIndex, IndexQuery } from './client/collections/indexes/index-reader.js';
+export type { IndexOptions } from './client/collections/indexes/indexes.js';
+export type { MigrateOptions, MigrationResult } from './client/collections/migration.js';
 export type { CollectionWatcher } from './client/collections/collection-watcher.js';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './client/collections/standard-schema.js';
 export type {
@@ -245,11 +250,11 @@ async function openClient(
     seal: hmacCursorSigner,
     warn: warnOnce,
   };
-  return Client.open(settings, { ...deps, codec, transport, changes });
+  return Client.open(settings, { ...deps, codec, transport, changes, user: backend.user });
 }
 
 /** The nodes and transports of a backend, either Fulcrum or Cassandra. */
-interface Backend extends Pick<ClientDeps, 'transport' | 'changes'> {
+interface Backend extends Pick<ClientDeps, 'transport' | 'changes' | 'user'> {
   readonly nodes: readonly SeedNode[];
   /** The backend's default `attemptTimeoutMs`, if it differs from the SDK's. */
   readonly attemptTimeoutMs?: number;
@@ -257,7 +262,8 @@ interface Backend extends Pick<ClientDeps, 'transport' | 'changes'> {
 
 async function fulcrumBackend(asked: ConnectOptions): Promise<Backend> {
   const { nodes, credentials } = await resolveTarget(asked);
-  return { nodes, transport: new GrpcPipeTransport(credentials), changes: lazyChangeTransport(credentials) };
+  const [transport, changes] = [new GrpcPipeTransport(credentials), lazyChangeTransport(credentials)];
+  return { nodes, transport, changes, user: userOf(credentials) };
 }
 
 /** Opens the Cassandra backend. Its adapter is imported lazily, because most clients do not need it. */

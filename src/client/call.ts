@@ -41,8 +41,8 @@ export interface Waiter<R> {
   readonly continuesBatch?: boolean;
   /** True if a slow transfer may extend the call's deadline. */
   readonly isExtendable?: boolean;
-  /** Receives the call just before it starts. */
-  readonly started?: (call: Call) => void;
+  /** Receives the call just before it starts, or undefined for a transaction, whose deadline cannot move. */
+  readonly started?: (call: Call | undefined) => void;
   /** The queue in which the call waits. Default: `application`. */
   readonly traffic?: TrafficClass;
   readonly steps?: Steps | undefined;

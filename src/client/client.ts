@@ -1,3 +1,4 @@
+import { ROOT } from '../core/access/permissions.js';
 import type { Level } from '../core/level.js';
 import { checkOptions } from '../core/options/option-names.js';
 import type { Warn } from '../core/options/warnings.js';
@@ -35,7 +36,8 @@ import type { PutRow } from './calls/put-entry.js';
 import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { type Settings, checkKey } from './calls/settings.js';
 import { UNCONDITIONAL, parseExpectOption, optionalExpectation } from './calls/writes.js';
-import { Collection } from './collections/collection.js';
+import { Collection, type CollectionOptions } from './collections/collection.js';
+import type { CollectionDeps } from './collections/indexes/indexed-writes.js';
 import type { StandardSchema } from './collections/standard-schema.js';
 import type { ClientListener } from './events.js';
 import { Incrementer } from './increment/incrementer.js';
@@ -86,6 +88,7 @@ import type {
   TransactionResolution,
 } from './transaction/types.js';
 import { resolveIdempotencyKey } from './update/idempotent-update.js';
+import { unusedVersion } from './update/key-requests.js';
 import type { Change, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
 import { cacheInvalidator } from './watch/cache-invalidation.js';
@@ -104,6 +107,8 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'pr
   readonly codec: ValueCodec;
   readonly seal: CursorSigner;
   readonly changes: ChangeTransport;
+  /** The name under which the client authenticates. Default: root. */
+  readonly user?: string | undefined;
   /** Receives the SDK's warnings. Default: they are discarded. */
   readonly warn?: Warn;
   /** For a client embedded in a node: reads the local replica synchronously, or returns undefined if it cannot. */
@@ -118,11 +123,12 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'pr
  * write takes effect at most once.
  */
 export class Client {
-  // These four are not #private, so that `get`, `put` and the like also work through an application's Proxy.
+  // These five are not #private, so that `get`, `put` and the like also work through an application's Proxy.
   private readonly dispatch: Dispatch;
   private readonly updater: Updater;
   private readonly incrementer: Incrementer;
   private readonly transactionRunner: FunctionRunner;
+  private readonly collectionDeps: CollectionDeps;
   readonly #transactions: RequestSender;
   readonly #settings: Settings;
   readonly #engine: Engine;
@@ -144,8 +150,13 @@ export class Client {
     this.updater = new Updater(settings, { ...deps, dispatch: this.dispatch });
     this.incrementer = new Incrementer(this.dispatch);
     this.#transactions = new RequestSender({ ...deps, engine, dispatch: this.dispatch });
-    const context = { ...deps, dispatch: this.dispatch, transactions: this.#transactions };
+    const context = { ...deps, user: deps.user ?? ROOT, dispatch: this.dispatch, transactions: this.#transactions };
     this.transactionRunner = new FunctionRunner(settings, context);
+    this.collectionDeps = {
+      dispatch: this.dispatch,
+      transaction: (run, options) => this.transactionRunner.run(run, options),
+      unusedVersion: () => unusedVersion(deps),
+    };
     if (settings.nearCache !== undefined) {
       this.nearCache = new NearCache(settings.nearCache, { ...deps, nodes: engine.nodes, dispatch: this.dispatch });
       this.dispatch.cache = this.nearCache;
@@ -422,9 +433,10 @@ export class Client {
    * Runs a function that reads and writes up to 100 keys through `tx`, commits its writes atomically, and resolves with
    * its result. If a key that it read has changed, the function runs again, so it must not have side effects. If it
    * throws, nothing is written, and the error is passed on once the reads have proved current. Under an EL or PA policy,
-   * a key that also receives plain writes is not isolated.
+   * a key that also receives plain writes is not isolated. A repeat of an `opId` resolves with the first result.
    *
    * @throws INVALID_ARGUMENT if the function writes through this client instead of `tx`.
+   * @throws OP_MISMATCH if the `opId` was used with another `request`.
    * @throws CONDITION_FAILED after `attempts` conflicts, or TIMEOUT after `timeoutMs`, which covers all attempts.
    * @throws OUTCOME_UNKNOWN if the commit was not confirmed. Pass `error.operation` to `client.resolveTransaction`.
    * @example
@@ -436,17 +448,8 @@ export class Client {
    *   return stock - 1;
    * });
    */
-  transaction<T>(
-    run: (tx: Transaction) => T | Promise<T>,
-    options?: TransactionOptions & { readonly opId?: undefined },
-  ): Promise<T>;
-  /**
-   * Runs a transaction at most once per `opId`. If another call has committed it, this one writes nothing and resolves
-   * with undefined, whatever its function returns or throws.
-   */
-  transaction<T>(run: (tx: Transaction) => T | Promise<T>, options?: TransactionOptions): Promise<T | undefined>;
-  transaction(run: (tx: Transaction) => unknown, options: TransactionOptions = {}): Promise<unknown> {
-    return this.dispatch.gate.runOuter('transaction', () => this.transactionRunner.run(run, options));
+  transaction<T>(run: (tx: Transaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
+    return this.dispatch.gate.runOuter('transaction', () => this.transactionRunner.run(run, options)) as Promise<T>;
   }
 
   /**
@@ -642,15 +645,19 @@ export class Client {
 
   /**
    * Returns a typed view of the keys under a prefix. An optional Standard Schema (zod, valibot, arktype and others)
-   * validates values on reads and writes.
+   * validates values on reads and writes. The options declare indexes and the defaults of reads.
    *
-   * @throws INVALID_ARGUMENT for an invalid prefix or schema.
+   * @throws INVALID_ARGUMENT for an invalid prefix, schema or option.
    * @example
    * const users = client.collection('user/', z.object({ name: z.string() }));
    * await users.put('1', { name: 'Ada' });
    */
-  collection<In = unknown, Out = In>(prefix: string, schema?: StandardSchema<In, Out>): Collection<In, Out> {
-    return new Collection(this, prefix, schema, this.dispatch.codec, this.dispatch.gate);
+  collection<In = unknown, Out = In, IndexName extends string = string>(
+    prefix: string,
+    schema?: StandardSchema<In, Out>,
+    options?: CollectionOptions<NoInfer<Out>, IndexName>,
+  ): Collection<In, Out, IndexName> {
+    return new Collection(this, prefix, schema, this.collectionDeps, options);
   }
 
   /**
@@ -677,7 +684,10 @@ export class Client {
    */
   withTap(
     tap: CallInterceptor,
-  ): Pick<Client, 'update' | 'lock' | 'deletePrefixIn' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'> {
+  ): Pick<
+    Client,
+    'update' | 'lock' | 'collection' | 'deletePrefixIn' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'
+  > {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;

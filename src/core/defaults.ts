@@ -372,3 +372,5 @@ export const LARGE_VALUE_BYTES_MIN = 512;
 
 /** The time from the end of one background scrub to the start of the next. */
 export const SCRUB_PERIOD_MS = 7 * 24 * 3_600_000;
+/** How much longer an index entry or a transaction's result lives than what it serves, to cover timeouts and skew. */
+export const EXPIRY_MARGIN_MS = 60_000;

@@ -126,8 +126,10 @@ export interface ErrorDetails {
    * Equals `opId` if the call had one. Set by the client.
    */
   readonly operation?: string | undefined;
-  /** The key whose condition, check or increment failed, if it is known. Set by the client. */
+  /** The key whose condition, check, increment or validation failed, with any prefix. Set by the client. */
   readonly key?: string | undefined;
+  /** The name of the collection's index that refused a value. Set by the client. */
+  readonly index?: string | undefined;
   /** Why an increment was refused. A failed check does not set it. Set by the client. */
   readonly incrementFailure?: CounterFailure | undefined;
   /** For INVALID_ARGUMENT: the value's schema validation errors. Set by the client. */
@@ -193,6 +195,7 @@ export class FulcrumError extends Error implements ErrorDetails {
   readonly receipt: Receipt | undefined;
   readonly operation: string | undefined;
   readonly key?: string | undefined;
+  readonly index?: string | undefined;
   readonly incrementFailure?: CounterFailure | undefined;
   readonly issues: readonly ValueIssue[] | undefined;
   /**
@@ -217,6 +220,7 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.receipt = details.receipt;
     this.operation = details.operation;
     this.key = details.key;
+    this.index = details.index;
     this.incrementFailure = details.incrementFailure;
     this.issues = details.issues;
     const { reason, entries } = details;
@@ -238,7 +242,7 @@ export class FulcrumError extends Error implements ErrorDetails {
 
   toJSON(): ErrorDetails {
     const { code, message, definite, required, received, missing, retryable, retryAfterMs, floor } = this;
-    const { currentVersion, receipt, operation, key, incrementFailure, issues } = this;
+    const { currentVersion, receipt, operation, key, index, incrementFailure, issues } = this;
     return {
       code,
       message,
@@ -253,6 +257,7 @@ export class FulcrumError extends Error implements ErrorDetails {
       receipt,
       operation,
       key,
+      index,
       incrementFailure,
       issues,
     };

@@ -209,3 +209,9 @@ async function read(path: string): Promise<Uint8Array> {
     throw invalidArgument(message, cause);
   }
 }
+
+/** Returns the name under which a node knows a client, or undefined if the credentials have none. */
+export function userOf({ token, tls }: Credentials): string | undefined {
+  if (token !== undefined) return /^([^:]+):/.exec(token)?.[1];
+  return tls && /^CN=(.+)$/m.exec(new X509Certificate(tls.cert).subject)?.[1];
+}

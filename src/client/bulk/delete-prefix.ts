@@ -5,6 +5,7 @@ import { checkOptions, type OptionNames } from '../../core/options/option-names.
 import { nextBatchSize } from '../../core/peers/batch-size.js';
 import { isLockRecord } from '../../core/requests/lock-queue.js';
 import { boundProblem, keyAfter } from '../../core/scan/key-range.js';
+import { SCOPE, scopeOf } from '../calls/collection-scope.js';
 import type { Engine } from '../calls/engine.js';
 import { CALL_OPTION_NAMES, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
@@ -65,9 +66,8 @@ export async function deletePrefix(
   if (prefix === '' && all !== true)
     refuse('an empty prefix matches every key. Nothing was deleted; to delete them all, pass { all: true }');
   const report = (progress: DeletePrefixResult): unknown => gate.callBack(() => onProgress?.(progress));
-  return gate.runOuter('deletePrefix', () =>
-    new PrefixDeletion(deps, base, base + prefix, { level, timeoutMs, signal }, report).run(),
-  );
+  const terms = { level, timeoutMs, signal, [SCOPE]: scopeOf(options) };
+  return gate.runOuter('deletePrefix', () => new PrefixDeletion(deps, base, base + prefix, terms, report).run());
 }
 
 class PrefixDeletion {

@@ -20,7 +20,7 @@ export class BatchDeadline {
   atMs: number;
   readonly isExtendable: boolean;
   /** The latest call of each entry in flight. An entry's position is its place in the order of starts. */
-  readonly #inFlight = new Map<number, { readonly call: Call; readonly firstDeadlineMs: number }>();
+  readonly #inFlight = new Map<number, { readonly call: Call | undefined; readonly firstDeadlineMs: number }>();
   #highestAnsweredPosition = -1;
 
   /** Throws INVALID_ARGUMENT if the timeout is invalid. */
@@ -36,7 +36,7 @@ export class BatchDeadline {
     if (this.isExtendable) this.atMs = this.dispatch.deadline({});
   }
 
-  started(position: number, call: Call): void {
+  started(position: number, call: Call | undefined): void {
     if (this.isExtendable) this.#inFlight.set(position, { call, firstDeadlineMs: this.atMs });
   }
 
@@ -55,7 +55,8 @@ export class BatchDeadline {
     this.#highestAnsweredPosition = Math.max(this.#highestAnsweredPosition, position);
     if (this.atMs - answered.firstDeadlineMs < EXTENSION_MIN_MS) return;
     for (const [other, { call }] of this.#inFlight)
-      this.dispatch.extend(call, other > position ? this.atMs : call.startedMs + TOTAL_TIMEOUT_MS);
+      if (call !== undefined)
+        this.dispatch.extend(call, other > position ? this.atMs : call.startedMs + TOTAL_TIMEOUT_MS);
   }
 
   /** Whether the cluster has answered an entry that follows this one. */

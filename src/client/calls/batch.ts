@@ -2,6 +2,7 @@
 import { BacklogEstimator } from './backlog-estimator.js';
 import { BatchDeadline, type EntryWaiter } from './batch-deadline.js';
 import { batchResult } from './batch-result.js';
+import { scopeOf } from './collection-scope.js';
 import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/options/option-names.js';
 import {
@@ -184,7 +185,7 @@ export function putMany(
   const writes: (EntryWrite | FulcrumError | undefined)[] = Array.from(entries, (entry) =>
     tryBuildWrite(dispatch, entry, batch),
   );
-  const idempotent = new IdempotentEntries(seal);
+  const idempotent = new IdempotentEntries(seal, scopeOf(captured)?.mutate !== undefined);
   const senderOf: SenderOf<MutateResult> = (index) => {
     const write = writes[index]!;
     // Drop the reference, so that the encoded value can be garbage collected as soon as its write has ended.

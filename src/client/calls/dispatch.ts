@@ -15,6 +15,7 @@ import type { Call, AttemptChannel, Waiter } from '../call.js';
 import type { CallGate } from './call-gate.js';
 import { GetCall } from './get-call.js';
 import { MutateCall } from './mutate-call.js';
+import { scopeOf } from './collection-scope.js';
 import type { Engine } from './engine.js';
 import type { FailureQueue } from './failure-queue.js';
 import type { SlowTransfers } from './slow-transfers.js';
@@ -128,6 +129,12 @@ export class Dispatch {
     checkKey(key);
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
     const [plain, signal] = [buildWrite(mutation, above, options, defaults), signalOf(options)];
+    const indexed = scopeOf(options)?.mutate?.(key, mutation, options, deadlineMs);
+    if (indexed !== undefined) {
+      waiter.started?.(undefined);
+      // Only sessions and updates read the reply, and neither has a scope.
+      return void indexed.then((result) => waiter.resolve(result, undefined as never), waiter.reject.bind(waiter));
+    }
     const write = reservation === undefined ? plain : { ...plain, reservation };
     const effectiveWaiter = this.cache?.watch(key, mutation, waiter, write.idempotencyKey !== null) ?? waiter;
     this.#start(

@@ -27,11 +27,16 @@ interface OpIdUse {
 export class IdempotentEntries {
   readonly #uses = new Map<string, OpIdUse>();
 
-  constructor(private readonly seal: CursorSigner) {}
+  /** @param areTransactions - if true, every entry uses a derived key, because no record names a data key */
+  constructor(
+    private readonly seal: CursorSigner,
+    private readonly areTransactions = false,
+  ) {}
 
   /** Writes one entry. Throws INVALID_ARGUMENT if its key is invalid. */
   write(key: string, opId: string, waiter: EntryWaiter<MutateResult>, send: Send): void {
     checkKey(key);
+    if (this.areTransactions) return trySend(send, entryIdempotencyKey(this.seal, opId, key), waiter);
     const earlier = this.#uses.get(opId);
     const use = earlier ?? { key: undefined, waiting: [] };
     this.#uses.set(opId, use);

@@ -1,7 +1,8 @@
 import type { DeliveredChange, WatchedChange } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
 
-type ChangeConverter<T> = (change: WatchedChange) => Promise<WatchedChange<T>>;
+/** Returns undefined for a change that is left out. */
+type ChangeConverter<T> = (change: WatchedChange) => Promise<WatchedChange<T> | undefined>;
 
 /** Like {@link Watcher}, with validated values and keys without the prefix. Created by `collection.watch`. */
 export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<WatchedChange<T>>, AsyncDisposable {
@@ -53,7 +54,7 @@ export class CollectionWatcher<T = unknown> implements AsyncIterableIterator<Wat
       const converted = await convert(change);
       this.#lastValidatedCursor = undefined;
       ({ cursor } = change);
-      yield converted;
+      if (converted !== undefined) yield converted;
     }
     return undefined;
   }

@@ -1,9 +1,10 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { ValueCodec } from '../../ports/value-codec.js';
+import { checkOptions } from '../../core/options/option-names.js';
 import { isList, type Entry } from '../calls/batch.js';
 import { batchResult } from '../calls/batch-result.js';
-import { CallGate } from '../calls/call-gate.js';
+import type { CallGate } from '../calls/call-gate.js';
+import { SCOPE, type CollectionScope } from '../calls/collection-scope.js';
 import { captureOptions, deepCopy } from '../calls/copy-arguments.js';
 import {
   BATCH_OPTION_NAMES,
@@ -43,7 +44,13 @@ import { allHaveOpIds, PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-e
 import type { DeletePrefixOptions, DeletePrefixResult } from '../bulk/delete-prefix.js';
 import { WATCH_OPTION_NAMES, type WatchOptions } from '../watch/watch-options.js';
 import type { Watcher } from '../watch/watcher.js';
+import { CollectionReads, splitOnInvalid, type ReadDefaults, type SkipOptions } from './collection-reads.js';
 import { CollectionWatcher } from './collection-watcher.js';
+import { INDEX_MARK } from './indexes/index-keys.js';
+import { CollectionIndex } from './indexes/index-reader.js';
+import { IndexedWrites, type CollectionDeps } from './indexes/indexed-writes.js';
+import { Indexes, type IndexOptions } from './indexes/indexes.js';
+import { Migration, type MigrateOptions, type MigrationResult } from './migration.js';
 
 /** The client methods that a collection uses. */
 export interface CollectionStore {
@@ -71,6 +78,21 @@ export type CollectionChange<Input, Output> = (
   read: GetResult<Output>,
 ) => Input | undefined | Promise<Input | undefined>;
 
+/** The names of the fields of a type, or of any of its alternatives. */
+type FieldName<T> = unknown extends T ? string : T extends unknown ? keyof T & string : never;
+
+export interface CollectionOptions<Output = unknown, IndexName extends string = string> {
+  /** The indexes by name. One that is not named after a field must list its `fields`. */
+  readonly indexes?:
+    | {
+        readonly [Name in IndexName]: IndexOptions<FieldName<Output>> &
+          (string extends Name ? unknown : Name extends FieldName<Output> ? unknown : { readonly fields: unknown });
+      }
+    | undefined;
+  /** The defaults of gets, scans, pages, counts and look-ups, which replace the client's. */
+  readonly reads?: ReadDefaults | undefined;
+}
+
 /** The smallest key suffix. Starting a range at `prefix + MIN_SUFFIX` excludes the key that equals the prefix. */
 const MIN_SUFFIX = '\0';
 /** The options that are copied even if they are inherited or getters. */
@@ -80,6 +102,7 @@ const COPIED_OPTION_NAMES = {
   ...PAGE_OPTION_NAMES,
   ...COUNT_OPTION_NAMES,
   ...WATCH_OPTION_NAMES,
+  onInvalid: true,
 };
 
 /**
@@ -90,36 +113,76 @@ const COPIED_OPTION_NAMES = {
  * after reading. An invalid value fails with INVALID_ARGUMENT: `error.issues` lists the problems, and for a stored
  * value `error.currentVersion` is the version to replace.
  */
-export class Collection<Input = unknown, Output = Input> {
+export class Collection<Input = unknown, Output = Input, IndexName extends string = string> {
   /** The prefix of the stored keys. `client.get(users.prefix + key)` reads a value without validation. */
   readonly prefix: string;
   readonly #store: CollectionStore;
   readonly #validator: SchemaCheck<Output>;
   readonly #gate: CallGate;
   readonly #hasSchema: boolean;
+  readonly #deps: CollectionDeps;
+  readonly #reads: CollectionReads<Output>;
+  readonly #indexes: Indexes;
+  /** Undefined if the collection declares no index. */
+  readonly #indexedWrites: IndexedWrites | undefined;
+  readonly #scope: CollectionScope;
 
   /** Internal: use `client.collection()`. Throws INVALID_ARGUMENT. */
   constructor(
     store: CollectionStore,
     prefix: string,
     schema: StandardSchema<Input, Output> | undefined,
-    codec: ValueCodec,
-    gate = new CallGate(),
+    deps: CollectionDeps,
+    options: CollectionOptions<Output, IndexName> = {},
   ) {
     const problem = boundProblem('the prefix of a collection', prefix);
     if (problem !== undefined) refuse(problem);
+    checkOptions('collection', options, { indexes: true, reads: true });
     this.prefix = prefix;
     this.#store = store;
-    this.#validator = new SchemaCheck(schema, codec);
-    this.#gate = gate;
+    this.#deps = deps;
+    this.#validator = new SchemaCheck(schema, deps.dispatch.codec);
+    this.#gate = deps.dispatch.gate;
     this.#hasSchema = schema !== undefined;
+    this.#reads = new CollectionReads(prefix, this.#validator, this.#gate, options.reads);
+    this.#indexes = new Indexes(prefix, options.indexes ?? {}, this.#validator, {
+      isEmpty: async () => (await this.scanKeys({ limit: 1, level: 'QUORUM', allowStale: false }).next()).done === true,
+      clusterTimeMs: () => deps.dispatch.clusterTimeMs(),
+    });
+    const writes = this.#indexes.declared.length === 0 ? undefined : new IndexedWrites(this.#indexes, deps);
+    this.#indexedWrites = writes;
+    this.#scope = { mutate: writes?.mutate.bind(writes) };
   }
 
   /** Internal: what a transaction needs to read and write a collection's keys. */
   static internalsOf<In, Out>(
     collection: Collection<In, Out>,
-  ): { storedKey: (key: string) => string; check: SchemaCheck<Out> } {
-    return { storedKey: (key) => collection.#prefixedKey(key), check: collection.#validator };
+  ): { storedKey: (key: string) => string; check: SchemaCheck<Out>; indexes: Indexes | undefined } {
+    const indexes = collection.#indexedWrites && collection.#indexes;
+    return { storedKey: (key) => collection.#prefixedKey(key), check: collection.#validator, indexes };
+  }
+
+  /** Returns one of the declared indexes, by which values can be read and paged. */
+  index(name: IndexName): CollectionIndex<Output> {
+    return new CollectionIndex(name, this.#indexes, this.#store, this.#reads);
+  }
+
+  /**
+   * Rewrites every value for which `change` returns one, and builds the indexes. Other clients may write meanwhile.
+   * Expiries are kept. If the call fails, repeat it to finish.
+   *
+   * @throws CONDITION_FAILED if two values are duplicates in a unique index.
+   * @example
+   * await users.migrate({ change: (user: any) => (user.tags ? undefined : { ...user, tags: [] }) });
+   */
+  migrate(options: MigrateOptions<Input> = {}): Promise<MigrationResult> {
+    const deps = {
+      store: this.#store,
+      indexes: this.#indexes,
+      validator: this.#validator,
+      range: this.#prefixedRange({}),
+    };
+    return this.#gate.runOuter('migrate', () => new Migration({ ...this.#deps, ...deps }, copyOptions(options)).run());
   }
 
   /** Like `client.get`, and validates the stored value. */
@@ -129,31 +192,31 @@ export class Collection<Input = unknown, Output = Input> {
     options?: ReadOptions<Known>,
   ): Promise<ReadResult<Output> | OrPlain<GetResult<Output>, Known>> {
     return this.#withSchema(async () =>
-      this.#validateReadResult(key, await this.#store.get(this.#prefixedKey(key), options)),
+      this.#validateReadResult(key, await this.#store.get(this.#prefixedKey(key), this.#withDefaults(options))),
     );
   }
 
   /** Like `client.put`, and validates the value first. */
   put(key: string, value: Input, options?: PutOptions): Promise<MutateResult> {
-    const captured = copyOptions(options);
+    const captured = this.#scoped(options);
     return this.#write(key, value, (stored, checked) => this.#store.put(stored, checked, captured));
   }
 
   /** Like `client.compareAndSet`, and validates the value first. */
   compareAndSet(key: string, value: Input, options: CompareAndSetOptions): Promise<MutateResult> {
-    const captured = copyOptions(options);
+    const captured = this.#scoped(options);
     return this.#write(key, value, (stored, checked) => this.#store.compareAndSet(stored, checked, captured));
   }
 
   /** Like `client.create`, and validates the value first. */
   create(key: string, value: Input, options?: CreateOptions): Promise<MutateResult> {
-    const captured = copyOptions(options);
+    const captured = this.#scoped(options);
     return this.#write(key, value, (stored, checked) => this.#store.create(stored, checked, captured));
   }
 
   /** Like `client.delete`. The stored value does not have to match the schema. */
   async delete(key: string, options?: DeleteOptions): Promise<MutateResult> {
-    return { ...(await this.#store.delete(this.#prefixedKey(key), options)), key };
+    return { ...(await this.#store.delete(this.#prefixedKey(key), this.#scoped(options))), key };
   }
 
   /** Like `client.update`, and validates both values. The stored parts that the function does not change are kept. */
@@ -180,7 +243,7 @@ export class Collection<Input = unknown, Output = Input> {
       written = await this.#validator.written(stored, next, found.value);
       return written.stored;
     };
-    const result = await this.#store.update(stored, changeStored, options);
+    const result = await (this.#indexedWrites ?? this.#store).update(stored, changeStored, options);
     if (result.value === undefined) return { ...result, key, value: undefined };
     if (result.value === written?.stored) return { ...result, key, value: written.value };
     // The value was left unchanged, or was written by an earlier call with the same opId.
@@ -199,7 +262,7 @@ export class Collection<Input = unknown, Output = Input> {
     keys: readonly string[],
     options?: ReadOptions<Known> & BatchOptions<AllSettled>,
   ): Promise<Entry<ReadResult<Output> | OrPlain<GetResult<Output>, Known>, AllSettled>[]> {
-    const captured = copyOptions(options);
+    const captured = this.#withDefaults(options);
     return batchResult('getMany', await this.#withSchema(() => this.#getMany(keys, captured)), captured);
   }
 
@@ -222,7 +285,7 @@ export class Collection<Input = unknown, Output = Input> {
     options?: PutManyOptions<AllSettled>,
   ): Promise<Entry<MutateResult, AllSettled>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
-    const [captured, isIdempotent] = [copyOptions(options), allHaveOpIds(entries)];
+    const [captured, isIdempotent] = [this.#scoped(options), allHaveOpIds(entries)];
     return batchResult(
       'putMany',
       await this.#withSchema(() => this.#putMany(entries, captured)),
@@ -254,7 +317,7 @@ export class Collection<Input = unknown, Output = Input> {
     if (!isList(keys)) return this.#store.deleteMany(keys, options);
     const asked = [...keys];
     const stored = asked.map((key) => this.#prefixedKey(key));
-    const captured = copyOptions(options);
+    const captured = this.#scoped(options);
     const entries = await this.#store.deleteMany(stored, settling(captured));
     return batchResult(
       'deleteMany',
@@ -265,51 +328,53 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Like `client.deletePrefix`, within the collection. `deletePrefix('', { all: true })` empties the collection. */
   deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult> {
-    return this.#store.deletePrefixIn(this.prefix, prefix, options);
+    return this.#store.deletePrefixIn(this.prefix, prefix, this.#scoped(options));
   }
 
-  /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */
-  scan(options?: ScanOptions): AsyncGenerator<ScanItem<Output>, void, undefined> {
-    const items = this.#validateScanItems(this.#store.scan(this.#prefixedRange(options)));
+  /** Like `client.scan`, within the collection. An invalid value ends the scan, unless `onInvalid` is set. */
+  scan(options?: ScanOptions & SkipOptions): AsyncGenerator<ScanItem<Output>, void, undefined> {
+    const [onInvalid, within] = splitOnInvalid(this.#listing(options));
+    const items = this.#validateScanItems(this.#store.scan(within), onInvalid);
     const next = items.next.bind(items);
     items.next = () => this.#withSchema(next);
     return items;
   }
 
-  /** Like `client.page`, within the collection. Rejects if any value is invalid. */
-  async page(options?: PageOptions): Promise<Page<Output>> {
+  /** Like `client.page`, within the collection. Rejects if any value is invalid, unless `onInvalid` is set. */
+  async page(options?: PageOptions & SkipOptions): Promise<Page<Output>> {
     return this.#withSchema(async () => {
-      const { items, pagination } = await this.#store.page(this.#prefixedRange(options));
-      return { items: await Promise.all(items.map((item) => this.#validateScanItem(item))), pagination };
+      const [onInvalid, within] = splitOnInvalid(this.#listing(options));
+      const { items, pagination } = await this.#store.page(within);
+      return { items: await this.#reads.items(items, onInvalid), pagination };
     });
   }
 
   /** Like `client.scanKeys`, within the collection. Values are not validated. */
   scanKeys(options?: ScanOptions): AsyncGenerator<string, void, undefined> {
-    return this.#stripKeyPrefixes(this.#store.scanKeys(this.#prefixedRange(options)));
+    return this.#stripKeyPrefixes(this.#store.scanKeys(this.#listing(options)));
   }
 
   /** Like `client.pageKeys`, within the collection. Values are not validated. */
   async pageKeys(options?: PageOptions): Promise<KeysPage> {
-    const { keys, pagination } = await this.#store.pageKeys(this.#prefixedRange(options));
+    const { keys, pagination } = await this.#store.pageKeys(this.#listing(options));
     return { keys: keys.map((key) => key.slice(this.prefix.length)), pagination };
   }
 
   /** Like `client.count`, within the collection. Values are not validated. */
   async count(options?: CountOptions): Promise<number> {
-    return this.#store.count(this.#prefixedRange(options));
+    return this.#store.count(this.#listing(options));
   }
 
-  /** Like `client.watch`, within the collection. An invalid value ends the watch with an error that names the key. */
-  watch(options?: WatchOptions): CollectionWatcher<Output> {
-    const within =
+  /** Like `client.watch`, within the collection. An invalid value ends the watch, unless `onInvalid` is set. */
+  watch(options?: WatchOptions & SkipOptions): CollectionWatcher<Output> {
+    const [onInvalid, within] = splitOnInvalid(
       options?.key === undefined
         ? this.#prefixedRange(options)
-        : { ...copyOptions(options), key: this.#prefixedKey(options.key) };
-    return new CollectionWatcher(this.#store.watch(within), async (change) => {
-      const value = change.deleted ? undefined : await this.#validator.read(change.key, change.value, change.version);
-      return tagWithOrigin(change, { ...change, key: change.key.slice(this.prefix.length), value });
-    });
+        : { ...copyOptions(options), key: this.#prefixedKey(options.key) },
+    );
+    return new CollectionWatcher(this.#store.watch(within), async (change) =>
+      change.key.includes(INDEX_MARK) ? undefined : this.#reads.convert(change, onInvalid),
+    );
   }
 
   /** Runs a call that validates values. A schema may delay the call's request, or use the client itself. */
@@ -319,7 +384,25 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** Adds the prefix. An empty or non-string key is passed through, so that the client rejects it. */
   #prefixedKey(key: string): string {
-    return typeof key === 'string' && key !== '' ? this.prefix + key : key;
+    if (typeof key !== 'string' || key === '') return key;
+    const stored = this.prefix + key;
+    if (stored.includes(INDEX_MARK)) refuse('keys that contain U+10FFFF followed by "index/" are reserved for indexes');
+    return stored;
+  }
+
+  /** Copies the options of a write. With indexes, the client then runs the write as a transaction. */
+  #scoped<Options>(options: Options): Options {
+    const copy = copyOptions(options);
+    const isValid = copy === undefined || (isObject(copy) && !Array.isArray(copy));
+    return isValid && this.#indexedWrites !== undefined ? { ...copy, [SCOPE]: this.#scope } : copy;
+  }
+
+  #withDefaults<Options extends GetOptions>(options: Options | undefined): Options | undefined {
+    return this.#reads.withDefaults(copyOptions(options));
+  }
+
+  #listing<Options extends ScanOptions>(options: Options | undefined): Options & RangeOptions {
+    return this.#reads.withDefaults(this.#prefixedRange(options));
   }
 
   async #validateReadResult(key: string, result: GetResult): Promise<GetResult<Output>> {
@@ -362,7 +445,12 @@ export class Collection<Input = unknown, Output = Input> {
     const within = { prefix: this.prefix, from: this.prefix + MIN_SUFFIX };
     if (prefix !== undefined && prefix !== '') within.prefix = this.#prefixedKey(prefix);
     if (from !== undefined && from !== '') within.from = this.#prefixedKey(from);
-    return { ...copyOptions(options)!, ...within, to: to === undefined ? undefined : this.#prefixedKey(to) };
+    return {
+      ...copyOptions(options)!,
+      ...within,
+      [SCOPE]: this.#scope,
+      to: to === undefined ? undefined : this.#prefixedKey(to),
+    };
   }
 
   async *#stripKeyPrefixes(keys: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
@@ -371,13 +459,12 @@ export class Collection<Input = unknown, Output = Input> {
 
   async *#validateScanItems(
     items: AsyncGenerator<ScanItem, void, undefined>,
+    onInvalid: SkipOptions['onInvalid'],
   ): AsyncGenerator<ScanItem<Output>, void, undefined> {
-    for await (const item of items) yield await this.#validateScanItem(item);
-  }
-
-  async #validateScanItem(item: ScanItem): Promise<ScanItem<Output>> {
-    const value = await this.#validator.read(item.key, item.value, item.version);
-    return tagWithOrigin(item, { ...item, key: item.key.slice(this.prefix.length), value });
+    for await (const stored of items) {
+      const item = await this.#reads.convert(stored, onInvalid);
+      if (item !== undefined) yield item;
+    }
   }
 }
 

@@ -37,6 +37,12 @@ export class SchemaCheck<Output> {
     });
   }
 
+  /** Returns the value that readers get for a stored value, or undefined if it is invalid. */
+  async outputOf(stored: unknown): Promise<unknown> {
+    const result = this.#schema && (await validateWithSchema(this.#schema, stored));
+    return result?.issues === undefined ? result?.value : undefined;
+  }
+
   /**
    * Validates a value before a write, and returns the form to store. `previous` is the stored value that the caller read
    * and now changes. Without it, the write replaces the whole value.

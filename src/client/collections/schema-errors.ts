@@ -1,6 +1,5 @@
 /** The errors of a collection's schema checks. */
 import { FulcrumError, type ValueIssue } from '../../core/errors.js';
-import { refuse } from '../calls/settings.js';
 import type { SchemaIssue } from './standard-schema.js';
 import type { Path } from './value-diff.js';
 
@@ -10,7 +9,7 @@ const ISSUES_IN_MESSAGE = 3;
 export function throwInvalidNewValue(key: string, found: readonly SchemaIssue[]): never {
   const issues = issuesOf(found);
   const message = `the value for ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. Nothing was sent`;
-  throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, issues });
+  throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, key, issues });
 }
 
 export function throwInvalidStoredValue(
@@ -23,7 +22,7 @@ export function throwInvalidStoredValue(
     `the value stored under ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. It is unchanged; to fix it, ` +
     `compareAndSet a valid value with expect: ${JSON.stringify(version)} (currentVersion of this error)`;
   const details = { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } as const;
-  throw new FulcrumError({ ...details, issues, currentVersion: version });
+  throw new FulcrumError({ ...details, key, issues, currentVersion: version });
 }
 
 export function issuesOf(issues: readonly SchemaIssue[]): ValueIssue[] {
@@ -47,5 +46,6 @@ export function nameOf(path: Path): string {
 }
 
 export function refuseForSchema(key: string, problem: string): never {
-  refuse(`the value for ${JSON.stringify(key)} cannot be stored with this schema: ${problem}. Nothing was sent`);
+  const message = `the value for ${JSON.stringify(key)} cannot be stored with this schema: ${problem}. Nothing was sent`;
+  throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, key });
 }

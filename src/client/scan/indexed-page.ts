@@ -12,7 +12,7 @@ import { runBatch } from '../calls/batch.js';
 import { requestPage, startPageCall } from './request-page.js';
 import { GetCall } from '../calls/get-call.js';
 import { listIndexedKeys } from './list-call.js';
-import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
+import { isOmitted, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
 import { isLockQueue } from '../../core/requests/lock-queue.js';
 import { withoutDecoding } from './raw-value-reader.js';
 
@@ -87,7 +87,7 @@ class PageReader {
     const [level, limit] = [this.listingLevel, this.#nextFetchSize];
     const query = { ...rest, level, limit, returns: 'candidates', graceMs: LIST_GRACE_MS } as const;
     const page = await (engine.nodes.isExternal ? listIndexedKeys : requestPage)(engine, query, this.plan);
-    this.#listed = [...page.keys];
+    this.#listed = page.keys.filter((key) => !isOmitted(this.plan, key));
     this.#listedThrough = page.through;
     this.#examinedCount += this.#nextFetchSize;
     // If another fetch is needed, the range is probably full of deleted keys, so request more records.

@@ -6,6 +6,7 @@ import type { ValueCodec } from '../../ports/value-codec.js';
 import { toGetResult, type GetResult } from '../results.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Engine } from '../calls/engine.js';
+import { AFTER_INDEX_IDS, INDEX_MARK } from '../collections/indexes/index-keys.js';
 import type { PageRequestOptions } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 
@@ -20,6 +21,8 @@ export interface PagePlan extends PageRequestOptions {
   readonly range: KeyRange;
   readonly level: Level;
   readonly allowStale: boolean | undefined;
+  /** Whether the keys of collections' indexes are left out. */
+  readonly omitsIndexes?: boolean;
   readonly returns: 'values' | 'keys';
   /** The maximum number of items. */
   readonly items: number;
@@ -29,6 +32,17 @@ export interface PagePlan extends PageRequestOptions {
   readonly skip: number;
   /** A soft deadline, after which a partial page is returned if at least one key has been processed. */
   readonly softDeadlineMs: number;
+}
+
+export function isOmitted({ omitsIndexes }: PagePlan, key: string): boolean {
+  return omitsIndexes === true && key.includes(INDEX_MARK);
+}
+
+/** Moves a position that lies among the omitted keys of an index past all of them. */
+export function pastOmitted(plan: PagePlan, position: string): string {
+  if (!isOmitted(plan, position)) return position;
+  const start = position.slice(0, position.indexOf(INDEX_MARK) + INDEX_MARK.length);
+  return plan.range.reverse ? start : start + AFTER_INDEX_IDS;
 }
 
 export interface PageResult {
@@ -63,7 +77,7 @@ export function* decodeItems({ keys, replies }: PageResult, codec: ValueCodec): 
 }
 
 /** Converts a read result to a scan item. The read must have found a value. */
-function toScanItem({ key, value, version, expiresAtMs, receipt }: GetResult): ScanItem {
+export function toScanItem({ key, value, version, expiresAtMs, receipt }: GetResult): ScanItem {
   if (expiresAtMs === undefined) return { key, value, version: version!, receipt };
   return { key, value, version: version!, receipt, expiresAtMs };
 }

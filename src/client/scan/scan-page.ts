@@ -7,7 +7,7 @@ import type { PageReply, ValueReply } from '../../core/requests/request.js';
 import { rangeAfterKey } from '../../core/scan/key-range.js';
 import { readError } from '../failures.js';
 import { readIndexedPage } from './indexed-page.js';
-import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
+import { isOmitted, pastOmitted, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
 import { requestPage } from './request-page.js';
 import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import { createRawValueReader } from './raw-value-reader.js';
@@ -41,8 +41,8 @@ async function readCoordinatedPage(deps: PageDeps, plan: PagePlan): Promise<Page
     );
     if (isSkipping) skip -= (await visibleKeys(deps, plan, reply.keys)).length;
     else if (plan.returns === 'keys') page.keys.push(...(await visibleKeys(deps, plan, reply.keys)));
-    else if (!page.add(reply)) return page;
-    page.position = reply.through ?? undefined;
+    else if (!page.add(reply, plan)) return page;
+    page.position = reply.through === null ? undefined : pastOmitted(plan, reply.through);
     if (page.position === undefined) return page;
     const isLate = !isSkipping && engine.now() >= plan.softDeadlineMs;
     if (isLate || page.count >= plan.enough || page.isLarge) return page;
@@ -50,8 +50,9 @@ async function readCoordinatedPage(deps: PageDeps, plan: PagePlan): Promise<Page
   }
 }
 
-/** Removes the lock queues from listed keys. Throws if a read fails, because an offset or count could then be wrong. */
-async function visibleKeys(deps: PageDeps, plan: PagePlan, keys: readonly string[]): Promise<readonly string[]> {
+/** Removes lock queues and omitted keys. Throws if a read fails, because an offset or count could then be wrong. */
+async function visibleKeys(deps: PageDeps, plan: PagePlan, listed: readonly string[]): Promise<readonly string[]> {
+  const keys = listed.filter((key) => !isOmitted(plan, key));
   const doubtful = keys.filter(mayBeLockQueue);
   const values = await Promise.all(doubtful.map(createRawValueReader(deps, plan)));
   const hidden = new Set(doubtful.filter((key, at) => values[at]!.value === null || isLockQueue(key, values[at]!)));
@@ -74,10 +75,10 @@ class PageBuilder implements PageResult {
   }
 
   /** Appends a reply's items. Returns false if the byte limit ended the page before the last one. */
-  add({ keys, items }: PageReply): boolean {
+  add({ keys, items }: PageReply, plan: PagePlan): boolean {
     for (let at = 0; at < items.length; at += 1) {
       const key = keys[at]!;
-      if (isLockQueue(key, items[at]!)) continue;
+      if (isLockQueue(key, items[at]!) || isOmitted(plan, key)) continue;
       this.#bytes += utf8Length(key) + items[at]!.value!.length;
       if (this.count > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
       this.keys.push(key);

@@ -9,6 +9,7 @@ import { afterSending } from '../../ports/clock.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
+import { SCOPE, scopeOf } from '../calls/collection-scope.js';
 import type { StaleReadOptions } from '../calls/options.js';
 import { Cursors } from './cursors.js';
 import { flattenPages } from './flatten-pages.js';
@@ -43,6 +44,7 @@ const SOFT_DEADLINE_SHARE = 0.5;
 /** The options that apply to each page. */
 interface PageTerms {
   readonly allowStale: boolean | undefined;
+  readonly omitsIndexes: boolean;
   readonly timeoutMs: number;
   readonly isExtendable: boolean;
   readonly signal: AbortSignal | undefined;
@@ -103,12 +105,14 @@ export class Scanner {
     return this.#iterate(options, KEY_PROJECTION);
   }
 
-  count({ prefix, from, to, level, allowStale, timeoutMs, signal, onProgress }: CountOptions): Promise<number> {
+  count(options: CountOptions): Promise<number> {
+    const { prefix, from, to, level, allowStale, timeoutMs, signal, onProgress } = options;
+    const terms = { prefix, from, to, level, allowStale, timeoutMs, signal, [SCOPE]: scopeOf(options) };
     checkOnProgress(onProgress);
     const { gate } = this.deps.engine;
     const start = async (): Promise<number> => {
       let count = 0;
-      for await (const keys of this.#scan({ prefix, from, to, level, allowStale, timeoutMs, signal }, KEY_PROJECTION)) {
+      for await (const keys of this.#scan(terms, KEY_PROJECTION)) {
         count += keys.length;
         await gate.callBack(() => onProgress?.({ count }));
       }
@@ -220,7 +224,7 @@ export class Scanner {
     }
   }
 
-  readonly #read: PageReader = (plan, { allowStale, timeoutMs, isExtendable, signal }) => {
+  readonly #read: PageReader = (plan, { allowStale, omitsIndexes, timeoutMs, isExtendable, signal }) => {
     const nowMs = this.deps.engine.exactNow();
     const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, returns, items, enough, skip } = plan;
@@ -229,6 +233,7 @@ export class Scanner {
       anchor,
       level,
       allowStale,
+      omitsIndexes,
       returns,
       items,
       enough,
@@ -251,6 +256,13 @@ export class Scanner {
   #termsOf(options: StaleReadOptions): PageTerms {
     const { allowStale = this.settings.allowStale, timeoutMs = this.settings.timeoutMs } = options;
     const isExtendable = options.timeoutMs === undefined && this.settings.hasDefaultTimeout;
-    return { allowStale, timeoutMs: checkTimeout('timeoutMs', timeoutMs), isExtendable, signal: signalOf(options) };
+    const omitsIndexes = scopeOf(options) !== undefined;
+    return {
+      allowStale,
+      omitsIndexes,
+      timeoutMs: checkTimeout('timeoutMs', timeoutMs),
+      isExtendable,
+      signal: signalOf(options),
+    };
   }
 }

@@ -16,6 +16,8 @@ type ExpectedVersion = string | Pick<GetResult, 'found' | 'version'> | Pick<Scan
 interface KeyScope {
   readonly storedKey: (key: string) => string;
   readonly check?: SchemaCheck<unknown>;
+  /** Set if the collection has indexes. */
+  readonly indexes?: unknown;
 }
 
 const UNPREFIXED_SCOPE: KeyScope = { storedKey: (key) => key };
@@ -58,7 +60,7 @@ export class AtomicOperation<Input = unknown> {
 
   /** Stores a copy of the value. */
   put(key: string, value: Input, options: AtomicPutOptions = {}): this {
-    const stored = this.#scope.storedKey(key);
+    const stored = this.#keyToReplace(key);
     const validate: Validate = () =>
       this.#scope.check?.written(stored, value, this.#previousValues.get(stored)) ?? { stored: value };
     this.#builder.write(stored, (deps) => buildPut(deps, validate, options));
@@ -67,7 +69,7 @@ export class AtomicOperation<Input = unknown> {
 
   delete(key: string, options?: never): this {
     checkDeleteOptions(options);
-    this.#builder.write(this.#scope.storedKey(key), () => DELETION);
+    this.#builder.write(this.#keyToReplace(key), () => DELETION);
     this.#previousValues.delete(this.#scope.storedKey(key));
     return this;
   }
@@ -103,6 +105,14 @@ export class AtomicOperation<Input = unknown> {
    */
   commit(options: CommitOptions = {}): Promise<CommitResult> {
     return this.#builder.commit(options);
+  }
+
+  #keyToReplace(key: string): string {
+    if (this.#scope.indexes !== undefined)
+      refuse(
+        'atomic() reads nothing, so it cannot keep the indexes of a collection. Nothing was sent; use transaction',
+      );
+    return this.#scope.storedKey(key);
   }
 }
 

@@ -8,12 +8,13 @@ import * as failures from '../failures.js';
 import { checkAttempts } from '../update/retry-limits.js';
 import { ContendedKeys } from './contended-keys.js';
 import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
+import { RecordedResult, type ResultDeps } from './recorded-result.js';
 import { TRANSACTION_OPTION_NAMES, type TransactionOptions } from './types.js';
 
 const UNSENT_CALL_SUMMARY = { title: 'transaction', mutates: true, isSafeToRepeat: false, unresolved: 0 };
 
 export class FunctionRunner {
-  readonly #context: TransactionContext;
+  readonly #context: TransactionContext & ResultDeps;
   readonly #aborts = new Aborts<PendingTransaction>((call, reason) =>
     call.interrupt(failures.aborted(UNSENT_CALL_SUMMARY, reason)),
   );
@@ -21,7 +22,7 @@ export class FunctionRunner {
 
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
-    context: Omit<TransactionContext, 'contended'>,
+    context: Omit<TransactionContext, 'contended'> & ResultDeps,
   ) {
     this.#context = { ...context, contended: new ContendedKeys(context.clock) };
   }
@@ -58,13 +59,14 @@ export class FunctionRunner {
   #buildPlan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {
     if (typeof run !== 'function') refuse('transaction takes a function, such as async (tx) => { … }');
     checkOptions('transaction', options, TRANSACTION_OPTION_NAMES);
-    const { opId, attempts, onReceipt, timeoutMs = this.settings.timeoutMs } = options;
+    const { opId, request, attempts, onReceipt, timeoutMs = this.settings.timeoutMs } = options;
     if (onReceipt !== undefined && typeof onReceipt !== 'function') refuse('onReceipt must be a function');
     return {
       run,
       timeoutMs: checkTimeout('timeoutMs', timeoutMs),
       attemptsMax: checkAttempts(attempts),
       opId: opId === undefined ? undefined : checkIdempotencyKey(opId),
+      recorded: opId === undefined ? undefined : new RecordedResult(this.#context, opId, request),
       signal: signalOf(options),
     };
   }

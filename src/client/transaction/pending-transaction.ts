@@ -12,6 +12,7 @@ import { CONTENDED_LATENCY_MS, timeReserveMs } from '../../core/limits/time-rese
 import { runTransactionCallback, type CallbackResult } from './run-callback.js';
 import { ReservedReads, type ReadContext } from './reserved-reads.js';
 import { ReadWriteSet } from './read-write-set.js';
+import type { RecordedResult } from './recorded-result.js';
 import type { Transaction } from './transaction.js';
 import type { RequestSender } from './request-sender.js';
 
@@ -32,6 +33,8 @@ export interface TransactionPlan {
   readonly timeoutMs: number;
   readonly attemptsMax: number;
   readonly opId: string | undefined;
+  /** Set if there is an `opId`. */
+  readonly recorded: RecordedResult | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -78,7 +81,7 @@ export class PendingTransaction {
       for (let attempts = 1; ; attempts += 1) {
         const evaluated = await this.#unlessInterrupted(() => this.#runCallback());
         const result = await this.#commit(evaluated.items, attempts);
-        if (!(result instanceof FulcrumError)) return this.#complete(evaluated, result);
+        if (!(result instanceof FulcrumError)) return await this.#complete(evaluated, result);
         this.#hasConflicted = true;
         if (result.key !== undefined) this.context.contended.mark(result.key);
         if (attempts === attemptsMax) throw tooManyAttempts(attempts, result);
@@ -123,7 +126,7 @@ export class PendingTransaction {
 
   #runCallback(): Promise<CallbackResult> {
     this.#buffer = new ReadWriteSet(this.context, (key) => this.#reads.read(key));
-    return runTransactionCallback(this.plan.run, this.#buffer).catch((error: unknown) => {
+    return runTransactionCallback(this.plan.run, this.#buffer, this.plan.recorded).catch((error: unknown) => {
       throw this.#explainTimeout(error);
     });
   }
@@ -156,9 +159,10 @@ export class PendingTransaction {
     return timeReserveMs(this.plan.timeoutMs, action === 'try' && this.#isContended ? CONTENDED_LATENCY_MS : readMs);
   }
 
-  #complete({ outcome, items }: CallbackResult, receipt: Receipt | undefined): TransactionResult {
+  async #complete({ outcome, items }: CallbackResult, receipt: Receipt | undefined): Promise<TransactionResult> {
     // Another call with this opId has committed, so this run's outcome was neither validated nor applied.
-    if (receipt?.replayed === true) return { value: undefined, receipt };
+    if (receipt?.replayed === true)
+      return { value: await this.plan.recorded?.replay(this.plan, this.#deadlineMs), receipt };
     for (const { key, write } of items) this.context.contended.committed(key, write !== null);
     if ('error' in outcome) throw outcome.error;
     return { value: outcome.value, receipt };

@@ -8,10 +8,12 @@ import {
   type TransactionItem,
 } from '../../core/register/transaction.js';
 import type { Clock } from '../../ports/clock.js';
-import type { ValueCodec } from '../../ports/value-codec.js';
+import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { parseExpectOption } from '../calls/writes.js';
+import { IndexMaintenance } from '../collections/indexes/index-maintenance.js';
+import type { Indexes } from '../collections/indexes/indexes.js';
 import type { MaybePromise } from '../collections/maybe-promise.js';
 import type { EncodedReadResult } from '../update/key-requests.js';
 import { expectedVersion } from '../update/pending-update.js';
@@ -23,7 +25,7 @@ interface BufferedKey {
   read?: Promise<EncodedReadResult>;
   /** A promise if an asynchronous schema validates the value. */
   writes?: MaybePromise<KeyWrites>;
-  /** The combination of `writes`, set by `finish`. */
+  /** The write to commit: the combination of `writes`, set by `finish`, or one that the SDK has added. */
   write?: ItemWrite;
 }
 
@@ -31,6 +33,8 @@ export class ReadWriteSet {
   readonly #keys = new Map<string, BufferedKey>();
   /** One promise per call of `get`, which resolves when the call ends. */
   readonly #pendingReads: Promise<void>[] = [];
+  /** The indexed collections that the transaction writes, by prefix. */
+  readonly #maintenance = new Map<string, IndexMaintenance>();
   #phase: 'running' | 'returned' | 'ended' = 'running';
   /** The first key that was written after the function had returned. */
   #keyWrittenAfterReturn: string | undefined;
@@ -57,9 +61,9 @@ export class ReadWriteSet {
   async #get(key: string): Promise<TransactionRead> {
     const { writes } = this.#getOrAddEntry(key);
     const { encoded, version, expiresAtMs } =
-      writes === undefined ? await this.#readOnce(key) : stateAfterWrite(await this.#valueAfterWrites(key, writes));
+      writes === undefined ? await this.stored(key) : stateAfterWrite(await this.#valueAfterWrites(key, writes));
     if (encoded === undefined) return { key, found: false, value: undefined, version: undefined, expiresAtMs };
-    return { key, found: true, value: this.deps.codec.decode(encoded.bytes, encoded.encoding), version, expiresAtMs };
+    return { key, found: true, value: this.decode(encoded), version, expiresAtMs };
   }
 
   put(key: string, validate: Validate, options: AtomicPutOptions): void {
@@ -82,7 +86,8 @@ export class ReadWriteSet {
   /**
    * Called when the function has returned. Waits for its remaining reads and for the code that they resume, and rejects
    * if that code writes: it may also have thrown unnoticed, so its writes cannot be taken as complete. Also rejects if
-   * an asynchronous schema has refused a written value, or if an increment is known to be refused.
+   * an asynchronous schema has refused a written value, or if an increment is known to be refused. Then adds the
+   * changes of index entries.
    */
   async finish(): Promise<void> {
     if (this.#phase === 'running') this.#phase = 'returned';
@@ -97,6 +102,7 @@ export class ReadWriteSet {
     }
     this.end();
     if (this.#keyWrittenAfterReturn !== undefined) refuseLateWrite(this.#keyWrittenAfterReturn);
+    await Promise.all(this.#maintenance.values().map((maintenance) => maintenance.run()));
   }
 
   /**
@@ -113,8 +119,43 @@ export class ReadWriteSet {
     return items;
   }
 
-  #readOnce(key: string): Promise<EncodedReadResult> {
-    return (this.#getOrAddEntry(key).read ??= this.read(key));
+  // The following methods are for the SDK's own keys and writes, and also work after the function has returned.
+
+  /** Returns the key's state before the transaction. The key is read once, and the commit checks it. */
+  stored(key: string): Promise<EncodedReadResult> {
+    return (this.#entry(key).read ??= this.read(key));
+  }
+
+  finalWrite(key: string): ItemWrite | undefined {
+    return this.#keys.get(key)?.write;
+  }
+
+  /** Returns the key's value after its final write. A sum that only the node knows counts as no value. */
+  async finalValue(key: string): Promise<unknown> {
+    const write = this.finalWrite(key);
+    if (isAddition(write ?? null)) return undefined;
+    return this.decode((write === undefined ? await this.stored(key) : stateAfterWrite(write as ValueWrite)).encoded);
+  }
+
+  setFinalWrite(key: string, write: ValueWrite): void {
+    this.#entry(key).write = write;
+  }
+
+  setFinalValue(key: string, value: unknown, ttlMs = 0): void {
+    const { bytes, encoding } = this.deps.dispatch.encode(value);
+    this.setFinalWrite(key, { value: bytes, encoding, ttlMs });
+  }
+
+  get hasWrites(): boolean {
+    return this.#keys.values().some(({ write }) => write !== undefined);
+  }
+
+  decode(encoded: EncodedValue | undefined): unknown {
+    return encoded && this.deps.codec.decode(encoded.bytes, encoded.encoding);
+  }
+
+  maintenanceOf(indexes: Indexes): IndexMaintenance {
+    return this.#maintenance.getOrInsertComputed(indexes.prefix, () => new IndexMaintenance(indexes, this));
   }
 
   /**
@@ -124,7 +165,7 @@ export class ReadWriteSet {
     const writes = await pending;
     const [first, ...rest] = writes;
     if (!isAddition(first)) return applyWrites(key, first, rest);
-    const { encoded } = await this.#readOnce(key);
+    const { encoded } = await this.stored(key);
     const stored = encoded && { value: encoded.bytes, encoding: encoded.encoding, ttlMs: KEEP_EXPIRY };
     return applyWrites(key, stored ?? DELETION, writes);
   }
@@ -142,6 +183,10 @@ export class ReadWriteSet {
   #getOrAddEntry(key: string): BufferedKey {
     if (this.#phase === 'ended')
       refuse('the transaction has ended, so this call had no effect. Use `tx` only until its function returns');
+    return this.#entry(key);
+  }
+
+  #entry(key: string): BufferedKey {
     checkKey(key);
     let buffered = this.#keys.get(key);
     if (buffered === undefined && this.#keys.size === TRANSACTION_KEYS_MAX) throwTooManyKeys();

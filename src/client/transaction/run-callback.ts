@@ -3,6 +3,7 @@ import { invalidArgument } from '../../core/errors.js';
 import { transactionOf, type TransactionItem } from '../../core/register/transaction.js';
 import { transactionProblem } from '../../core/requests/transaction-limits.js';
 import type { ReadWriteSet } from './read-write-set.js';
+import type { RecordedResult } from './recorded-result.js';
 import { Transaction } from './transaction.js';
 
 export interface CallbackResult {
@@ -19,11 +20,14 @@ export interface CallbackResult {
 export async function runTransactionCallback(
   run: (tx: Transaction) => unknown,
   buffer: ReadWriteSet,
+  recorded: RecordedResult | undefined,
 ): Promise<CallbackResult> {
   let outcome: CallbackResult['outcome'];
   try {
-    outcome = { value: await run(new Transaction(buffer)) };
+    const value = await run(new Transaction(buffer));
     await buffer.finish();
+    recorded?.addTo(buffer, value);
+    outcome = { value };
   } catch (error) {
     outcome = { error };
   }

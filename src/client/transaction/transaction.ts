@@ -26,6 +26,11 @@ export class Transaction {
     this.#buffer = buffer;
   }
 
+  /** Internal: for the writes and migrations of collections. */
+  static bufferOf(tx: Transaction): ReadWriteSet {
+    return tx.#buffer;
+  }
+
   /** Returns the value after this transaction's writes so far. The key is read at most once, at QUORUM. */
   get<T = unknown>(key: string): Promise<TransactionRead<T>> {
     return this.#buffer.get(key, (read) => read as TransactionRead<T>);
@@ -65,8 +70,9 @@ export class Transaction {
   collection<Input, Output>(collection: Collection<Input, Output>): TransactionView<Input, Output> {
     if (!(collection instanceof Collection))
       refuse('tx.collection takes the result of client.collection(prefix), from the same copy of the SDK');
-    const { storedKey, check } = Collection.internalsOf(collection);
+    const { storedKey, check, indexes } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
+    const keepIndexed = (key: string): void => void (indexes && buffer.maintenanceOf(indexes).keys.add(key));
     return {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {
@@ -78,14 +84,16 @@ export class Transaction {
             value: await check.read(read.key, read.value, read.version),
           });
         }),
-      put: (key, value, options = {}) =>
-        buffer.put(
-          storedKey(key),
-          () => check.written(storedKey(key), value, this.#previousValues.get(storedKey(key))),
-          options,
-        ),
+      put: (key, value, options = {}) => {
+        const stored = storedKey(key);
+        buffer.put(stored, () => check.written(stored, value, this.#previousValues.get(stored)), options);
+        keepIndexed(key);
+      },
       increment: (key, by, options) => this.increment(storedKey(key), by, options),
-      delete: (key, options?: never) => this.delete(storedKey(key), options),
+      delete: (key, options?: never) => {
+        this.delete(storedKey(key), options);
+        keepIndexed(key);
+      },
     };
   }
 }

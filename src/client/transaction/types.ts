@@ -39,9 +39,14 @@ export interface CommitOptions extends SnapshotOptions {
 export interface TransactionOptions extends SnapshotOptions {
   /**
    * An idempotency key. For 24 hours, at most one transaction with this `opId` writes, whichever process runs it. Later
-   * calls resolve with undefined.
+   * calls resolve with the result of that one, and their receipt has `replayed: true`.
    */
   readonly opId?: string | undefined;
+  /**
+   * Any storable value that identifies what was asked, such as a route and its body. A call that repeats the `opId`
+   * with another request fails with OP_MISMATCH. Only a hash is stored, and only with an `opId`.
+   */
+  readonly request?: unknown;
   /** How often the function may run before the transaction gives up with CONDITION_FAILED. Default: 25. */
   readonly attempts?: number | undefined;
   /** Receives the commit's receipt before the call resolves. An exception is rethrown as an uncaught exception. */
@@ -78,6 +83,7 @@ export type TransactionResolution = Pick<Resolution, 'outcome' | 'receipt' | 're
 export const COMMIT_OPTION_NAMES: OptionNames<CommitOptions> = { ...RESOLVE_OPTION_NAMES, opId: true };
 export const TRANSACTION_OPTION_NAMES: OptionNames<TransactionOptions> = {
   ...COMMIT_OPTION_NAMES,
+  request: true,
   attempts: true,
   onReceipt: true,
 };

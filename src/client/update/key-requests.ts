@@ -30,7 +30,7 @@ export interface EncodedReadResult extends Omit<GetResult, 'value'> {
 }
 
 /** Returns a random, well-formed version that matches no stored value. */
-export function unusedVersion({ clock, random }: UpdateContext): Version {
+export function unusedVersion({ clock, random }: Pick<UpdateContext, 'clock' | 'random'>): Version {
   return {
     time: Math.max(1, Math.floor(clock.physicalMicros())),
     incarnation: random.hex64(),

@@ -26,6 +26,7 @@ import {
   REQUIRED_RIGHTS,
   type KeyRight,
 } from '../../core/access/required-rights.js';
+import { resultPrefixOf } from '../../core/access/result-keys.js';
 
 /** The grants and key prefix that authorized the last request. */
 interface AuthorizedPrefix {
@@ -52,7 +53,7 @@ export class AuthorizedKv implements Kv {
     const { grants } = who;
     if (grants === undefined) return this.#refuse(who, 'read', '', done);
     if (isRangeRequest(request)) return this.#list(request, grants, done, caller);
-    const missing = this.#missingRight(grants, request);
+    const missing = this.#missingRight(who.name, grants, request);
     if (missing !== undefined) return this.#refuse(who, ...missing, done);
     const isWriteOnly =
       request.kind === 'mutate' && !isTransaction(request) && !this.#hasRight(grants, 'read', request.key);
@@ -60,19 +61,22 @@ export class AuthorizedKv implements Kv {
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
-    const grants = caller?.who?.grants;
-    const isAllowed = grants !== undefined && this.#missingRight(grants, request) === undefined;
+    const { name, grants } = caller?.who ?? ANONYMOUS;
+    const isAllowed = grants !== undefined && this.#missingRight(name, grants, request) === undefined;
     return isAllowed ? this.kv.tryLocalRead?.(request, caller) : undefined;
   }
 
   /** Returns the first right that the request needs and the user lacks, and its key. */
-  #missingRight(grants: Grants, request: GetRequest | MutateRequest): [KeyRight, string] | undefined {
+  #missingRight(user: string, grants: Grants, request: GetRequest | MutateRequest): [KeyRight, string] | undefined {
     if (grants.admin[0] === '') return undefined;
+    const isWriter = grants.write.length + grants.admin.length > 0;
     const missing = findInKeyUses(request, (use, key): [KeyRight, string] | undefined => {
-      for (const right of REQUIRED_RIGHTS[use]) if (!this.#hasRight(grants, right, key)) return [right, key];
+      for (const right of REQUIRED_RIGHTS[use])
+        if (!this.#hasRight(grants, right, key) && !(isWriter && key.startsWith(resultPrefixOf(user))))
+          return [right, key];
       return undefined;
     });
-    if (missing !== undefined || grants.write.length + grants.admin.length > 0) return missing;
+    if (missing !== undefined || isWriter) return missing;
     return needsAnyWriteRight(request) ? ['write', findInKeyUses(request, (_, key) => key) ?? ''] : undefined;
   }
 

@@ -1,7 +1,11 @@
 import test from 'ava';
 import { type } from 'arktype';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
+import { CallGate } from '../../../src/client/calls/call-gate.js';
 import { Collection, type CollectionStore } from '../../../src/client/collections/collection.js';
+import type { CollectionDeps } from '../../../src/client/collections/indexes/indexed-writes.js';
+
+const DEPS = { dispatch: { codec: new MsgpackValueCodec(), gate: new CallGate() } } as unknown as CollectionDeps;
 
 /** A fake store that captures each value synchronously, like the real client. */
 function recorded(): { readonly store: CollectionStore; readonly sent: unknown[] } {
@@ -18,7 +22,7 @@ function recorded(): { readonly store: CollectionStore; readonly sent: unknown[]
 test('a value is sent as it was when the call was made', async (t) => {
   for (const schema of [undefined, type({ name: 'string' })]) {
     const { store, sent } = recorded();
-    const users = new Collection<{ name: string }>(store, 'user/', schema, new MsgpackValueCodec());
+    const users = new Collection<{ name: string }>(store, 'user/', schema, DEPS);
     const user = { name: 'Ada' };
     const calls = [users.put('1', user), users.putMany([{ key: '2', value: user }])];
     user.name = 'Eve';
@@ -33,7 +37,7 @@ test('a value is sent as it was when the call was made', async (t) => {
 test('an invalid collection prefix is refused synchronously', (t) => {
   const { store } = recorded();
   for (const prefix of [undefined, 7, 'x'.repeat(2_000)]) {
-    t.throws(() => new Collection(store, prefix as string, undefined, new MsgpackValueCodec()), {
+    t.throws(() => new Collection(store, prefix as string, undefined, DEPS), {
       message: /^the prefix of a collection /,
     });
   }

@@ -83,6 +83,18 @@ for (const [call, write] of Object.entries(WRITES)) {
   );
 }
 
+test.serial("a transaction's result needs no grant, and no other user can read or change it", async (t) => {
+  const [ada, bob] = [await clientOf(t, tokens.ada), await clientOf(t, tokens.bob)];
+  const order = (db: Client, id: number) => db.transaction((tx) => (tx.put('shop/order', id), id), { opId: 'order' });
+  t.deepEqual([await order(ada, 1), await order(await clientOf(t, tokens.ada, 1), 2)], [1, 1]);
+  await t.throwsAsync(order(bob, 3), MISMATCH);
+  await t.throwsAsync(bob.get('#result/ada/order'), { code: 'PERMISSION_DENIED' });
+  await t.throwsAsync(bob.put('#result/ada/order', {}), { code: 'PERMISSION_DENIED' });
+  t.is(await ada.count({ prefix: '#' }), 0);
+  const reader = await clientOf(t, await (await cluster.admin()).addUser('reader', { read: ['shop/'] }));
+  await t.throwsAsync(reader.put('#result/reader/order', {}), { code: 'PERMISSION_DENIED' });
+});
+
 test.serial("unary calls refuse another user's operation_name", async (t) => {
   const [ada, bob, root] = [tokens.ada, tokens.bob, rootToken((await readSecret(cluster.file))!)].map((token, node) => {
     const client = new UnaryClient(cluster.addresses[node]!);

@@ -69,7 +69,7 @@ scenario('across continents, one order needs no retry, and 15 at once finish wit
   t.deepEqual(await valuesOf(clients[0]!, 'sold'), [18]);
 });
 
-scenario('despite lost messages, an opId applies once and only its committed run returns', async (t, simulation) => {
+scenario('despite lost messages, an opId applies once and every call gets its result', async (t, simulation) => {
   const lossy = (): number => (simulation.random.unit() < 0.15 ? Infinity : 1);
   const clients = await Promise.all(upTo(3).map(() => simulation.connect(lossy, { breaker: false })));
   const deliver = (db: Client, n: number): Promise<number | undefined> =>
@@ -78,8 +78,7 @@ scenario('despite lost messages, an opId applies once and only its committed run
       return deliver(db, n);
     });
   for (const n of upTo(15)) {
-    const returned = (await Promise.all(clients.map((db) => deliver(db, n)))).filter((sold) => sold !== undefined);
-    t.deepEqual(returned, returned.length === 0 ? [] : [n]);
+    t.deepEqual(await Promise.all(clients.map((db) => deliver(db, n))), [n, n, n]);
   }
   t.deepEqual(await valuesOf(await simulation.connect(), 'sold'), [15]);
 });
