@@ -58,6 +58,11 @@ export interface MutateResult {
 export interface IncrementResult extends Omit<MutateResult, 'existed'> {
   /** The value right after this increment, also if the call repeats an `opId`. */
   readonly value: number;
+  /**
+   * For a call with `ttlMs`: the counter's expiry time, as on a read. Undefined if the counter has no expiry, has ended
+   * meanwhile, or could not be read.
+   */
+  readonly expiresAtMs?: number | undefined;
 }
 
 export function toGetResult(key: string, reply: ValueReply, codec: ValueCodec): GetResult | FulcrumError {

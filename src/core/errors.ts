@@ -132,6 +132,8 @@ export interface ErrorDetails {
   readonly index?: string | undefined;
   /** Why an increment was refused. A failed check does not set it. Set by the client. */
   readonly incrementFailure?: CounterFailure | undefined;
+  /** For an increment with `ttlMs` that a bound refused: the counter's expiry time, if known. Set by the client. */
+  readonly expiresAtMs?: number | undefined;
   /** For INVALID_ARGUMENT: the value's schema validation errors. Set by the client. */
   readonly issues?: readonly ValueIssue[] | undefined;
 }
@@ -197,6 +199,7 @@ export class FulcrumError extends Error implements ErrorDetails {
   readonly key?: string | undefined;
   readonly index?: string | undefined;
   readonly incrementFailure?: CounterFailure | undefined;
+  readonly expiresAtMs?: number | undefined;
   readonly issues: readonly ValueIssue[] | undefined;
   /**
    * For a batch in which some entry failed: all entries, in the order given. Not enumerable, so that a logged error does
@@ -222,6 +225,7 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.key = details.key;
     this.index = details.index;
     this.incrementFailure = details.incrementFailure;
+    this.expiresAtMs = details.expiresAtMs;
     this.issues = details.issues;
     const { reason, entries } = details;
     if (entries !== undefined) Object.defineProperty(this, 'entries', { value: entries });
@@ -242,7 +246,7 @@ export class FulcrumError extends Error implements ErrorDetails {
 
   toJSON(): ErrorDetails {
     const { code, message, definite, required, received, missing, retryable, retryAfterMs, floor } = this;
-    const { currentVersion, receipt, operation, key, index, incrementFailure, issues } = this;
+    const { currentVersion, receipt, operation, key, index, incrementFailure, issues, expiresAtMs } = this;
     return {
       code,
       message,
@@ -259,6 +263,7 @@ export class FulcrumError extends Error implements ErrorDetails {
       key,
       index,
       incrementFailure,
+      expiresAtMs,
       issues,
     };
   }

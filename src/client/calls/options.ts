@@ -205,7 +205,10 @@ export interface DeleteOptions extends MutateOptions {
 }
 
 export interface IncrementOptions extends MutateOptions {
-  /** The time to live in milliseconds, if this call creates the counter. An existing counter keeps its expiry. */
+  /**
+   * The time to live in milliseconds, if this call creates the counter. An existing counter keeps its expiry. With this
+   * option, the result or refusal has `expiresAtMs`, which costs a read.
+   */
   readonly ttlMs?: number | undefined;
   /** The lowest allowed result. Default: no bound. */
   readonly min?: number | undefined;

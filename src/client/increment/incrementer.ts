@@ -6,9 +6,10 @@ import { incrementProblem, makeIncrement } from '../../core/register/counter.js'
 import type { MutateReply, Reply } from '../../core/requests/request.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { INCREMENT_OPTION_NAMES, type IncrementOptions } from '../calls/options.js';
-import { refuse } from '../calls/settings.js';
+import { refuse, signalOf } from '../calls/settings.js';
 import { checkTtl } from '../calls/writes.js';
 import type { IncrementResult, MutateResult } from '../results.js';
+import { withExpiry } from './counter-expiry.js';
 
 interface SessionHooks {
   /** The highest ballot that the session has seen for the key. */
@@ -19,14 +20,15 @@ interface SessionHooks {
 export class Incrementer {
   constructor(private readonly dispatch: Dispatch) {}
 
+  /** Throws synchronously if the call is invalid. */
   run(key: string, by: number, options: IncrementOptions, session?: SessionHooks): Promise<IncrementResult> {
-    return new Promise((resolve, reject) => {
-      const { dispatch } = this;
-      checkOptions('increment', options, INCREMENT_OPTION_NAMES);
-      const increment = makeIncrement(by, options, checkTtl(options.ttlMs));
-      const problem = incrementProblem(increment);
-      if (problem !== undefined) refuse(problem);
-      const deadlineMs = dispatch.deadline(options);
+    const { dispatch } = this;
+    checkOptions('increment', options, INCREMENT_OPTION_NAMES);
+    const increment = makeIncrement(by, options, checkTtl(options.ttlMs));
+    const problem = incrementProblem(increment);
+    if (problem !== undefined) refuse(problem);
+    const [deadlineMs, signal] = [dispatch.deadline(options), signalOf(options)];
+    const outcome = new Promise<IncrementResult>((resolve, reject) => {
       const waiter = {
         resolve: (result: MutateResult, reply: Reply): void => {
           session?.onReply(reply as MutateReply);
@@ -38,6 +40,8 @@ export class Incrementer {
       };
       dispatch.mutate(key, increment, options, deadlineMs, waiter, { above: session?.above });
     });
+    if (increment.ttlMs === 0) return outcome;
+    return withExpiry({ dispatch, key, increment, deadlineMs, signal }, outcome);
   }
 }
 

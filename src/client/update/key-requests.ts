@@ -43,7 +43,7 @@ export function readEncoded(
   dispatch: Dispatch,
   key: string,
   options: CallOptions,
-  { deadlineMs, steps }: { readonly deadlineMs: number; readonly steps: Steps },
+  { deadlineMs, steps }: { readonly deadlineMs: number; readonly steps?: Steps },
   reservation?: Reservation,
 ): Promise<EncodedReadResult> {
   return new Promise((resolve, reject) => {
