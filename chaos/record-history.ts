@@ -58,6 +58,8 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
     ...recordedScans(client, history, new HistoryWriter(history, `${process}.scan`)),
     nearCache: client.nearCache && recordedCache(client.nearCache, new HistoryWriter(history, `${process}.cache`)),
     update: (...args: Parameters<Client['update']>) => tapped().update(...args),
+    getAndDelete: (...args: Parameters<Client['getAndDelete']>) => tapped().getAndDelete(...args),
+    expire: (...args: Parameters<Client['expire']>) => tapped().expire(...args),
     lock: (...args: Parameters<Client['lock']>) => tapped().lock(...args),
     deletePrefix: (...args: Parameters<Client['deletePrefix']>) => Client.prototype.deletePrefix.apply(recorded, args),
     deletePrefixIn: (...args: Parameters<Client['deletePrefixIn']>) => tapped().deletePrefixIn(...args),

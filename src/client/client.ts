@@ -89,7 +89,7 @@ import type {
 } from './transaction/types.js';
 import { resolveIdempotencyKey } from './update/idempotent-update.js';
 import { unusedVersion } from './update/key-requests.js';
-import type { Change, UpdateResult } from './update/types.js';
+import type { Change, ExpireResult, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
 import { cacheInvalidator } from './watch/cache-invalidation.js';
 import type { KeyListener } from './watch/key-listener.js';
@@ -320,6 +320,31 @@ export class Client {
    */
   update<T = unknown>(key: string, change: Change<T>, options: UpdateOptions = NO_OPTIONS): Promise<UpdateResult<T>> {
     return this.dispatch.gate.runOuter('update', () => this.updater.run(key, change, options));
+  }
+
+  /**
+   * Atomically reads and deletes a key. Of any number of concurrent callers, exactly one gets the value. The call needs
+   * a majority under every policy, and retries conflicts like {@link update} until its timeout.
+   *
+   * @throws OUTCOME_UNKNOWN if the value may have been deleted. The errors of {@link put} also apply.
+   * @example
+   * const { found, value } = await client.getAndDelete<string>('reset-token/4f2a');
+   */
+  getAndDelete<T = unknown>(key: string, options: CallOptions = NO_OPTIONS): Promise<ReadResult<T>> {
+    return this.dispatch.gate.run('getAndDelete', () => this.updater.getAndDelete(key, options)) as Promise<
+      ReadResult<T>
+    >;
+  }
+
+  /**
+   * Sets a key's time to live, or removes its expiry if `ttlMs` is `Infinity`. The value stays as it is, and a key
+   * without one is not created. Needs a majority, retries and fails like {@link getAndDelete}.
+   *
+   * @example
+   * const { found } = await client.expire('login/ada', 30 * 60_000);
+   */
+  expire(key: string, ttlMs: number, options: CallOptions = NO_OPTIONS): Promise<ExpireResult> {
+    return this.dispatch.gate.run('expire', () => this.updater.expire(key, ttlMs, options));
   }
 
   /**
@@ -679,15 +704,10 @@ export class Client {
   }
 
   /**
-   * @internal For `recordHistory`: returns versions of `update`, `lock`, `deletePrefix` and transactions that report
-   * each request to `tap`. They share this client's connections and stop when it closes.
+   * @internal For `recordHistory`: returns a client that reports each request of a call with several steps, such as
+   * `update`, to `tap`. It shares this client's connections and stops when this client closes.
    */
-  withTap(
-    tap: CallInterceptor,
-  ): Pick<
-    Client,
-    'update' | 'lock' | 'collection' | 'deletePrefixIn' | 'transaction' | 'atomic' | 'snapshot' | 'resolveTransaction'
-  > {
+  withTap(tap: CallInterceptor): Omit<Client, 'nearCache' | 'close'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;

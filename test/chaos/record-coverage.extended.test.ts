@@ -97,6 +97,8 @@ covers(
   {
     ...STORE_CALLS,
     ...COUNTER_CALLS,
+    getAndDelete: ['get delete', (db, key) => db.getAndDelete(key)],
+    expire: ['get cas', (db, key) => db.expire(key, 600_000)],
     atomic: ['commit', (db, key, version) => db.atomic().check(key, version).delete(key).commit()],
     snapshot: ['snapshot', (db, key) => db.snapshot([key, `${key}/absent`])],
     transaction: ['get commit', (db, key) => db.transaction(async (tx) => tx.put(key, [(await tx.get(key)).value]))],

@@ -42,6 +42,8 @@ const ACCEPTED_CHANGES: Readonly<Record<string, readonly string[]>> = {
     './chaos type CheckOptions.homes',
     './chaos type LatencyOptions',
     ...REMOVED_CLIENT_MEMBERS.map((name) => `./chaos type RecordedClient.${name}`),
+    // New methods of Client, which has private members, so that no program implements this type.
+    ...['getAndDelete', 'expire'].map((name) => `./chaos type RecordedClient+.${name}`),
     ...REMOVED_CHAOS_FUNCTIONS.map((name) => `./chaos value ${name}`),
   ],
 };

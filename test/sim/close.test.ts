@@ -25,7 +25,10 @@ const KEY_CALLS: Calls<Client | Session | Collection> = {
   create: (db, fresh) => db.create(fresh, 1),
   delete: (db, fresh) => db.delete(fresh),
 };
-const COUNTER_CALLS: Calls<Client | Session> = { increment: (db, fresh) => db.increment(fresh) };
+const COUNTER_CALLS: Calls<Client | Session> = {
+  increment: (db, fresh) => db.increment(fresh),
+  'increment with a TTL': (db, fresh) => db.increment(fresh, 1, { ttlMs: 3_600_000 }),
+};
 const STORE_CALLS: Calls<Client | Collection> = {
   ...KEY_CALLS,
   update: (db, fresh) => db.update(fresh, async () => (await db.get(KEY)).value),
@@ -44,6 +47,8 @@ const STORE_CALLS: Calls<Client | Collection> = {
 const CLIENT_CALLS: Calls<Client> = {
   ...STORE_CALLS,
   ...COUNTER_CALLS,
+  getAndDelete: async (db, fresh) => (await Promise.all([db.update(fresh, () => 1), db.getAndDelete(fresh)]))[1],
+  expire: (db) => db.expire(KEY, 3_600_000),
   putUnlessLock: (db, fresh) => db.putUnlessLock(fresh, 1, {}),
   deleteUnlessLock: (db, fresh) => db.deleteUnlessLock(fresh, {}),
   resolve: (db, fresh) => db.resolve(fresh, fresh),

@@ -48,6 +48,7 @@ interface WriteWatcher {
   ): Waiter<MutateResult>;
   /** Returns a function to call when the commit has ended, whatever its outcome. */
   watchCommit(keys: readonly string[]): () => void;
+  invalidate(key: string): void;
 }
 
 export interface TransactionRequest {

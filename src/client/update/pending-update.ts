@@ -22,8 +22,14 @@ export interface UpdatePlan {
   readonly idempotent: IdempotentUpdate | undefined;
 }
 
+/** An internal update callback returns this to delete the key. Its `ttlMs` must be 0, and it must have no opId. */
+export const DELETE_KEY = Symbol('delete key');
+/** An internal update callback returns this to write the stored bytes again, without encoding the value anew. */
+export const KEEP_BYTES = Symbol('keep bytes');
+
 export type ChangeOutcome =
-  | { readonly kind: 'changed'; readonly value: unknown; readonly encoded: EncodedValue }
+  /** `encoded` is undefined if the key is deleted. */
+  | { readonly kind: 'changed'; readonly value: unknown; readonly encoded: EncodedValue | undefined }
   | { readonly kind: 'unchanged' }
   | { readonly kind: 'threw'; readonly error: unknown };
 
@@ -179,6 +185,8 @@ export class PendingUpdate {
       const current = this.decode(encoded);
       const value = await change(current, { ...read, value: current });
       if (value === undefined) return { kind: 'unchanged' };
+      if (value === DELETE_KEY) return { kind: 'changed', value: undefined, encoded: undefined };
+      if (value === KEEP_BYTES) return { kind: 'changed', value: current, encoded };
       return { kind: 'changed', value, encoded: this.context.dispatch.encode(value) };
     } catch (error) {
       return { kind: 'threw', error };

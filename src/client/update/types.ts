@@ -1,4 +1,4 @@
-/** The public types of `update`. */
+/** The public types of `update` and `expire`. */
 import type { Receipt } from '../../core/receipt.js';
 import type { GetResult } from '../results.js';
 
@@ -7,6 +7,15 @@ import type { GetResult } from '../results.js';
  * the key unchanged. The function may run more than once, so it must not have side effects.
  */
 export type Change<T> = (value: T | undefined, read: GetResult<T>) => T | undefined | Promise<T | undefined>;
+
+export interface ExpireResult {
+  readonly key: string;
+  /** False if the key had no value, so nothing was written. */
+  readonly found: boolean;
+  /** The key's version right after this call. A change of the expiry creates a new version. */
+  readonly version: string | undefined;
+  readonly receipt: Receipt;
+}
 
 export interface UpdateResult<T = unknown> {
   readonly key: string;

@@ -58,7 +58,8 @@ export class UpdateBatch {
     let { state } = this;
     if (outcome.kind === 'changed') {
       const version = formatVersion({ ...this.#placeholderVersion, index: this.#steps.length });
-      state = { ...state, found: true, encoded: outcome.encoded, version, expiresAtMs: this.#expiry(ttlMs) };
+      const { encoded } = outcome;
+      state = { ...state, found: encoded !== undefined, encoded, version, expiresAtMs: this.#expiry(ttlMs) };
     } else if (this.isEmpty && idempotent === undefined) {
       // The callback saw the stored value and changed nothing, so the update can finish without waiting for a write.
       return update.complete(outcome, state);
@@ -124,7 +125,8 @@ export class UpdateBatch {
       };
     }
     const found = await requests.lookUp(parseWriteRef(key, operation)).catch((error: unknown) => error as FulcrumError);
-    if (!(found instanceof Error)) return { ...found, receipt: { ...found.receipt, operation: 'put' } };
+    if (!(found instanceof Error))
+      return { ...found, receipt: { ...found.receipt, operation: this.state.found ? 'put' : 'delete' } };
     throw hasCode(found, 'CONDITION_FAILED', 'LEVEL_NOT_MET') ? found : sharedOutcomeUnknown(key, operation, found);
   }
 
@@ -166,8 +168,9 @@ export class UpdateBatch {
    * Builds the batch's conditional write. The last update that sets `ttlMs` decides the TTL, as with separate writes.
    */
   #buildMutation(writers: readonly PendingUpdate[]): Mutation {
-    const { bytes, encoding } = this.state.encoded!;
     const expect = parseExpectOption(expectedVersion(this.stored));
+    if (this.state.encoded === undefined) return { kind: 'delete', expect };
+    const { bytes, encoding } = this.state.encoded;
     const ttlMs = writers.findLast(({ plan }) => plan.ttlMs !== undefined)?.plan.ttlMs;
     return { kind: 'put', value: bytes, encoding, expect, ttlMs: ttlMs ?? (expect === 'absent' ? 0 : KEEP_EXPIRY) };
   }
@@ -184,7 +187,7 @@ export class UpdateBatch {
       update.complete(outcome, { ...state, receipt, version: state === last ? version : state.version });
     }
     const invocation = this.successor?.invocation;
-    if (invocation?.inputVersion === expectedVersion(last)) invocation.inputVersion = version;
+    if (last.found && invocation?.inputVersion === expectedVersion(last)) invocation.inputVersion = version;
   }
 
   #handleConflict(error: FulcrumError): 'conflict' {

@@ -63,6 +63,8 @@ const WRITES: Record<string, (db: Client, here: Connected) => Promise<unknown>> 
   deleteMany: (db) => db.deleteMany(['n'], { allSettled: true }),
   deletePrefix: (db) => db.deletePrefix('n'),
   update: (db) => db.update('n', () => 1),
+  getAndDelete: (db) => db.getAndDelete('n'),
+  expire: (db) => db.expire('n', 1),
   putMany: (db) => db.putMany([{ key: 'n', value: 1 }]),
   'a session': (db) => db.session().put('n', 1),
   'a collection': (db, here) => db.collection('c/', slowSchema(here)).put('n', 1),
