@@ -3,7 +3,7 @@ import { compareBallots, isNoBallot, NO_BALLOT, type Ballot } from '../../core/r
 import type { KeyChange } from '../../core/watch/change-history.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GetResult } from '../results.js';
-import type { SharedReads } from './shared-reads.js';
+import type { SharedReads, UndecodableHandler } from './shared-reads.js';
 import { belongsToLock, isLockQueue, mayBeLockQueue, type StoredValue } from '../../core/requests/lock-queue.js';
 
 /** The last delivered state is kept for at least this many keys. Other keys may be delivered twice. */
@@ -33,6 +33,8 @@ const NOT_YET_REPLICATED: ReadOutcome = { kind: 'early' };
 const READ_FAILED: ReadOutcome = { kind: 'failed' };
 
 export class ChangeDeduplicator {
+  /** If set, a value that cannot be decoded is delivered as a deletion, and does not end the watch. */
+  onUndecodable: UndecodableHandler | undefined;
   #recentDeliveries = new Map<string, DeliveredState>();
   #olderDeliveries = new Map<string, DeliveredState>();
 
@@ -53,7 +55,7 @@ export class ChangeDeduplicator {
    */
   async readChange(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
     try {
-      const { result, stored, accepted } = await this.reads.read(key, isNoBallot(change));
+      const { result, stored, accepted } = await this.reads.read(key, isNoBallot(change), this.onUndecodable);
       const isBehind = compareBallots(accepted, change) < 0;
       if (result.receipt.degraded && (isBehind || isNoBallot(change))) return READ_FAILED;
       if (isBehind && !isLast) return NOT_YET_REPLICATED;

@@ -18,6 +18,7 @@ import type { StreamPoller } from './stream-poller.js';
 import { StreamRoutes } from './stream-routes.js';
 
 interface Stream {
+  readonly address: string;
   end: () => void;
   /** True once the node has reported the stream's starting position. */
   isOpen: boolean;
@@ -86,6 +87,16 @@ export class ChangeStreams {
   /** Whether all changes made before the streams were opened have been reported. */
   get isCaughtUp(): boolean {
     return this.#isEstablished && this.#gapDetector.isRead(this.#deps.nodes.ring.userReplicaSets);
+  }
+
+  /** Whether the watch has caught up, and enough nodes respond that it would hear of any further write. */
+  get isLive(): boolean {
+    // A stream to a node that has stopped responding looks open for much longer than the client's main connection.
+    const responsive = this.#deps.nodes.members.filter(
+      ({ id, pipe }) =>
+        this.#isOpen(id) && (pipe?.address !== this.#streams.get(id)!.address || (pipe.open && !pipe.isSilent)),
+    );
+    return this.isCaughtUp && this.#overlapsEveryMajority((node) => responsive.some(({ id }) => id === node));
   }
 
   /** Opens a change stream to each node that has none, resuming at its last position. Runs again until `stop`. */
@@ -158,7 +169,7 @@ export class ChangeStreams {
   }
 
   #openStream(node: string, address: string): void {
-    const stream: Stream = { end: () => undefined, isOpen: false };
+    const stream: Stream = { address, end: () => undefined, isOpen: false };
     this.#streams.set(node, stream);
     this.#gapDetector.asks(node);
     const isCurrent = (): boolean => this.#streams.get(node) === stream;

@@ -1,4 +1,5 @@
 /** Coalesces concurrent reads of the same key by a client's watches. */
+import type { FulcrumError } from '../../core/errors.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { ValueReply } from '../../core/requests/request.js';
 import type { AsyncContext } from '../../ports/async-contexts.js';
@@ -15,6 +16,17 @@ interface SharedRead {
   readonly accepted: Ballot;
 }
 
+export type UndecodableHandler = (error: FulcrumError) => void;
+
+/** Throws if the value cannot be decoded. With a handler that returns, the key counts as absent instead. */
+export function decodeReply(key: string, reply: ValueReply, codec: ValueCodec, handle?: UndecodableHandler): GetResult {
+  const result = toGetResult(key, reply, codec);
+  if (!(result instanceof Error)) return result;
+  if (handle === undefined) throw result;
+  handle(result);
+  return decodeReply(key, { ...reply, value: null }, codec);
+}
+
 export class SharedReads {
   readonly #inFlight = new Map<string, Promise<ValueReply>>();
 
@@ -29,16 +41,14 @@ export class SharedReads {
    *
    * @param isFresh - do not join a read in flight, which may predate the caller's watch
    */
-  async read(key: string, isFresh = false): Promise<SharedRead> {
+  async read(key: string, isFresh = false, onUndecodable?: UndecodableHandler): Promise<SharedRead> {
     let answer = isFresh ? this.#sendQuorumRead(key) : this.#inFlight.get(key);
     if (answer === undefined) {
       answer = this.#sendQuorumRead(key).finally(() => this.#inFlight.delete(key));
       this.#inFlight.set(key, answer);
     }
     const reply = await answer;
-    const result = toGetResult(key, reply, this.codec);
-    if (result instanceof Error) throw result;
-    return { result, stored: reply, accepted: reply.accepted };
+    return { result: decodeReply(key, reply, this.codec, onUndecodable), stored: reply, accepted: reply.accepted };
   }
 
   /** Reads a key's stored bytes at QUORUM, without joining a read in flight. */

@@ -8,15 +8,17 @@ import type { KeyChange } from '../../core/watch/change-history.js';
 import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
 import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
 import { Stopwatch } from '../../ports/stopwatch.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { pause } from '../calls/aborts.js';
+import type { Dispatch } from '../calls/dispatch.js';
 import type { Engine } from '../calls/engine.js';
 import { KeyPages } from '../scan/key-pages.js';
 import type { PageResult } from '../scan/page-plan.js';
-import { toGetResult, type GetResult } from '../results.js';
+import type { GetResult } from '../results.js';
 import { ChangeStreams } from './change-streams.js';
-import type { SharedReads } from './shared-reads.js';
+import { decodeReply, type SharedReads, type UndecodableHandler } from './shared-reads.js';
 import type { StreamPoller } from './stream-poller.js';
 import { ChangeDeduplicator, type ReadOutcome } from './change-deduplicator.js';
 import { SNAPSHOT_PAGE_TIMEOUT_MS, valuePages } from './value-pages.js';
@@ -47,11 +49,32 @@ export interface WatcherDeps {
   readonly reads: SharedReads;
   readonly poller: StreamPoller;
   readonly cursors: WatchCursors;
+  readonly dispatch: Dispatch;
+  readonly random: Random;
+  /** Aborted when the client closes. */
+  readonly closed: AbortSignal;
+}
+
+export const INTERNALS = Symbol('watcher internals');
+
+/** What a live map needs from its watch. */
+export interface WatcherInternals {
+  readonly deps: WatcherDeps;
+  readonly range: KeyRange;
+  /** Calls back once the streams are live and their changes are processed. Replaces a callback that is still waiting. */
+  whenCurrent(callback: () => void): void;
+  skipUndecodable(handler: UndecodableHandler): void;
 }
 
 interface PromiseResolvers {
   readonly resolve: () => void;
   readonly reject: (reason: Error) => void;
+}
+
+interface Reread {
+  readonly change: PendingChange;
+  readonly timer: Timer;
+  readonly hasFailed: boolean;
 }
 
 interface PendingChange {
@@ -87,6 +110,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    * whose change log is needed. Rejects if the watch ends first.
    */
   readonly caughtUp: Promise<void>;
+  /** Internal. */
+  readonly [INTERNALS]: WatcherInternals;
   readonly #deps: WatcherDeps;
   readonly #range: KeyRange;
   readonly #changeStreams: ChangeStreams;
@@ -102,7 +127,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    * Changed keys that must be read again, with their retry timers. The watch's cursor does not advance while any
    * remain.
    */
-  readonly #scheduledRereads = new Map<string, { readonly change: PendingChange; readonly timer: Timer }>();
+  readonly #scheduledRereads = new Map<string, Reread>();
   #snapshot: SnapshotProgress | undefined;
   /** The change log positions up to which all changes have been delivered. */
   #positions: ChangeLogPositions | undefined;
@@ -110,6 +135,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #isPaused = false;
   #batchSize = READ_CONCURRENCY;
   #wake: () => void = () => undefined;
+  #onCurrent: (() => void) | undefined;
   #begunResolvers!: PromiseResolvers;
   #caughtUpResolvers!: PromiseResolvers;
 
@@ -119,6 +145,15 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#range = range;
     this.#onEnd = onEnd;
     this.#deduplicator = new ChangeDeduplicator(deps.reads);
+    this[INTERNALS] = {
+      deps,
+      range,
+      whenCurrent: (callback) => {
+        this.#onCurrent = callback;
+        this.#wake();
+      },
+      skipUndecodable: (handler) => (this.#deduplicator.onUndecodable = handler),
+    };
     this.begun = new Promise((resolve, reject) => (this.#begunResolvers = { resolve, reject }));
     this.caughtUp = new Promise((resolve, reject) => (this.#caughtUpResolvers = { resolve, reject }));
     for (const promise of [this.begun, this.caughtUp]) promise.catch(() => undefined);
@@ -248,7 +283,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         const scanned = await snapshot?.values?.next();
         if (scanned?.done === false) for (const change of this.#scannedChanges(snapshot!, scanned.value)) yield change;
         else if (snapshot !== undefined) yield* this.#deliverSnapshotPage(snapshot);
+        // Under constant writes the watch is never idle, so a delivered batch also makes it current.
+        const wasLive = this.#isLiveAndAwaited;
         yield* this.#deliverChanges();
+        if (wasLive) this.#reportCurrent();
       }
     } catch (error) {
       // Ignore errors from requests that were in flight when the watch ended.
@@ -264,6 +302,16 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (!isBehind && this.#positions !== undefined && this.#changeStreams.isCaughtUp) this.#caughtUpResolvers.resolve();
   }
 
+  get #isLiveAndAwaited(): boolean {
+    return this.#onCurrent !== undefined && this.#snapshot === undefined && this.#changeStreams.isLive;
+  }
+
+  #reportCurrent(): void {
+    if (!this.#isLiveAndAwaited || this.#scheduledRereads.values().some(({ hasFailed }) => hasFailed)) return;
+    this.#onCurrent!();
+    this.#onCurrent = undefined;
+  }
+
   /** Waits until there are changes or snapshot keys to deliver, or the watch ends. */
   async #waitForWork(): Promise<void> {
     const hasWork = (): boolean =>
@@ -273,6 +321,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     while (!hasWork()) {
       this.#advanceCursor(this.#changeStreams.positions);
       this.#checkCaughtUp();
+      this.#reportCurrent();
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
@@ -339,14 +388,13 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         this.#wake();
       },
     );
-    this.#scheduledRereads.set(key, { change, timer });
+    this.#scheduledRereads.set(key, { change, timer, hasFailed: kind === 'failed' });
   }
 
   *#scannedChanges(snapshot: SnapshotProgress, { keys, replies, position }: PageResult): Generator<WatchedChange<T>> {
     for (const [at, reply] of replies.entries()) {
       if (this.#snapshot !== snapshot || this.#abortController.signal.aborted) return;
-      const result = toGetResult(keys[at]!, reply, this.#deps.codec);
-      if (result instanceof Error) throw result;
+      const result = decodeReply(keys[at]!, reply, this.#deps.codec, this.#deduplicator.onUndecodable);
       snapshot.through = result.key;
       if (this.#deduplicator.isNewValue(result, reply.accepted)) yield this.#changeOf(result, true);
     }

@@ -4,7 +4,6 @@ import { checkOptions } from '../../core/options/option-names.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { AsyncContext } from '../../ports/async-contexts.js';
 import type { CursorSigner } from '../../ports/cursor-signer.js';
-import type { Dispatch } from '../calls/dispatch.js';
 import { Aborts } from '../calls/aborts.js';
 import { refuse, signalOf } from '../calls/settings.js';
 import { SharedReads } from './shared-reads.js';
@@ -17,8 +16,7 @@ import { WATCH_OPTION_NAMES, watchedRange, type WatchOptions } from './watch-opt
 import { lockQueuesAmong, mayBeLockQueue } from '../../core/requests/lock-queue.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 
-interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads' | 'poller'> {
-  readonly dispatch: Dispatch;
+interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads' | 'poller' | 'closed'> {
   readonly seal: CursorSigner;
   /** The async context of the reads that watches share. */
   readonly shared: AsyncContext;
@@ -46,7 +44,7 @@ export class Watches {
   readonly #aborts = new Aborts<AbortableWatch>(({ end }) => end());
   readonly #openWatchers = new Set<Watcher>();
   readonly #keySubscriptions = new Map<ChangeStreams, KeyListener>();
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   constructor(deps: WatchesDeps) {
     this.#deps = deps;
@@ -60,7 +58,7 @@ export class Watches {
    */
   begin(options: WatchOptions): Watcher {
     checkOptions('watch', options, WATCH_OPTION_NAMES);
-    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
+    if (this.#closing.signal.aborted) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
     if (this.#openWatchers.size >= WATCHES_MAX)
       throw new FulcrumError({
         code: 'OVERLOADED',
@@ -76,7 +74,7 @@ export class Watches {
     const nowMs = this.#deps.dispatch.clusterTimeMs() + this.#deps.engine.nodes.clusterClock.presumedSleepMs();
     const from = cursor === undefined ? (snapshot ? 'snapshot' : 'now') : cursors.read(cursor, nowMs);
     const abortable: AbortableWatch = { signal: null, end: () => void watcher.return() };
-    const deps = { ...this.#deps, reads: this.#reads, poller: this.#poller, cursors };
+    const deps = { ...this.#deps, reads: this.#reads, poller: this.#poller, cursors, closed: this.#closing.signal };
     const watcher: Watcher = new Watcher(deps, range, from, () => {
       this.#openWatchers.delete(watcher);
       this.#aborts.unwatch(abortable);
@@ -89,7 +87,7 @@ export class Watches {
 
   /** Reports changed keys without their values. Returns a function that unsubscribes. */
   follow(listener: KeyListener): () => void {
-    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
+    if (this.#closing.signal.aborted) throw permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE);
     const deps = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads, poller: this.#poller };
     const nodes = new ChangeStreams(deps, EVERY_KEY, undefined, {
       changed: (changes) => {
@@ -111,7 +109,7 @@ export class Watches {
   subscribeToUserKeys(listener: KeyListener): () => void {
     let isStopped = false;
     const report = (changes: readonly KeyChange[]): void => {
-      if (changes.length > 0 && !isStopped && !this.#isClosed) listener.changed(changes);
+      if (changes.length > 0 && !isStopped && !this.#closing.signal.aborted) listener.changed(changes);
     };
     const changed = (changes: readonly KeyChange[]): void => {
       const doubtful = changes.filter(({ key }) => mayBeLockQueue(key));
@@ -134,7 +132,7 @@ export class Watches {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort(permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE));
     for (const [nodes, listener] of this.#keySubscriptions) {
       nodes.stop();
       listener.failed?.(permanentRefusal('UNAVAILABLE', CLIENT_CLOSED_MESSAGE));
