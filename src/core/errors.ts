@@ -100,6 +100,8 @@ export interface ErrorDetails {
   readonly received?: number | undefined;
   /** The ids of the replicas that did not reply. */
   readonly missing?: readonly string[] | undefined;
+  /** For a `lock` call that timed out: the `owner` that the lock's holder gave. Set by the client. */
+  readonly owner?: string | undefined;
   /** Whether retrying the same call may succeed. */
   readonly retryable: boolean;
   readonly retryAfterMs?: number | undefined;
@@ -190,6 +192,7 @@ export class FulcrumError extends Error implements ErrorDetails {
   readonly required: number | undefined;
   readonly received: number | undefined;
   readonly missing: readonly string[] | undefined;
+  readonly owner?: string | undefined;
   readonly retryable: boolean;
   readonly retryAfterMs: number | undefined;
   readonly floor: number | undefined;
@@ -216,6 +219,7 @@ export class FulcrumError extends Error implements ErrorDetails {
     this.required = details.required;
     this.received = details.received;
     this.missing = details.missing;
+    this.owner = details.owner;
     this.retryable = details.retryable;
     this.retryAfterMs = details.retryAfterMs;
     this.floor = details.floor;
@@ -254,6 +258,7 @@ export class FulcrumError extends Error implements ErrorDetails {
       required,
       received,
       missing,
+      owner: this.owner,
       retryable,
       retryAfterMs,
       floor,
