@@ -12,6 +12,8 @@ import {
   tokenFloor,
   replaceRecord,
   expiryOf,
+  ownerOf,
+  toHolder,
   type LockRecord,
   type OwnLockRecord,
 } from './lock-record.js';
@@ -48,7 +50,12 @@ interface ObservedLockVersion {
 export class Acquisition {
   /** The error of the last attempt, unless that attempt only lost to another contender. */
   failure: FulcrumError | undefined;
+  /** The `owner` of the lock's holder, as far as this call knows. */
+  owner: string | undefined;
+  /** Resolves once this call has found the lock taken, has had a failure, or has ended. */
+  readonly firstOutcome = Promise.withResolvers<undefined>();
   readonly #holderId: string;
+  readonly #holder: string;
   readonly #queue: WaitQueue;
   #observedVersion: ObservedLockVersion | undefined;
   #mayHaveClaimed = false;
@@ -61,6 +68,7 @@ export class Acquisition {
     private readonly leases: OpenLeases,
   ) {
     this.#holderId = context.random.hex64();
+    this.#holder = toHolder(this.#holderId, request.owner);
     this.#queue = new WaitQueue(context, request.key, this.#holderId);
   }
 
@@ -74,15 +82,22 @@ export class Acquisition {
         const outcome = await this.#tryAcquire().catch((error: unknown) => this.#retryDelay(error));
         if (outcome instanceof Lease) return outcome;
         const leftMs = deadlineMs - this.#nowMs;
-        if (isLast || (leftMs <= 0 && this.failure !== undefined)) throw lockTimeoutError(key, this.failure);
+        if (isLast || (leftMs <= 0 && this.failure !== undefined)) break;
         if (leftMs > 0) await this.#wait(changes, Math.min(outcome, leftMs, SLEEP_MAX_MS));
       }
     } catch (error) {
-      await Promise.all([this.#queue.leave(), this.#undoClaim()]);
+      await this.#cleanUp();
       throw error;
     } finally {
       changes.close();
     }
+    // The cleanup shows who won, if the last claim lost to another contender.
+    await this.#cleanUp();
+    throw lockTimeoutError(key, this.failure, this.owner);
+  }
+
+  async #cleanUp(): Promise<void> {
+    await Promise.all([this.#queue.leave(), this.#undoClaim()]);
   }
 
   get #nowMs(): number {
@@ -121,8 +136,10 @@ export class Acquisition {
         isFirst: this.#observedVersion === undefined,
       };
     const heldMs = record?.holder == null ? 0 : this.#remainingMs(record, this.#observedVersion);
-    if (record?.holder === this.#holderId || (heldMs <= 0 && this.#queue.position === 0))
+    this.owner = heldMs > 0 && record?.holder !== this.#holder ? ownerOf(record) : undefined;
+    if (record?.holder === this.#holder || (heldMs <= 0 && this.#queue.position === 0))
       return this.#claim(read, record);
+    this.firstOutcome.resolve(undefined);
     if (this.#nowMs < deadlineMs) await this.#queue.join();
     return heldMs > 0 ? heldMs : POLL_MS;
   }
@@ -156,7 +173,7 @@ export class Acquisition {
 
   async #claim(read: GetResult, previous: LockRecord | undefined): Promise<Lease | number> {
     const { calls, clock, clusterClock } = this.context;
-    const { key, ttlMs, signal } = this.request;
+    const { key, ttlMs, maxHoldMs, owner, signal } = this.request;
     // The lock's key was deleted or has expired, so its last time-based fencing token is unknown. Wait out the
     // maximum clock skew to make sure that the new token is higher.
     if (!read.found && read.version !== undefined)
@@ -171,7 +188,7 @@ export class Acquisition {
       tokenFloor(this.context, read.version),
     );
     const record: OwnLockRecord = {
-      holder: this.#holderId,
+      holder: this.#holder,
       token,
       ttlMs,
       expiresAtMs: clusterClock.latestMs(sinceMs) + ttlMs,
@@ -193,7 +210,11 @@ export class Acquisition {
     if (clusterClock.estimateMs(sinceMs) + ttlMs > record.expiresAtMs + SKEW_MARGIN_MS) return this.#tryAcquire();
     const lease = new Lease(this.context, key, { record, version, sinceMs, sleptBeforeMs }, this.leases);
     await this.#queue.leave();
-    if (!lease.signal.aborted) return lease;
+    if (!lease.signal.aborted) {
+      if (maxHoldMs !== undefined) Lease.limitHold(lease, maxHoldMs);
+      this.owner = owner;
+      return lease;
+    }
     const message = `the lease of ${ttlMs} ms ended before the cluster's reply arrived`;
     throw new FulcrumError({ code: 'TIMEOUT', message, definite: true, retryable: true });
   }
@@ -203,6 +224,7 @@ export class Acquisition {
     if (isConflict(error)) return this.context.random.unit() * CONFLICT_BACKOFF_MS;
     if (!(error instanceof FulcrumError) || !(error.retryable || AMBIGUOUS_WRITE_CODES.has(error.code))) throw error;
     this.failure = error;
+    this.firstOutcome.resolve(undefined);
     return POLL_MS;
   }
 
@@ -217,7 +239,7 @@ export class Acquisition {
     try {
       const read = await calls.get(this.request.key, { level: 'QUORUM', timeoutMs });
       const record = parseLockRecord(read);
-      if (record?.holder !== this.#holderId) return;
+      if (record?.holder !== this.#holder) return void (this.owner = ownerOf(record));
       const release = { key: read.key, own: record, version: read.version!, next: toReleasedRecord(record), timeoutMs };
       await replaceRecord(calls, release);
     } catch {

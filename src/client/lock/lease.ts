@@ -32,6 +32,9 @@ export class Lease implements AsyncDisposable {
   #grant: Grant;
   #renewalTimer: Timer | undefined;
   #expiryTimer: Timer | undefined;
+  #holdLimit: { readonly maxHoldMs: number; readonly endMs: number; readonly timer: Timer } | undefined;
+  /** Whether the lease has reached `maxHoldMs`. The rest of its TTL is the holder's time to stop. */
+  #isOverdue = false;
   #renewing: Promise<void> = Promise.resolve();
   #renewalError: unknown;
   #releasePromise: Promise<void> | undefined;
@@ -54,9 +57,17 @@ export class Lease implements AsyncDisposable {
     this.#schedule();
   }
 
-  /** Aborted when the lock is lost or the client is closed, but not by `release`. */
+  /** Internal: starts counting `maxHoldMs`. */
+  static limitHold(lease: Lease, maxHoldMs: number): void {
+    const { clock } = lease.#context;
+    const timer = clock.setTimer(maxHoldMs, () => lease.#markOverdue());
+    lease.#holdLimit = { maxHoldMs, endMs: clock.monotonicMs() + maxHoldMs, timer };
+  }
+
+  /** Aborted when the lock is lost, `maxHoldMs` has passed or the client is closed, but not by `release`. */
   get signal(): AbortSignal {
     // Check the lease's expiry here too, because its timer fires late if the process was blocked or suspended.
+    if (this.#context.clock.monotonicMs() >= (this.#holdLimit?.endMs ?? Infinity)) this.#markOverdue();
     if (this.#remainingTtlMs <= 0) this.#expire();
     return this.#lockLostController.signal;
   }
@@ -118,7 +129,7 @@ export class Lease implements AsyncDisposable {
   }
 
   async #renew(): Promise<void> {
-    if (this.#hasEnded) return;
+    if (this.#hasEnded || this.#isOverdue) return;
     const { clock, clusterClock } = this.#context;
     const [sinceMs, sleptBeforeMs] = [clock.monotonicMs(), clusterClock.settledSleepMs];
     const { record: held, sinceMs: heldSinceMs } = this.#grant;
@@ -160,8 +171,16 @@ export class Lease implements AsyncDisposable {
     await this.release();
   }
 
+  #markOverdue(): void {
+    if (!this.#isHeld || this.#isOverdue) return;
+    this.#isOverdue = true;
+    this.#abort(`it has been held for its maxHoldMs of ${this.#holdLimit!.maxHoldMs} ms. Stop the work and release it`);
+  }
+
   #expire(): void {
-    this.#markLost('it could not be renewed in time', this.#renewalError);
+    // Without a release, the record would stay, and a later waiter would wait for a whole TTL again.
+    if (this.#isOverdue && this.#isHeld) this.#releasePromise = this.#free();
+    else this.#markLost('it could not be renewed in time', this.#renewalError);
   }
 
   #markLost(reason: string, cause?: unknown): void {
@@ -180,5 +199,6 @@ export class Lease implements AsyncDisposable {
     this.#context.clusterClock.jumpListeners.delete(this.#onTimeJump);
     this.#renewalTimer?.cancel();
     this.#expiryTimer?.cancel();
+    this.#holdLimit?.timer.cancel();
   }
 }

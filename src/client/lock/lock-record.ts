@@ -4,7 +4,7 @@ import { parseVersion } from '../../core/register/version.js';
 import { refuse } from '../calls/settings.js';
 import type { GetResult } from '../results.js';
 import type { LockCalls } from './lock-calls.js';
-import { isConflict, SKEW_MARGIN_MS, type LockContext } from './lock.js';
+import { isConflict, OWNER_LENGTH_MAX, SKEW_MARGIN_MS, type LockContext } from './lock.js';
 
 /**
  * Fencing tokens are based on the time in microseconds, so adding 1 per acquisition never puts them ahead of the clock.
@@ -15,10 +15,11 @@ const RELEASED_TTL_MS = 24 * 3_600_000;
 const TOKEN_LEAD_MS = 2 * SKEW_MARGIN_MS;
 
 const TOKEN_BALLOT = { node: 'lock', incarnation: '0000000000000000', sub: 0 };
+const OWNER_SEPARATOR = '/owner/';
 
 /** No field can be added, because nodes and SDKs recognize a lock by its field names (core/requests/lock-queue.ts). */
 export interface LockRecord {
-  /** The holder's random ID, or null if the lock is free. */
+  /** The holder's random ID, followed by its `owner` if it gave one. Null if the lock is free. */
   readonly holder: string | null;
   readonly token: number;
   readonly ttlMs: number;
@@ -43,6 +44,15 @@ export function parseLockRecord({ key, found, value }: GetResult): LockRecord | 
 /** Returns when a held lock expires. Release 0.1.0 stored no expiry, so its TTL counts from the record's version. */
 export function expiryOf({ expiresAtMs, ttlMs }: LockRecord, version: string | undefined): number {
   return expiresAtMs ?? timeMsOf(version) + ttlMs;
+}
+
+export function toHolder(id: string, owner: string | undefined): string {
+  return owner === undefined ? id : id + OWNER_SEPARATOR + owner;
+}
+
+export function ownerOf(record: LockRecord | undefined): string | undefined {
+  const at = record?.holder?.indexOf(OWNER_SEPARATOR) ?? -1;
+  return at < 0 ? undefined : record!.holder!.slice(at + OWNER_SEPARATOR.length).slice(0, OWNER_LENGTH_MAX);
 }
 
 export function toReleasedRecord({ token, ttlMs }: LockRecord): LockRecord {

@@ -2,6 +2,7 @@
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { checkOptions, type OptionNames } from '../../core/options/option-names.js';
+import { escapeToOneLine } from '../../core/util/control-characters.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { checkKey, refuse, signalOf } from '../calls/settings.js';
@@ -15,6 +16,13 @@ export interface LockOptions {
   readonly ttlMs?: number | undefined;
   /** How long to wait for the lock, in milliseconds; 0 tries once. Unlimited by default. */
   readonly waitMs?: number | undefined;
+  /**
+   * After this many milliseconds the lease's signal is aborted and its renewals stop, so the lock is free at most
+   * `ttlMs` later. Unlimited by default.
+   */
+  readonly maxHoldMs?: number | undefined;
+  /** The holder's name, of up to 200 characters, which the TIMEOUT error of a waiter shows. */
+  readonly owner?: string | undefined;
   /** Cancels the wait. It has no effect once the lock is acquired. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -33,6 +41,8 @@ export interface LockRequest {
   readonly ttlMs: number;
   /** When to stop waiting for the lock, on the monotonic clock. Infinity if the caller set no `waitMs`. */
   readonly deadlineMs: number;
+  readonly maxHoldMs: number | undefined;
+  readonly owner: string | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -42,8 +52,15 @@ export const SKEW_MARGIN_MS = 2 * CLOCK_BOUND_MS;
 export const SLOW_CLAIM_MS = 500;
 /** The timeout for best-effort removal of an abandoned lock or wait queue entry. Both expire anyway. */
 export const CLEANUP_TIMEOUT_MS = 2_000;
+export const OWNER_LENGTH_MAX = 200;
 
-const LOCK_OPTION_NAMES: OptionNames<LockOptions> = { ttlMs: true, waitMs: true, signal: true };
+const LOCK_OPTION_NAMES: OptionNames<LockOptions> = {
+  ttlMs: true,
+  waitMs: true,
+  maxHoldMs: true,
+  owner: true,
+  signal: true,
+};
 const DEFAULT_TTL_MS = 10_000;
 /** The shortest allowed lock TTL. It leaves time for three lease renewals, each of which may be retried. */
 const TTL_MIN_MS = 1_000;
@@ -55,7 +72,12 @@ export function lockRequest(key: string, options: LockOptions, nowMs: number): L
   checkKey(key);
   const ttlMs = checkMs('ttlMs', options.ttlMs ?? DEFAULT_TTL_MS, TTL_MIN_MS, TTL_MAX_MS);
   const waitMs = options.waitMs === undefined ? Infinity : checkMs('waitMs', options.waitMs, 0, TTL_MAX_MS);
-  return { key, ttlMs, deadlineMs: nowMs + waitMs, signal: signalOf(options) };
+  const { maxHoldMs, owner } = options;
+  if (maxHoldMs !== undefined) checkMs('maxHoldMs', maxHoldMs, 1, TTL_MAX_MS);
+  if (owner !== undefined && (typeof owner !== 'string' || owner.length > OWNER_LENGTH_MAX))
+    refuse(`owner must be a string of at most ${OWNER_LENGTH_MAX} characters`);
+  // A holder must recognize its stored record, and a lone surrogate would not be stored unchanged.
+  return { key, ttlMs, deadlineMs: nowMs + waitMs, maxHoldMs, owner: owner?.toWellFormed(), signal: signalOf(options) };
 }
 
 function checkMs(name: string, value: unknown, min: number, max: number): number {
@@ -68,16 +90,21 @@ export function lockNotAcquiredError(
   key: string,
   reason: string,
   cause?: unknown,
+  owner?: string,
 ): FulcrumError {
   const message = `the lock ${JSON.stringify(key)} was not acquired: ${reason}`;
-  return new FulcrumError({ code, message, definite: true, retryable: code === 'TIMEOUT' }, { cause });
+  return new FulcrumError({ code, message, definite: true, retryable: code === 'TIMEOUT', owner }, { cause });
 }
 
 /**
  * Returns the error for a lock wait that timed out. `failure` is the last request's error, or undefined if the lock was
  * just busy.
  */
-export function lockTimeoutError(key: string, failure: FulcrumError | undefined): FulcrumError {
+export function lockTimeoutError(key: string, failure: FulcrumError | undefined, owner?: string): FulcrumError {
+  if (failure === undefined && owner !== undefined) {
+    const reason = `it is still held by ${escapeToOneLine(JSON.stringify(owner))}`;
+    return lockNotAcquiredError('TIMEOUT', key, reason, undefined, owner);
+  }
   const reason =
     failure === undefined
       ? 'it is still held by another caller, or an earlier waiter is next'

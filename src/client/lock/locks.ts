@@ -5,6 +5,7 @@ import { onAbort, pause } from '../calls/aborts.js';
 import { Acquisition } from './acquisition.js';
 import type { Lease, OpenLeases } from './lease.js';
 import {
+  CLEANUP_TIMEOUT_MS,
   lockRequest,
   lockNotAcquiredError,
   lockTimeoutError,
@@ -75,6 +76,7 @@ export class Locks {
       signal?.throwIfAborted();
       return lease;
     } finally {
+      waiter.acquisition.firstOutcome.resolve(undefined);
       queue.delete(waiter);
       const [next] = queue;
       if (next === undefined) this.#queues.delete(key);
@@ -87,7 +89,13 @@ export class Locks {
     for (let [first] = queue; first !== waiter; [first] = queue) {
       request.signal?.throwIfAborted();
       const leftMs = request.deadlineMs - clock.monotonicMs();
-      if (leftMs <= 0) throw lockTimeoutError(request.key, first?.acquisition.failure);
+      if (leftMs <= 0) {
+        // The first call may have only just begun, and not know the holder yet.
+        const { acquisition } = first!;
+        await pause(clock, CLEANUP_TIMEOUT_MS, request.signal, acquisition.firstOutcome.promise);
+        waiter.acquisition.owner = acquisition.owner; // A call behind this one may ask for it in turn.
+        throw lockTimeoutError(request.key, acquisition.failure, acquisition.owner);
+      }
       const woken = new Promise<void>((wake) => Object.assign(waiter, { wake }));
       await pause(clock, Math.min(leftMs, PAUSE_MAX_MS), request.signal, woken);
     }
