@@ -87,6 +87,7 @@ export type {
 } from './client/scan/scan-options.js';
 export type { Lease } from './client/lock/lease.js';
 export type { LockOptions } from './client/lock/lock.js';
+export type { LiveMap, LiveMapOptions } from './client/watch/live-map.js';
 export type { Watcher } from './client/watch/watcher.js';
 export type { DeliveredChange, WatchedChange, WatchOptions } from './client/watch/watch-options.js';
 export type { AtomicOperation } from './client/transaction/atomic.js';
@@ -112,7 +113,7 @@ export type {
   NearCache,
 } from './client/cache/near-cache.js';
 export type { Session } from './client/session/session.js';
-export type { Change, UpdateResult } from './client/update/types.js';
+export type { Change, ExpireResult, UpdateResult } from './client/update/types.js';
 export type { Collection, CollectionChange, CollectionOptions } from './client/collections/collection.js';
 export type { ReadDefaults, SkipOptions } from './client/collections/collection-reads.js';
 export type { IndexValue } from './client/collections/indexes/index-keys.js';

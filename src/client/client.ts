@@ -88,6 +88,7 @@ import type {
   TransactionResolution,
 } from './transaction/types.js';
 import { resolveIdempotencyKey } from './update/idempotent-update.js';
+import { KeyEdits } from './update/key-edits.js';
 import { unusedVersion } from './update/key-requests.js';
 import type { Change, ExpireResult, UpdateResult } from './update/types.js';
 import { Updater } from './update/updater.js';
@@ -123,9 +124,10 @@ export interface ClientDeps extends Omit<EngineDeps, 'client' | 'contexts' | 'pr
  * write takes effect at most once.
  */
 export class Client {
-  // These five are not #private, so that `get`, `put` and the like also work through an application's Proxy.
+  // These are not #private, so that `get`, `put` and the like also work through an application's Proxy.
   private readonly dispatch: Dispatch;
   private readonly updater: Updater;
+  private readonly edits: KeyEdits;
   private readonly incrementer: Incrementer;
   private readonly transactionRunner: FunctionRunner;
   private readonly collectionDeps: CollectionDeps;
@@ -148,6 +150,7 @@ export class Client {
     this.#deps = deps;
     this.dispatch = new Dispatch(settings, engine, deps.codec, deps.warn);
     this.updater = new Updater(settings, { ...deps, dispatch: this.dispatch });
+    this.edits = new KeyEdits(this.dispatch, (key, change, options) => this.updater.run(key, change, options));
     this.incrementer = new Incrementer(this.dispatch);
     this.#transactions = new RequestSender({ ...deps, engine, dispatch: this.dispatch });
     const context = { ...deps, user: deps.user ?? ROOT, dispatch: this.dispatch, transactions: this.#transactions };
@@ -331,9 +334,9 @@ export class Client {
    * const { found, value } = await client.getAndDelete<string>('reset-token/4f2a');
    */
   getAndDelete<T = unknown>(key: string, options: CallOptions = NO_OPTIONS): Promise<ReadResult<T>> {
-    return this.dispatch.gate.run('getAndDelete', () => this.updater.getAndDelete(key, options)) as Promise<
-      ReadResult<T>
-    >;
+    return this.dispatch.gate.run('getAndDelete', () =>
+      this.edits.getAndDelete(key, options, (read) => read),
+    ) as Promise<ReadResult<T>>;
   }
 
   /**
@@ -344,7 +347,7 @@ export class Client {
    * const { found } = await client.expire('login/ada', 30 * 60_000);
    */
   expire(key: string, ttlMs: number, options: CallOptions = NO_OPTIONS): Promise<ExpireResult> {
-    return this.dispatch.gate.run('expire', () => this.updater.expire(key, ttlMs, options));
+    return this.dispatch.gate.run('expire', () => this.edits.expire(key, ttlMs, options));
   }
 
   /**

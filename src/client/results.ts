@@ -2,7 +2,7 @@
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import { mayDiverge, type Receipt, type ReceiptShape } from '../core/receipt.js';
-import { FulcrumError, invalidArgument, messageOf } from '../core/errors.js';
+import { definiteError, FulcrumError, messageOf } from '../core/errors.js';
 import { isFound, type ErrorReply, type MutateReply, type ValueReply } from '../core/requests/request.js';
 import { formatVersion } from '../core/register/version.js';
 import type { ValueCodec } from '../ports/value-codec.js';
@@ -165,7 +165,7 @@ export function undecodableValueError(key: string, cause: unknown): FulcrumError
   const message =
     `the value of ${JSON.stringify(key)} was read but cannot be decoded as MessagePack: ${reason}. ` +
     'The stored bytes are unchanged; put the key again, or read it with the client that wrote it';
-  return invalidArgument(message, cause);
+  return new FulcrumError({ ...definiteError('INVALID_ARGUMENT', message, false), key }, { cause });
 }
 
 /**

@@ -26,6 +26,8 @@ const KEY_CALLS: Uses<Client | Session | Collection> = {
 const STORE_CALLS: Uses<Client | Collection> = {
   ...KEY_CALLS,
   update: ['get cas', (db, key) => db.update(key, () => 'new')],
+  getAndDelete: ['get delete', (db, key) => db.getAndDelete(key)],
+  expire: ['get cas', (db, key) => db.expire(key, 600_000)],
   getMany: ['get', (db, key) => db.getMany([key])],
   putMany: ['put', (db, key) => db.putMany([{ key, value: 'new' }])],
   scan: ['get', (db, prefix) => first(db.scan({ prefix }))],
@@ -97,8 +99,6 @@ covers(
   {
     ...STORE_CALLS,
     ...COUNTER_CALLS,
-    getAndDelete: ['get delete', (db, key) => db.getAndDelete(key)],
-    expire: ['get cas', (db, key) => db.expire(key, 600_000)],
     atomic: ['commit', (db, key, version) => db.atomic().check(key, version).delete(key).commit()],
     snapshot: ['snapshot', (db, key) => db.snapshot([key, `${key}/absent`])],
     transaction: ['get commit', (db, key) => db.transaction(async (tx) => tx.put(key, [(await tx.get(key)).value]))],
@@ -118,7 +118,7 @@ covers(
     'putUnlessLock',
     'deleteUnlessLock',
     'queuedCalls',
-    'transactionRunner',
+    ...['transactionRunner', 'edits', 'collectionDeps'],
   ],
 );
 covers<Session>('session', (db) => db.session(), { ...KEY_CALLS, ...COUNTER_CALLS }, [
@@ -126,7 +126,30 @@ covers<Session>('session', (db) => db.session(), { ...KEY_CALLS, ...COUNTER_CALL
   // Sessions refuse these calls.
   ...['transaction', 'atomic', 'snapshot'],
 ]);
-covers<Collection>('collection', (db) => db.collection('items/'), STORE_CALLS, [...KEY_LISTINGS, 'prefix']);
+covers<Collection>(
+  'collection',
+  (db) => db.collection('items/'),
+  {
+    ...STORE_CALLS,
+    migrate: ['get commit', (db, own) => db.migrate({ change: (_, key) => (key === own ? 'new' : undefined) })],
+  },
+  // These have their own recording test below.
+  [...KEY_LISTINGS, 'prefix', 'index', 'liveMap'],
+);
+
+test.serial('an indexed collection and a live map produce a valid history', async (t) => {
+  const db = recordHistory(client);
+  const users = db.collection<{ email: string }>('indexed/', undefined, { indexes: { email: { unique: true } } });
+  await users.put('1', { email: 'a' });
+  await users.update('1', () => ({ email: 'b' }));
+  t.is((await users.index('email').get('b'))?.key, '1');
+  t.deepEqual([...new Set(db.history.map(({ kind }) => kind))], ['get', 'commit']);
+  const recordedCount = db.history.length;
+  await using map = await db.collection('indexed/').liveMap();
+  t.deepEqual([...map], [['1', { email: 'b' }]]);
+  t.true(db.history.length > recordedCount);
+  t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
+});
 covers(
   'nearCache',
   (db) => db.nearCache!,

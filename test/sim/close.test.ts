@@ -32,6 +32,8 @@ const COUNTER_CALLS: Calls<Client | Session> = {
 const STORE_CALLS: Calls<Client | Collection> = {
   ...KEY_CALLS,
   update: (db, fresh) => db.update(fresh, async () => (await db.get(KEY)).value),
+  getAndDelete: async (db, fresh) => (await Promise.all([db.update(fresh, () => 1), db.getAndDelete(fresh)]))[1],
+  expire: (db) => db.expire(KEY, 3_600_000),
   getMany: (db) => db.getMany(KEYS),
   // Entries that share an opId wait for the first one.
   putMany: (db, fresh) => db.putMany(KEYS.map((key) => ({ key: fresh + key, value: 1, opId: fresh }))),
@@ -47,8 +49,6 @@ const STORE_CALLS: Calls<Client | Collection> = {
 const CLIENT_CALLS: Calls<Client> = {
   ...STORE_CALLS,
   ...COUNTER_CALLS,
-  getAndDelete: async (db, fresh) => (await Promise.all([db.update(fresh, () => 1), db.getAndDelete(fresh)]))[1],
-  expire: (db) => db.expire(KEY, 3_600_000),
   putUnlessLock: (db, fresh) => db.putUnlessLock(fresh, 1, {}),
   deleteUnlessLock: (db, fresh) => db.deleteUnlessLock(fresh, {}),
   resolve: (db, fresh) => db.resolve(fresh, fresh),
@@ -59,6 +59,11 @@ const CLIENT_CALLS: Calls<Client> = {
   snapshot: (db) => db.snapshot(KEYS),
   resolveTransaction: (db, fresh) => db.resolveTransaction(fresh),
   nearCache: (db) => db.nearCache!.get(KEY),
+};
+
+const COLLECTION_CALLS: Calls<Collection> = {
+  ...STORE_CALLS,
+  migrate: (db) => db.migrate({ onProgress: () => db.get(KEY) }),
 };
 
 /** Returns a collection whose schema is asynchronous and reads through the client. */
@@ -74,7 +79,7 @@ function through<Target>(title: string, calls: Calls<Target>, open: (db: Client)
 const CALLS = [
   ...Object.entries(CLIENT_CALLS),
   ...through('session', { ...KEY_CALLS, ...COUNTER_CALLS }, (db) => db.session()),
-  ...through('collection', STORE_CALLS, checked),
+  ...through('collection', COLLECTION_CALLS, checked),
 ];
 
 /** Returns the errors and the fields that do not depend on the time, the keys or the route of a call. */
@@ -138,14 +143,14 @@ test('every call that starts after close() is refused, even while an earlier one
 test('the tests of close() cover every method that sends requests', async (t) => {
   const db = await new WatchedCluster(1).connect();
   // `close()` ends watches and waiting locks. The other members send nothing.
-  const exempt = `constructor close watch lock cluster breakers metrics onEvent session collection token keys forget`;
+  const exempt = `constructor close watch liveMap lock index cluster breakers metrics onEvent session collection token keys forget`;
   const internal = 'withTap localNodeId queuedCalls clusterTimeMs readLocal subscribeToKeys listKeys deletePrefixIn';
   const untested = (target: object, calls: object): string[] =>
     Object.getOwnPropertyNames(Object.getPrototypeOf(target)).filter(
       (name) => !(name in calls || `${exempt} ${internal}`.split(' ').includes(name)),
     );
   t.deepEqual(untested(db, CLIENT_CALLS), []);
-  t.deepEqual(untested(checked(db), STORE_CALLS), []);
+  t.deepEqual(untested(checked(db), COLLECTION_CALLS), []);
   // A session refuses these three.
   t.deepEqual(untested(db.session(), { ...KEY_CALLS, ...COUNTER_CALLS }), ['transaction', 'atomic', 'snapshot']);
 });

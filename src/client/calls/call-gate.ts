@@ -11,7 +11,7 @@ type Start<T> = () => Promise<T>;
 
 /** The calls that a transaction's function must not make. `write` is a session's put. A commit has its own check. */
 const WRITE_TITLES = new Set(
-  'put create compareAndSet delete write increment update getAndDelete expire putMany deleteMany deletePrefix'.split(
+  'put create compareAndSet delete write increment update getAndDelete expire putMany deleteMany deletePrefix migrate'.split(
     ' ',
   ),
 );

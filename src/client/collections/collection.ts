@@ -10,6 +10,7 @@ import {
   BATCH_OPTION_NAMES,
   COMPARE_AND_SET_OPTION_NAMES,
   type BatchOptions,
+  type CallOptions,
   type CompareAndSetOptions,
   type CreateOptions,
   type DeleteOptions,
@@ -20,7 +21,8 @@ import {
   type ReadOptions,
 } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
-import type { Change, UpdateResult } from '../update/types.js';
+import { KeyEdits } from '../update/key-edits.js';
+import type { Change, ExpireResult, UpdateResult } from '../update/types.js';
 import { checkUpdateCallback } from '../update/updater.js';
 import type { GetResult, MutateResult, OrPlain, ReadResult } from '../results.js';
 import {
@@ -43,6 +45,7 @@ import type { StandardSchema } from './standard-schema.js';
 import { allHaveOpIds, PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-entry.js';
 import type { DeletePrefixOptions, DeletePrefixResult } from '../bulk/delete-prefix.js';
 import { WATCH_OPTION_NAMES, type WatchOptions } from '../watch/watch-options.js';
+import { LiveMap, type LiveMapOptions } from '../watch/live-map.js';
 import type { Watcher } from '../watch/watcher.js';
 import { CollectionReads, splitOnInvalid, type ReadDefaults, type SkipOptions } from './collection-reads.js';
 import { CollectionWatcher } from './collection-watcher.js';
@@ -256,6 +259,20 @@ export class Collection<Input = unknown, Output = Input, IndexName extends strin
     }
   }
 
+  /** Like `client.getAndDelete`. An invalid value fails the call, and is not deleted. */
+  async getAndDelete(key: string, options: CallOptions = {}): Promise<ReadResult<Output>> {
+    return this.#edits.getAndDelete(this.#prefixedKey(key), options, (read) => this.#validateReadResult(key, read));
+  }
+
+  /** Like `client.expire`. The stored value does not have to match the schema. */
+  async expire(key: string, ttlMs: number, options: CallOptions = {}): Promise<ExpireResult> {
+    return { ...(await this.#edits.expire(this.#prefixedKey(key), ttlMs, options)), key };
+  }
+
+  get #edits(): KeyEdits {
+    return new KeyEdits(this.#deps.dispatch, (...args) => (this.#indexedWrites ?? this.#store).update(...args));
+  }
+
   /** Like `client.getMany`. An invalid value fails only its own entry. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- see OrPlain
   async getMany<_T = unknown, Known extends string = '', AllSettled extends boolean = false>(
@@ -374,6 +391,18 @@ export class Collection<Input = unknown, Output = Input, IndexName extends strin
     );
     return new CollectionWatcher(this.#store.watch(within), async (change) =>
       change.key.includes(INDEX_MARK) ? undefined : this.#reads.convert(change, onInvalid),
+    );
+  }
+
+  /** Loads the collection into a read-only Map that follows its changes. */
+  liveMap(options?: LiveMapOptions): Promise<LiveMap<Output>> {
+    return LiveMap.open<Output>(
+      {
+        watch: (given) => this.#store.watch({ ...this.#prefixedRange({}), ...given }),
+        keyOf: (key) => (key.includes(INDEX_MARK) ? undefined : key.slice(this.prefix.length)),
+        valueOf: ({ key, value, version }) => this.#validator.read(key, value, version),
+      },
+      options,
     );
   }
 

@@ -1,15 +1,14 @@
-/** The entry point of `update`, `getAndDelete` and `expire`: validates a call and adds it to the queue of its key. */
+/** The entry point of `client.update`: validates a call and adds it to the queue of its key. */
 import { checkOptions } from '../../core/options/option-names.js';
 import { Aborts } from '../calls/aborts.js';
-import { CALL_OPTION_NAMES, UPDATE_OPTION_NAMES, type CallOptions, type UpdateOptions } from '../calls/options.js';
+import { UPDATE_OPTION_NAMES, type UpdateOptions } from '../calls/options.js';
 import { checkKey, checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
 import { checkIdempotencyKey, checkTtl, majorityLevel } from '../calls/writes.js';
-import type { GetResult } from '../results.js';
 import { Contention } from './contention.js';
 import { IdempotentUpdate } from './idempotent-update.js';
 import type { UpdateContext } from './key-requests.js';
-import { DELETE_KEY, KEEP_BYTES, PendingUpdate, type UpdatePlan } from './pending-update.js';
-import type { Change, ExpireResult, UpdateResult } from './types.js';
+import { PendingUpdate, type UpdatePlan } from './pending-update.js';
+import type { Change, UpdateResult } from './types.js';
 import { aborted, queueFull } from './update-errors.js';
 import { UpdateQueue } from './update-queue.js';
 import { checkAttempts } from './retry-limits.js';
@@ -29,45 +28,8 @@ export class Updater {
 
   /** Queues an update. Throws synchronously if it is invalid or aborted, or if the client is overloaded. */
   run<T>(key: string, change: Change<T>, options: UpdateOptions): Promise<UpdateResult<T>> {
-    checkUpdateCallback(change);
-    checkOptions('update', options, UPDATE_OPTION_NAMES);
     const plan = this.#buildPlan(key, change as Change<unknown>, options);
-    return this.#enqueue(plan, signalOf(options)) as Promise<UpdateResult<T>>;
-  }
-
-  async getAndDelete(key: string, options: CallOptions): Promise<GetResult> {
-    checkOptions('getAndDelete', options, CALL_OPTION_NAMES);
-    const { read, receipt } = await this.#edit(key, 0, options, ({ found }) => (found ? DELETE_KEY : undefined));
-    return { ...read, receipt };
-  }
-
-  async expire(key: string, ttlMs: number | undefined, options: CallOptions): Promise<ExpireResult> {
-    checkOptions('expire', options, CALL_OPTION_NAMES);
-    // A missing argument must not remove the expiry.
-    const { read, version, receipt } = await this.#edit(key, checkTtl(ttlMs ?? NaN), options, (current) =>
-      current.found && (ttlMs !== Infinity || current.expiresAtMs !== undefined) ? KEEP_BYTES : undefined,
-    );
-    return { key, found: read.found, version, receipt };
-  }
-
-  /** Runs an internal update, which only its timeout limits. `read` is the state that the update took effect on. */
-  async #edit(
-    key: string,
-    ttlMs: number,
-    options: CallOptions,
-    decide: (read: GetResult) => symbol | undefined,
-  ): Promise<UpdateResult & { readonly read: GetResult }> {
-    let read!: GetResult;
-    const { level, timeoutMs } = options;
-    const plan = this.#buildPlan(key, (_, current) => decide((read = current)), { level, timeoutMs });
-    const result = await this.#enqueue({ ...plan, ttlMs, attemptsMax: Infinity }, signalOf(options));
-    // Another client may have removed the value or its expiry, which the near cache would otherwise still return.
-    if (!result.changed) this.context.dispatch.cache?.invalidate(key);
-    return { ...result, read };
-  }
-
-  #enqueue(plan: UpdatePlan, signal: AbortSignal | undefined): Promise<UpdateResult> {
-    const { key } = plan;
+    const signal = signalOf(options);
     if (signal?.aborted === true) throw aborted(key, signal.reason);
     if (this.#pendingCount >= this.settings.maxInFlight + this.settings.maxWaiting)
       throw queueFull(key, this.#pendingCount);
@@ -82,10 +44,12 @@ export class Updater {
     if (signal !== undefined) this.#aborts.watch(update, signal);
     this.#queues.set(key, queue);
     queue.add(update);
-    return update.result;
+    return update.result as Promise<UpdateResult<T>>;
   }
 
   #buildPlan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {
+    checkUpdateCallback(change);
+    checkOptions('update', options, UPDATE_OPTION_NAMES);
     checkKey(key);
     const { opId, ttlMs, attempts, timeoutMs = this.settings.timeoutMs } = options;
     return {

@@ -59,6 +59,8 @@ const WRITES: Record<string, [Write, (model: Model, step: Step) => unknown]> = {
     (_, people, { a, b }) => people.deleteMany([a, b]),
     (model, { a, b }) => [model.delete(a), model.delete(b)],
   ],
+  getAndDelete: [(_, people, { a }) => people.getAndDelete(a), (model, { a }) => model.delete(a)],
+  expire: [(_, people, { a, b }) => people.expire(a, a < b ? 3_600_000 : Infinity), () => undefined],
   deletePrefix: [(_, people) => people.deletePrefix('m'), (model) => [model.delete('m1'), model.delete('m2')]],
   swap: [
     (db, people, { a, b }) =>

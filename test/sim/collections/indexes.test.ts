@@ -88,7 +88,9 @@ simulated('an entry lives as long as its value, and an expired value blocks noth
   await people.put('kept', { email: 'b' }, { ttlMs: 70_000 });
   await people.put('endless', { email: 'c' }, { ttlMs: 1_000 });
   await people.update('kept', () => ({ email: 'ab' }));
-  await people.put('endless', { email: 'c' });
+  await people.expire('endless', Infinity);
+  await people.put('shortened', { email: '' });
+  await people.expire('shortened', 1_000);
   await elapse(cluster, 1_500);
   t.is(await people.index('email').get('a'), undefined);
   await people.put('next', { email: 'a' });

@@ -51,3 +51,19 @@ simulated("every read takes the collection's defaults, which a call overrides an
   for (const reads of [{ level: 'TWO' }, { allowStale: 'no' }, { ttlMs: 1 }, 'ONE'])
     t.throws(() => db.collection('user/', User, { reads: reads as never }), { code: 'INVALID_ARGUMENT' });
 });
+
+simulated('getAndDelete returns the value once, and keeps one that is invalid', async (t, db) => {
+  for (const options of [{}, { indexes: { team: {} } }]) {
+    const users = db.collection('user/', User, options);
+    await users.put('1', { first: 'Ada', team: 'a' });
+    const reads = await Promise.all([users.getAndDelete('1'), users.getAndDelete('1')]);
+    t.deepEqual(
+      reads.flatMap(({ found, key, value }) => (found ? [key, value.first] : [])),
+      ['1', 'Ada'],
+    );
+    await db.put('user/2', 'invalid');
+    await t.throwsAsync(users.getAndDelete('2'), { code: 'INVALID_ARGUMENT' });
+    t.like(await users.expire('2', 60_000), { key: '2', found: true });
+    t.like(await db.get('user/2'), { value: 'invalid' });
+  }
+});

@@ -16,6 +16,7 @@ import { DELETION } from '../../transaction/key-writes.js';
 import { Transaction } from '../../transaction/transaction.js';
 import type { TransactionOptions } from '../../transaction/types.js';
 import { readEncoded, type EncodedReadResult } from '../../update/key-requests.js';
+import { DELETE_KEY, KEEP_BYTES } from '../../update/pending-update.js';
 import type { Change, UpdateResult } from '../../update/types.js';
 import type { Indexes } from './indexes.js';
 
@@ -61,7 +62,7 @@ export class IndexedWrites {
     const expected =
       mutation.expect === null || mutation.expect === 'absent' ? mutation.expect : formatVersion(mutation.expect);
     const terms = { level, signal, opId, timeoutMs, request: [key, write, expected] };
-    const { existed, receipt } = await this.run(key, terms, ({ found, version }) => {
+    const { existed, receipt } = await this.#run(key, terms, ({ found, version }) => {
       const currentVersion = found ? version : 'absent';
       if (expected === null || expected === currentVersion) return write;
       const state = !found ? 'has no value' : expected === 'absent' ? 'already exists' : 'has another version';
@@ -75,7 +76,7 @@ export class IndexedWrites {
         currentVersion,
       });
     });
-    const version = await this.versionOf(key, write, deadlineMs);
+    const version = await this.#versionOf(key, write, deadlineMs);
     return {
       key,
       existed,
@@ -98,11 +99,12 @@ export class IndexedWrites {
     ];
     let [attempts, next]: [number, unknown] = [0, undefined];
     const terms = { level, signal, timeoutMs, opId, attempts: options.attempts, request: [key] };
-    const { read, write, receipt } = await this.run(key, terms, async (current) => {
+    const { read, write, receipt } = await this.#run(key, terms, async (current, { encoded }) => {
       attempts += 1;
       next = await change(current.value, current);
       if (next === undefined) return undefined;
-      const { bytes, encoding } = dispatch.encode(next);
+      if (next === DELETE_KEY) return DELETION;
+      const { bytes, encoding } = next === KEEP_BYTES ? encoded! : dispatch.encode(next);
       return { value: bytes, encoding, ttlMs };
     });
     if (write === undefined && !receipt.replayed)
@@ -111,14 +113,14 @@ export class IndexedWrites {
       key,
       changed: true,
       value: write && next,
-      version: await this.versionOf(key, write, deadlineMs),
+      version: await this.#versionOf(key, write, deadlineMs),
       attempts,
       receipt,
     };
   }
 
   /** Reads a key, and commits the write that `decide` returns together with the changes of its entries. */
-  async run(key: string, options: TransactionOptions, decide: Decision): Promise<Outcome> {
+  async #run(key: string, options: TransactionOptions, decide: Decision): Promise<Outcome> {
     let last!: Pick<Outcome, 'read' | 'write'>;
     let receipt!: Receipt;
     const run = async (tx: Transaction): Promise<boolean> => {
@@ -141,11 +143,8 @@ export class IndexedWrites {
    * Returns the key's version if it still has the written value, because a commit reports none. Any other version
    * would let a compare-and-set replace a value that its caller has not seen.
    */
-  async versionOf(key: string, write: ValueWrite | undefined, deadlineMs: number): Promise<string> {
-    const steps = { kind: 'read', timeoutMs: deadlineMs - this.deps.dispatch.now(), hasStarted: true } as const;
-    const read = await readEncoded(this.deps.dispatch, key, { level: 'QUORUM' }, { deadlineMs, steps }).catch(
-      () => undefined,
-    );
+  async #versionOf(key: string, write: ValueWrite | undefined, deadlineMs: number): Promise<string> {
+    const read = await readEncoded(this.deps.dispatch, key, { level: 'QUORUM' }, { deadlineMs }).catch(() => undefined);
     const { bytes = null, encoding = 'bytes' } = read?.encoded ?? {};
     const isCurrent = encoding === write?.encoding && sameBytes(bytes, write.value);
     return (isCurrent ? read?.version : undefined) ?? formatVersion(this.deps.unusedVersion());
