@@ -36,6 +36,7 @@ export interface BenchOptions {
   readonly redis?: boolean;
   readonly balancing?: boolean;
   readonly hotKey?: boolean;
+  readonly sdkCalls?: boolean;
   /** The least number of puts that `hotKey` sends through each interface. */
   readonly puts?: number;
   readonly peers?: boolean;
@@ -59,7 +60,7 @@ export interface BenchOptions {
   readonly faults?: readonly FaultName[];
   readonly etcdElectionMs?: number;
   readonly capacity?: boolean;
-  /** The key counts at which `capacity` measures. */
+  /** The key counts at which `capacity` or `sdkCalls` measures. */
   readonly sizes?: readonly number[];
   readonly steps?: readonly StepName[] | undefined;
   /** The folder in which `capacity` keeps its filled clusters for later runs. */
@@ -111,6 +112,7 @@ Examples:
   npm run bench -- --redis --warmup 5
   npm run bench -- --balancing --markdown balancing.md
   npm run bench -- --hot-key --puts 100000
+  npm run bench -- --sdk-calls --sizes 10000
   npm run bench -- --peers --check-marks --markdown peers.md
   npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
   npm run bench -- --peers --only open-loop --rate 1000 --seconds 10
@@ -248,6 +250,7 @@ function withModes(command: Command): Command {
       '--moving [rows]',
       'measure throughput during rebalancing; [rows] runs only the cases whose title contains that text',
     )
+    .option('--sdk-calls', 'time indexes, migrations and other composed SDK calls beside a plain put or get')
     .option('--redis', "run redis-benchmark against a node's Redis port, the fulcrum redis proxy and Redis")
     .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
     .option('--hot-key', 'count failed puts to one key, and compare increment with update')
@@ -263,7 +266,11 @@ function withModes(command: Command): Command {
     .option('--capacity', 'measure storage and routine operations with gigabytes of data (Linux)')
     .option('--cpu', 'compare the CPU time per call with that of --baseline, or of this checkout again (Linux)')
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
-    .option('--sizes <numbers>', 'with --capacity: key counts (default: 200000,2000000)', listOf(integer(1, KEYS_MAX)))
+    .option(
+      '--sizes <numbers>',
+      'key counts, with --capacity (default: 200000,2000000) or --sdk-calls (default: 10000,100000)',
+      listOf(integer(1, KEYS_MAX)),
+    )
     .option(
       '--rate <number>',
       'calls per second of the open loop, with --capacity (default: 1000), --peers and --cpu (default: 2000), or --slow-node (default: 300)',

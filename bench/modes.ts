@@ -23,6 +23,7 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--redis': { flags: ['--seconds', '--rounds', '--warmup'] },
   '--balancing': { flags: [...LOAD, ...CLUSTER, '--markdown'] },
   '--hot-key': { flags: ['--seconds', '--puts', '--policy'] },
+  '--sdk-calls': { flags: ['--sizes'] },
   '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency', '--rate'] },
   '--overload': {
     flags: [...LOAD, '--warmup', '--stores', '--only', '--multiples', '--clients', '--processes', '--markdown'],

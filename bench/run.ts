@@ -17,6 +17,7 @@ import { measureRebalancing, rebalancingLines } from './measures/rebalancing.js'
 import { measurePeers } from './measures/peers.js';
 import { peersLines } from './report/peer-tables.js';
 import { measureRedisEndpoints, redisEndpointLines } from './measures/redis-endpoints.js';
+import { measureSdkCalls, sdkCallLines } from './measures/sdk-calls.js';
 import { measureSecurity, securityLines } from './measures/security.js';
 import { measureSlowNode } from './slow-node/slow-node.js';
 import { slowNodeLines } from './slow-node/slow-node-table.js';
@@ -47,6 +48,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['moving', (options) => awaitAndPrint(options, measureRebalancing(options), rebalancingLines)],
   ['redis', (options) => awaitAndPrint(options, measureRedisEndpoints(options), redisEndpointLines)],
   ['hotKey', (options) => awaitAndPrint(options, measureHotKey(options), hotKeyLines)],
+  ['sdkCalls', (options) => awaitAndPrint(options, measureSdkCalls(options), sdkCallLines)],
   ['cpu', (options) => awaitAndPrint(options, measureCpuPerCall(options), cpuPerCallLines)],
   ['balancing', balancing],
   ['peers', peers],

@@ -3,7 +3,7 @@ import { CommanderError } from 'commander';
 import { parseArguments } from '../../bench/arguments.js';
 
 const WITH_MARKDOWN = ['--balancing', '--peers', '--overload', '--slow-node', '--baseline ../other'];
-const WITHOUT_MARKDOWN = ['--security', '--moving', '--redis', '--hot-key', '--profile out'];
+const WITHOUT_MARKDOWN = ['--security', '--moving', '--redis', '--hot-key', '--sdk-calls', '--profile out'];
 const MODES = [...WITH_MARKDOWN, ...WITHOUT_MARKDOWN];
 
 /** Returns the text that the parser prints before exiting, or '' if it accepts the command line. */

@@ -72,7 +72,7 @@ export class Transaction {
       refuse('tx.collection takes the result of client.collection(prefix), from the same copy of the SDK');
     const { storedKey, check, indexes } = Collection.internalsOf(collection);
     const buffer = this.#buffer;
-    const keepIndexed = (key: string): void => void (indexes && buffer.maintenanceOf(indexes).keys.add(key));
+    const keepIndexed = (key: string): unknown => indexes && buffer.maintenanceOf(indexes).keys.add(key);
     return {
       get: (key) =>
         buffer.get(storedKey(key), async (read): Promise<TransactionRead<Output>> => {

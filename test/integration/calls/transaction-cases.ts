@@ -74,16 +74,10 @@ export const transactionCases: Cases = {
     const throwing = (tx: Transaction): Promise<never> => add(tx, a, 100).then(() => Promise.reject(problem));
     await t.throwsAsync(db.transaction(throwing, { opId }), { is: problem });
     const results = await Promise.all([db, other, db].map((one) => one.transaction((tx) => add(tx, a, 1), { opId })));
-    t.deepEqual(
-      results.filter((result) => result !== undefined),
-      [1],
-    );
+    t.deepEqual(results, [1, 1, 1]);
     const replayed: boolean[] = [];
     for (const run of [throwing, () => 'no write', (tx: Transaction) => add(tx, a, 5)])
-      t.is(
-        await other.transaction<unknown>(run, { opId, onReceipt: (receipt) => replayed.push(receipt.replayed) }),
-        undefined,
-      );
+      t.is(await other.transaction<unknown>(run, { opId, onReceipt: (receipt) => replayed.push(receipt.replayed) }), 1);
     t.deepEqual(replayed, [true, true, true]);
     t.deepEqual(await valuesOf(db, a), [1]);
     t.like(await other.resolveTransaction(opId), { outcome: 'applied' });

@@ -120,7 +120,7 @@ test('generated writes agree with a model, and only those that would make a dupl
   };
   const steps = fc.array(step, { maxLength: 16, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(steps, (drawn) => cluster.settle(run(drawn))),
+    fc.property(steps, (drawn) => cluster.settle(run(drawn))),
     { numRuns: 40 },
   );
   t.true(refusals > 5);

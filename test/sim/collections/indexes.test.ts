@@ -9,7 +9,7 @@ import { elapse, simulated } from './simulated-client.js';
 const INVALID = { code: 'INVALID_ARGUMENT' };
 const keysOf = ({ items }: { items: readonly { key: string }[] }) => items.map(({ key }) => key);
 
-test('parts sort like their values, whatever follows them', (t) => {
+test('parts sort like their values, whatever follows them', async (t) => {
   const text = fc.string({ unit: fc.constantFrom('\0', '\x01', '\x02', 'a', '\uffff', '😀'), maxLength: 3 });
   const compare = (a: unknown, b: unknown) =>
     typeof a === 'string' ? compareKeys(a, b as string) : Number(a! > b!) - Number(a! < b!);
@@ -23,9 +23,9 @@ test('parts sort like their values, whatever follows them', (t) => {
   for (const kind of kinds as fc.Arbitrary<unknown>[]) {
     const property = fc.property(kind, kind, text, text, (a, b, restA, restB) => {
       if (compare(a, b) === 0) return encodePart(a) === encodePart(b);
-      return Math.sign(compareKeys(encodePart(a) + restA, encodePart(b) + restB)) === Math.sign(compare(a, b));
+      return Math.sign(compareKeys(encodePart(a)! + restA, encodePart(b)! + restB)) === Math.sign(compare(a, b));
     });
-    t.notThrows(() => fc.assert(property, { numRuns: 500 }));
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 500 }));
   }
   t.is(encodePart(-0), encodePart(0));
 });
