@@ -1,34 +1,54 @@
-/** Adapts the pages of docs/sdk for the `fulcrum-client` package. */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Adapts the SDK's pages for the `fulcrum-client` package. */
+import { globSync, readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { root } from './root.mjs';
 
 export const NAME = 'fulcrum-client';
-const FOLDER = join(root, 'docs', 'sdk');
-const MAIN_PAGE = 'client.md';
-const PAGE_LINK = /\[([^\]]+)\]\((?!https?:|#)([^)#]*)[^)]*\)/g;
+const SOURCES = ['docs/sdk/*.md', 'docs/policies.md'];
+const MAIN_PAGE = 'docs/sdk/client.md';
+const PAGE_LINK = /\[([^\]]+)\]\((?!https?:|#)([^)#]*)([^)]*)\)/g;
 const INTRODUCTION = `# ${NAME}
 
 The SDK of Fulcrum, a distributed key-value store with tunable consistency. It has no dependencies or native code, and works with \`import\`, \`require\`, Jest and esbuild. The server, the \`fulcrum\` command, the chaos harness and the rest of the manual are in \`fulcrum-kv\`.`;
 
 /**
- * Returns each page's text by its file name in the package. The main page becomes the README, and links to files
- * outside the package become plain text.
+ * Returns each file's text by its path in the package. The main page becomes the README, and links to files outside
+ * the package become plain text.
  * @returns {Map<string, string>}
  */
 export function clientPages() {
-  const names = readdirSync(FOLDER).filter((name) => name.endsWith('.md'));
+  const sources = SOURCES.flatMap((pattern) => globSync(pattern, { cwd: root }).sort());
+  const names = new Map(sources.map((path) => path.replaceAll('\\', '/')).map((path) => [path, packagedName(path)]));
   return new Map(
-    names.map((name) => {
-      const text = readFileSync(join(FOLDER, name), 'utf8').replaceAll(PAGE_LINK, (link, label, page) => {
-        if (page === MAIN_PAGE) return link.replace(`](${MAIN_PAGE}`, '](README.md');
-        return names.includes(page) ? link : label;
-      });
-      if (name === MAIN_PAGE) return ['README.md', renamed(text).replace(/^# .*$/m, () => INTRODUCTION)];
+    Array.from(names, ([source, name]) => {
+      const original = readFileSync(join(root, source), 'utf8');
+      const text = name.endsWith('.md') ? relinked(original, posix.dirname(source), names) : original;
+      if (source === MAIN_PAGE) return [name, renamed(text).replace(/^# .*$/m, () => INTRODUCTION)];
       // The installation page describes both packages by name.
       return [name, name === 'installation.md' ? text : renamed(text)];
     }),
   );
+}
+
+/**
+ * All pages are in the root of the package. Other files keep their paths.
+ * @param {string} source
+ */
+function packagedName(source) {
+  if (source === MAIN_PAGE) return 'README.md';
+  return source.endsWith('.md') ? posix.basename(source) : source;
+}
+
+/**
+ * @param {string} text
+ * @param {string} folder the page's folder in the repository
+ * @param {ReadonlyMap<string, string>} names the path in the package of each file in the repository
+ */
+function relinked(text, folder, names) {
+  return text.replaceAll(PAGE_LINK, (_, label, path, anchor) => {
+    const name = names.get(posix.join(folder, path));
+    return name === undefined ? label : `[${label}](${name}${anchor})`;
+  });
 }
 
 /**

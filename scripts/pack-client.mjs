@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { clientPages, NAME, renamed } from './client-pages.mjs';
 import { SDK_ENTRIES, writePortable } from './portable.mjs';
 import { root } from './root.mjs';
@@ -20,7 +20,10 @@ async function pack(destination) {
   try {
     await writePortable(SDK_ENTRIES, join(stage, 'dist'), renamed);
     writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest(), undefined, 2));
-    for (const [name, text] of clientPages()) writeFileSync(join(stage, name), text);
+    for (const [name, text] of clientPages()) {
+      mkdirSync(dirname(join(stage, name)), { recursive: true });
+      writeFileSync(join(stage, name), text);
+    }
     cpSync(join(root, 'LICENSE'), join(stage, 'LICENSE'));
     cpSync(join(root, 'proto'), join(stage, 'proto'), { recursive: true });
     mkdirSync(destination, { recursive: true });

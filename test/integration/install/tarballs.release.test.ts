@@ -15,6 +15,7 @@ import { RawRedis } from '../../edge/redis/raw-redis.js';
 import { CHECKOUT, COMPILER, temporaryFolder } from '../cli/consumer-project.js';
 import { ownPorts } from '../cli/run-cli.js';
 import { securedCluster } from '../security/secured-cluster.js';
+import { deadLinks, filesOf } from './dead-links.js';
 import { asJestTest, asScript, HARNESS_PROGRAM, sdkProgram } from './programs.js';
 import { Project, tarballs } from './project.js';
 import { installRuntimes, RUNTIME_PROGRAM } from './runtimes.js';
@@ -128,6 +129,12 @@ test.serial('every entry point compiles and runs in a CommonJS TypeScript projec
 });
 
 for (const name of PACKAGES) {
+  test.serial(`no link in the installed ${name} is dead`, (t) => {
+    const files = filesOf(join(project.folder, 'node_modules', name));
+    t.true(files.has(name === 'fulcrum-kv' ? 'docs/policies.md' : 'policies.md'));
+    t.deepEqual(deadLinks(files), []);
+  });
+
   test.serial(`import and require of ${name} return the same classes`, async (t) => {
     const script = `import('${name}').then((sdk) => console.log('%j', sdk.FulcrumError === require('${name}').FulcrumError))`;
     t.is(await project.node('--eval', script), 'true\n');
