@@ -1,10 +1,10 @@
-/** Adapts the SDK's pages for the `fulcrum-client` package. */
+/** Adapts the SDK's pages and recipes for the `fulcrum-client` package. */
 import { globSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { root } from './root.mjs';
 
 export const NAME = 'fulcrum-client';
-const SOURCES = ['docs/sdk/*.md', 'docs/policies.md'];
+const SOURCES = ['docs/sdk/*.md', 'docs/policies.md', 'examples/crm/*.ts'];
 const MAIN_PAGE = 'docs/sdk/client.md';
 const PAGE_LINK = /\[([^\]]+)\]\((?!https?:|#)([^)#]*)([^)]*)\)/g;
 const INTRODUCTION = `# ${NAME}

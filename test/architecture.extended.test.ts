@@ -32,6 +32,7 @@ const programs = [
   'examples/order-intake.ts',
   'examples/express-shop.ts',
   'examples/shop.ts',
+  'examples/crm.ts',
   'examples/nightly-job.ts',
   'examples/partition-test.ts',
 ];

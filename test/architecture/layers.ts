@@ -50,10 +50,21 @@ const layers: Readonly<Record<string, Layer>> = {
   'src/console': { layers: [...foundation, 'src/edge'], packages: ['uplot'], builtins: true },
   'src/bin': { layers: [...composed, 'cluster', 'chaos'], packages: [...terminal, ...dataSources], builtins: true },
   'src/index.ts': { layers: composed, builtins: true },
-  // Examples import Fulcrum by its package name, as users do. The other packages are for the Express example.
+  // Examples import Fulcrum by its package name, as users do. The other packages are for the Express and CRM examples.
   examples: {
     layers: [],
-    packages: ['fulcrum-kv', 'connect-redis', 'express', 'express-session', 'redis'],
+    packages: [
+      'fulcrum-kv',
+      'connect-redis',
+      'express',
+      'express-session',
+      'redis',
+      '@hono',
+      'better-auth',
+      'hono',
+      'keyv',
+      'zod',
+    ],
     builtins: true,
   },
   cluster: { layers: [...foundation, 'src/adapters', 'src/index.ts'], starts: ['src/bin'], builtins: true },

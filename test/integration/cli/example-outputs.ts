@@ -22,6 +22,14 @@ export const EXAMPLE_OUTPUTS: Readonly<Record<string, readonly RegExp[]>> = {
     /n1 is cut off[^]*12 orders, each sent twice, for 7 books: 7 placed, 5 sold out[^]*healed/,
     /page 3: order-\d+\n7 orders are listed, and 0 books are left/,
   ],
+  crm: [
+    /creates a tenant on the other: 201/,
+    /201, replayed: false, (.*)\n.*201, replayed: true, \1\n/,
+    /with that e-mail address: 409/,
+    /changed 1 of 2 contacts/,
+    /was killed\n.*"first":"Grace","last":"Hopper".*\n.*"total":2/,
+    /is on in the other\n.* the other answers 401/,
+  ],
   'nightly-job': [
     /lease signal is aborted: .* is lost/,
     /token \d+ is refused: \d+ has been here/,
