@@ -67,9 +67,16 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
     snapshot: (...args: Parameters<Client['snapshot']>) => tapped().snapshot(...args),
     transaction: (...args: Parameters<Client['transaction']>) => tapped().transaction(...args),
     resolveTransaction: (...args: Parameters<Client['resolveTransaction']>) => tapped().resolveTransaction(...args),
-    // The writes of an indexed collection are transactions, which only the tapped client records.
-    collection: (...args: Parameters<Client['collection']>) =>
-      Client.prototype.collection.apply(args[2]?.indexes ? tapped() : recorded, args),
+    // Migrations and the writes of an indexed collection are transactions, which only the tapped client records.
+    collection(...args: Parameters<Client['collection']>) {
+      if (args[2]?.indexes) return tapped().collection(...args);
+      const collection = Client.prototype.collection.apply(recorded, args);
+      collection.migrate = (given) =>
+        tapped()
+          .collection(...args)
+          .migrate(given);
+      return collection;
+    },
     session(...args: Parameters<Client['session']>) {
       sessions += 1;
       const name = `${process}.s${sessions}`;

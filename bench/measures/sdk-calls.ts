@@ -9,6 +9,7 @@ import { thousands } from '../text/number-format.js';
 const CALLERS = 256;
 /** The share of the values that one caller handles first, for the latency. */
 const SINGLE_CALLER_SHARE = 0.003;
+const WARM_UP_VALUES = 10_000;
 const CITIES = 100;
 const PAGE_ITEMS = 50;
 const HOUR_MS = 3_600_000;
@@ -76,8 +77,7 @@ export async function measureSdkCalls({ sizes = [10_000, 100_000] }: Pick<BenchO
   for (const size of sizes) {
     await using cluster = await startCluster({ counterfactuals: 0 });
     const db = await cluster.connect({ timeoutMs: 30_000 });
-    // Warm up the JIT compiler.
-    await time(['', '', (n) => db.put(`warm/${n}`, n).then(() => db.get(`warm/${n}`))], Math.min(3 * size, 30_000));
+    await warmUp(db, Math.min(size, WARM_UP_VALUES));
     const rows: Row[] = [];
     for (const one of casesOf(db)) {
       process.stderr.write(`${thousands(size)} values: ${one[0]}\n`);
@@ -86,6 +86,13 @@ export async function measureSdkCalls({ sizes = [10_000, 100_000] }: Pick<BenchO
     measured.push({ size, rows });
   }
   return measured;
+}
+
+/** Runs plain calls and transactions until the JIT compiler has optimized them. */
+async function warmUp(db: Client, count: number): Promise<void> {
+  const warm = db.collection('warm/', undefined, { indexes: { email: {} } });
+  await time(['', '', (n) => warm.put(`${n}`, contact(n))], count);
+  await time(['', '', (n) => db.put(`cold/${n}`, n).then(() => db.get(`cold/${n}`))], 3 * count);
 }
 
 async function time([call, plain, run, step = 1]: Case, size: number): Promise<Row> {

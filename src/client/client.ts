@@ -37,7 +37,7 @@ import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/
 import { type Settings, checkKey } from './calls/settings.js';
 import { UNCONDITIONAL, parseExpectOption, optionalExpectation } from './calls/writes.js';
 import { Collection, type CollectionOptions } from './collections/collection.js';
-import type { CollectionDeps } from './collections/indexes/indexed-writes.js';
+import type { CollectionDeps } from './collections/collection-store.js';
 import type { StandardSchema } from './collections/standard-schema.js';
 import type { ClientListener } from './events.js';
 import { Incrementer } from './increment/incrementer.js';
@@ -79,7 +79,7 @@ import { CommitBuilder } from './transaction/commit-builder.js';
 import { AtomicOperation } from './transaction/atomic.js';
 import { FunctionRunner } from './transaction/function-runner.js';
 import { RequestSender } from './transaction/request-sender.js';
-import type { Transaction } from './transaction/transaction.js';
+import { Transaction } from './transaction/transaction.js';
 import type {
   SnapshotKeys,
   SnapshotOptions,
@@ -157,7 +157,7 @@ export class Client {
     this.transactionRunner = new FunctionRunner(settings, context);
     this.collectionDeps = {
       dispatch: this.dispatch,
-      transaction: (run, options) => this.transactionRunner.run(run, options),
+      transaction: (run, options) => this.transactionRunner.run((tx) => run(Transaction.draftOf(tx)), options),
       unusedVersion: () => unusedVersion(deps),
     };
     if (settings.nearCache !== undefined) {
@@ -477,7 +477,7 @@ export class Client {
    * });
    */
   transaction<T>(run: (tx: Transaction) => T | Promise<T>, options: TransactionOptions = {}): Promise<T> {
-    return this.dispatch.gate.runOuter('transaction', () => this.transactionRunner.run(run, options)) as Promise<T>;
+    return this.dispatch.gate.runOuter('transaction', () => this.transactionRunner.run(run, options));
   }
 
   /**

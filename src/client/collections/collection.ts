@@ -36,6 +36,7 @@ import {
   type ScanItem,
   type ScanOptions,
 } from '../scan/scan-options.js';
+import { INDEX_MARK } from '../scan/index-omission.js';
 import { tagWithOrigin } from './read-origins.js';
 import { SchemaCheck } from './schema-check.js';
 import type { CheckedValue } from './schema-writer.js';
@@ -46,34 +47,13 @@ import { allHaveOpIds, PUT_ENTRY_FIELD_NAMES, type PutRow } from '../calls/put-e
 import type { DeletePrefixOptions, DeletePrefixResult } from '../bulk/delete-prefix.js';
 import { WATCH_OPTION_NAMES, type WatchOptions } from '../watch/watch-options.js';
 import { LiveMap, type LiveMapOptions } from '../watch/live-map.js';
-import type { Watcher } from '../watch/watcher.js';
 import { CollectionReads, splitOnInvalid, type ReadDefaults, type SkipOptions } from './collection-reads.js';
+import type { CollectionDeps, CollectionStore } from './collection-store.js';
 import { CollectionWatcher } from './collection-watcher.js';
-import { INDEX_MARK } from './indexes/index-keys.js';
 import { CollectionIndex } from './indexes/index-reader.js';
-import { IndexedWrites, type CollectionDeps } from './indexes/indexed-writes.js';
+import { IndexedWrites } from './indexes/indexed-writes.js';
 import { Indexes, type IndexOptions } from './indexes/indexes.js';
 import { Migration, type MigrateOptions, type MigrationResult } from './migration.js';
-
-/** The client methods that a collection uses. */
-export interface CollectionStore {
-  get(key: string, options?: GetOptions): Promise<GetResult>;
-  put(key: string, value: unknown, options?: PutOptions): Promise<MutateResult>;
-  compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult>;
-  create(key: string, value: unknown, options?: CreateOptions): Promise<MutateResult>;
-  delete(key: string, options?: DeleteOptions): Promise<MutateResult>;
-  update(key: string, change: Change<unknown>, options?: UpdateOptions): Promise<UpdateResult>;
-  getMany(keys: readonly string[], options?: GetOptions & BatchOptions): Promise<Entry<GetResult>[]>;
-  putMany(entries: readonly PutRow[], options?: PutManyOptions): Promise<Entry<MutateResult>[]>;
-  deleteMany(keys: readonly string[], options?: BatchOptions): Promise<Entry<MutateResult>[]>;
-  deletePrefixIn(base: string, prefix: string, options?: DeletePrefixOptions): Promise<DeletePrefixResult>;
-  pageKeys(options?: PageOptions): Promise<KeysPage>;
-  scan(options?: ScanOptions): AsyncGenerator<ScanItem, void, undefined>;
-  page(options?: PageOptions): Promise<Page>;
-  scanKeys(options?: ScanOptions): AsyncGenerator<string, void, undefined>;
-  count(options?: CountOptions): Promise<number>;
-  watch(options?: WatchOptions): Watcher;
-}
 
 /** Like {@link Change}, but receives the schema's output type and returns its input type. */
 export type CollectionChange<Input, Output> = (

@@ -8,13 +8,12 @@ import type { EncodedValue } from '../../ports/value-codec.js';
 import { ENTRIES_IN_FLIGHT_MAX, isList } from '../calls/batch.js';
 import type { CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
+import { INDEX_MARK } from '../scan/index-omission.js';
 import { checkOnProgress, type PageOptions, type ScanItem } from '../scan/scan-options.js';
-import type { ReadWriteSet } from '../transaction/read-write-set.js';
-import { Transaction } from '../transaction/transaction.js';
-import type { CollectionStore } from './collection.js';
+import type { CollectionDeps, CollectionStore } from './collection-store.js';
 import { indexId } from './indexes/index-keys.js';
+import type { CommitDraft } from './indexes/index-maintenance.js';
 import type { Catalog, Indexes, StoredIndex } from './indexes/indexes.js';
-import type { CollectionDeps } from './indexes/indexed-writes.js';
 import type { SchemaCheck } from './schema-check.js';
 
 export interface MigrationResult {
@@ -48,6 +47,8 @@ const MIGRATE_OPTION_NAMES: OptionNames<MigrateOptions> = {
   signal: true,
 };
 
+const CURRENT = { level: 'QUORUM', allowStale: false } as const;
+
 interface MigrationDeps extends CollectionDeps {
   readonly store: CollectionStore;
   readonly indexes: Indexes;
@@ -78,6 +79,7 @@ export class Migration {
 
   async run(): Promise<MigrationResult> {
     const { indexes, range } = this.deps;
+    if (this.options.change !== undefined) await this.#refuseInnerIndexes();
     // Once this has committed, every writer keeps all the indexes, so only the existing values lack entries.
     const catalog = await this.#editCatalog((stored) => this.#withoutDropped(stored));
     // A cursor skips values only if they were checked for the same indexes.
@@ -97,6 +99,18 @@ export class Migration {
     return { checked: this.#checked, changed: this.#changed };
   }
 
+  /** The indexes of a collection under a longer prefix would not follow the changed values. */
+  async #refuseInnerIndexes(): Promise<void> {
+    const { prefix, catalogKey } = this.deps.indexes;
+    for await (const key of this.deps.store.scanKeys({ ...this.#terms, ...CURRENT, prefix, to: catalogKey })) {
+      if (!key.includes(INDEX_MARK)) continue;
+      const inner = JSON.stringify(key.slice(0, key.indexOf(INDEX_MARK)));
+      refuse(
+        `the collection ${inner} has indexes of its own. Nothing was changed; migrate each such collection itself`,
+      );
+    }
+  }
+
   #withoutDropped(catalog: Catalog): Catalog {
     const declared = this.deps.indexes.declared.map(indexId);
     return catalog.filter(
@@ -106,11 +120,11 @@ export class Migration {
 
   #editCatalog(edit: (stored: Catalog) => Catalog): Promise<Catalog> {
     const { indexes } = this.deps;
-    return this.#transact(async (buffer) => {
-      const stored = ((await buffer.finalValue(indexes.catalogKey)) ?? []) as Catalog;
+    return this.#transact(async (draft) => {
+      const stored = ((await draft.finalValue(indexes.catalogKey)) ?? []) as Catalog;
       const edited = edit(stored);
-      if (JSON.stringify(edited) !== JSON.stringify(stored)) buffer.setFinalValue(indexes.catalogKey, edited);
-      return buffer.maintenanceOf(indexes).catalog();
+      if (JSON.stringify(edited) !== JSON.stringify(stored)) draft.setFinalValue(indexes.catalogKey, edited);
+      return draft.maintenanceOf(indexes).catalog();
     });
   }
 
@@ -122,8 +136,7 @@ export class Migration {
     const options = {
       ...range,
       ...this.#terms,
-      level: 'QUORUM',
-      allowStale: false,
+      ...CURRENT,
       limit: ENTRIES_IN_FLIGHT_MAX,
     } as const;
     let { cursor } = range;
@@ -141,13 +154,13 @@ export class Migration {
     const ownKey = key.slice(indexes.prefix.length);
     this.#checked += 1;
     if (!hasIndexes && (await this.options.change?.(value, ownKey)) === undefined) return;
-    const isChanged = await this.#transact(async (buffer) => {
-      const [{ encoded }] = await Promise.all([buffer.stored(key), buffer.stored(indexes.catalogKey)]);
-      buffer.maintenanceOf(indexes).keys.add(ownKey);
+    const isChanged = await this.#transact(async (draft) => {
+      const [{ encoded }] = await Promise.all([draft.stored(key), draft.stored(indexes.catalogKey)]);
+      draft.maintenanceOf(indexes).keys.add(ownKey);
       const next = encoded && (await this.#changedForm(ownKey, encoded));
       if (next === undefined) return false;
       if ((await this.#changedForm(ownKey, next)) !== undefined) throw repeatedChangeError(key);
-      buffer.setFinalWrite(key, { value: next.bytes, encoding: next.encoding, ttlMs: KEEP_EXPIRY });
+      draft.setFinalWrite(key, { value: next.bytes, encoding: next.encoding, ttlMs: KEEP_EXPIRY });
       return true;
     });
     if (isChanged) this.#changed += 1;
@@ -166,18 +179,18 @@ export class Migration {
   async #removeStale(entries: readonly ScanItem[], catalog: Catalog): Promise<void> {
     const { store, indexes } = this.deps;
     const keys = entries.map(({ value }) => indexes.prefix + String(value));
-    const reads = await store.getMany(keys, { ...this.#terms, level: 'QUORUM', allowStale: false });
+    const reads = await store.getMany(keys, { ...this.#terms, ...CURRENT });
     await settleAll(
       entries.map(async ({ key: entry, value: key }, at) => {
         const fields = await indexes.fieldsOf(reads[at]!.result!.value);
         if (catalog.some((index) => indexes.entryOf(index, String(key), fields) === entry)) return;
-        await this.#transact((buffer) => buffer.maintenanceOf(indexes).removeIfStale(entry));
+        await this.#transact((draft) => draft.maintenanceOf(indexes).removeIfStale(entry));
       }),
     );
   }
 
-  #transact<T>(run: (buffer: ReadWriteSet) => Promise<T>): Promise<T> {
-    return this.deps.transaction((tx) => run(Transaction.bufferOf(tx)), this.#terms) as Promise<T>;
+  #transact<T>(run: (draft: CommitDraft) => Promise<T>): Promise<T> {
+    return this.deps.transaction(run, this.#terms);
   }
 }
 

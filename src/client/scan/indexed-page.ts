@@ -12,7 +12,8 @@ import { runBatch } from '../calls/batch.js';
 import { requestPage, startPageCall } from './request-page.js';
 import { GetCall } from '../calls/get-call.js';
 import { listIndexedKeys } from './list-call.js';
-import { isOmitted, type PageDeps, type PagePlan, type PageResult } from './page-plan.js';
+import { isOmitted } from './index-omission.js';
+import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { isLockQueue } from '../../core/requests/lock-queue.js';
 import { withoutDecoding } from './raw-value-reader.js';
 

@@ -6,7 +6,6 @@ import type { ValueCodec } from '../../ports/value-codec.js';
 import { toGetResult, type GetResult } from '../results.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Engine } from '../calls/engine.js';
-import { AFTER_INDEX_IDS, INDEX_MARK } from '../collections/indexes/index-keys.js';
 import type { PageRequestOptions } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 
@@ -32,17 +31,6 @@ export interface PagePlan extends PageRequestOptions {
   readonly skip: number;
   /** A soft deadline, after which a partial page is returned if at least one key has been processed. */
   readonly softDeadlineMs: number;
-}
-
-export function isOmitted({ omitsIndexes }: PagePlan, key: string): boolean {
-  return omitsIndexes === true && key.includes(INDEX_MARK);
-}
-
-/** Moves a position that lies among the omitted keys of an index past all of them. */
-export function pastOmitted(plan: PagePlan, position: string): string {
-  if (!isOmitted(plan, position)) return position;
-  const start = position.slice(0, position.indexOf(INDEX_MARK) + INDEX_MARK.length);
-  return plan.range.reverse ? start : start + AFTER_INDEX_IDS;
 }
 
 export interface PageResult {

@@ -1,4 +1,5 @@
 import type { Expectation } from '../../core/register/operation.js';
+import { DELETION } from '../../core/register/transaction.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { parseExpectOption } from '../calls/writes.js';
 import { Collection } from '../collections/collection.js';
@@ -7,7 +8,6 @@ import type { SchemaCheck } from '../collections/schema-check.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from '../scan/scan-options.js';
 import type { CommitBuilder } from './commit-builder.js';
-import { DELETION } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, CommitOptions, CommitResult } from './types.js';
 import { buildIncrement, buildPut, checkDeleteOptions, type Validate } from './write-arguments.js';
 

@@ -9,6 +9,7 @@ import { checkAttempts } from '../update/retry-limits.js';
 import { ContendedKeys } from './contended-keys.js';
 import { PendingTransaction, type TransactionContext, type TransactionPlan } from './pending-transaction.js';
 import { RecordedResult, type ResultDeps } from './recorded-result.js';
+import type { Transaction } from './transaction.js';
 import { TRANSACTION_OPTION_NAMES, type TransactionOptions } from './types.js';
 
 const UNSENT_CALL_SUMMARY = { title: 'transaction', mutates: true, isSafeToRepeat: false, unresolved: 0 };
@@ -27,7 +28,7 @@ export class FunctionRunner {
     this.#context = { ...context, contended: new ContendedKeys(context.clock) };
   }
 
-  async run(run: TransactionPlan['run'], options: TransactionOptions): Promise<unknown> {
+  async run<T>(run: (tx: Transaction) => T | Promise<T>, options: TransactionOptions): Promise<T> {
     const plan = this.#buildPlan(run, options);
     const [{ signal }, { onReceipt }] = [plan, options];
     if (signal?.aborted === true) throw failures.aborted(UNSENT_CALL_SUMMARY, signal.reason);
@@ -53,7 +54,7 @@ export class FunctionRunner {
         throw error;
       });
     }
-    return value;
+    return value as T;
   }
 
   #buildPlan(run: TransactionPlan['run'], options: TransactionOptions): TransactionPlan {

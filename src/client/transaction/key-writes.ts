@@ -14,8 +14,6 @@ import { andThen, type MaybePromise } from '../collections/maybe-promise.js';
 
 const { MIN_SAFE_INTEGER: NO_MIN, MAX_SAFE_INTEGER: NO_MAX } = Number;
 
-export const DELETION: ValueWrite = { value: null, encoding: 'bytes', ttlMs: 0 };
-
 /**
  * A transaction's writes to one key, in order. They are merged into one entry, unless an increment fails or their
  * combined effect depends on the stored value.

@@ -2,6 +2,7 @@
 import { isAddition } from '../../core/register/counter.js';
 import { KEEP_EXPIRY } from '../../core/register/operation.js';
 import {
+  DELETION,
   TRANSACTION_KEYS_MAX,
   type ItemWrite,
   type ValueWrite,
@@ -12,12 +13,12 @@ import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import { checkKey, refuse } from '../calls/settings.js';
 import { parseExpectOption } from '../calls/writes.js';
-import { IndexMaintenance } from '../collections/indexes/index-maintenance.js';
+import { IndexMaintenance, type CommitDraft } from '../collections/indexes/index-maintenance.js';
 import type { Indexes } from '../collections/indexes/indexes.js';
 import type { MaybePromise } from '../collections/maybe-promise.js';
 import type { EncodedReadResult } from '../update/key-requests.js';
 import { expectedVersion } from '../update/pending-update.js';
-import { appendWrite, applyWrites, DELETION, singleWrite, type KeyWrites } from './key-writes.js';
+import { appendWrite, applyWrites, singleWrite, type KeyWrites } from './key-writes.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
 import { buildIncrement, buildPut, throwTooManyKeys, type Validate } from './write-arguments.js';
 
@@ -29,7 +30,7 @@ interface BufferedKey {
   write?: ItemWrite;
 }
 
-export class ReadWriteSet {
+export class ReadWriteSet implements CommitDraft {
   readonly #keys = new Map<string, BufferedKey>();
   /** One promise per call of `get`, which resolves when the call ends. */
   readonly #pendingReads: Promise<void>[] = [];
@@ -119,9 +120,6 @@ export class ReadWriteSet {
     return items;
   }
 
-  // The following methods are for the SDK's own keys and writes, and also work after the function has returned.
-
-  /** Returns the key's state before the transaction. The key is read once, and the commit checks it. */
   stored(key: string): Promise<EncodedReadResult> {
     return (this.#entry(key).read ??= this.read(key));
   }
@@ -130,7 +128,6 @@ export class ReadWriteSet {
     return this.#keys.get(key)?.write;
   }
 
-  /** Returns the key's value after its final write. A sum that only the node knows counts as no value. */
   async finalValue(key: string): Promise<unknown> {
     const write = this.finalWrite(key);
     if (isAddition(write ?? null)) return undefined;

@@ -1,6 +1,7 @@
 /** The objects through which the function of `client.transaction` reads and writes. */
 import { refuse } from '../calls/settings.js';
 import { Collection } from '../collections/collection.js';
+import type { CommitDraft } from '../collections/indexes/index-maintenance.js';
 import { tagWithOrigin } from '../collections/read-origins.js';
 import type { ReadWriteSet } from './read-write-set.js';
 import type { AtomicIncrementOptions, AtomicPutOptions, TransactionRead } from './types.js';
@@ -27,7 +28,7 @@ export class Transaction {
   }
 
   /** Internal: for the writes and migrations of collections. */
-  static bufferOf(tx: Transaction): ReadWriteSet {
+  static draftOf(tx: Transaction): CommitDraft {
     return tx.#buffer;
   }
 

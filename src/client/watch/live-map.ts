@@ -31,7 +31,8 @@ const BEHIND_AFTER_MS = 5_000;
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 10_000;
 const TIMEOUT_MESSAGE =
-  'the live map was not loaded, because too few nodes answered in time. Check the cluster, or raise timeoutMs';
+  'the live map was not loaded, because too few nodes answered in time. It streams from a majority of the nodes, ' +
+  'so check the cluster and that this client reaches them, or raise timeoutMs';
 
 /**
  * The values of a collection, kept current in memory. Created by `collection.liveMap`. It serves the last known values

@@ -29,6 +29,8 @@ export interface ValueWrite {
   readonly ttlMs: number;
 }
 
+export const DELETION: ValueWrite = { value: null, encoding: 'bytes', ttlMs: 0 };
+
 /**
  * An item has one write, so the SDK combines a key's calls. It computes an increment that follows a put or a delete
  * with `addTo`. Increments a and b become one of `a.by + b.by` with the TTL of a, whose bounds are those of b,

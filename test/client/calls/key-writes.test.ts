@@ -1,6 +1,7 @@
 /** Tests how a transaction merges its writes to one key. */
 import test from 'ava';
-import { appendWrite, applyWrites, DELETION, type KeyWrites } from '../../../src/client/transaction/key-writes.js';
+import { DELETION } from '../../../src/core/register/transaction.js';
+import { appendWrite, applyWrites, type KeyWrites } from '../../../src/client/transaction/key-writes.js';
 import { messageOf } from '../../../src/core/errors.js';
 import { makeIncrement } from '../../../src/core/register/counter.js';
 import { KEEP_EXPIRY } from '../../../src/core/register/operation.js';

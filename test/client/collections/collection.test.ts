@@ -2,8 +2,8 @@ import test from 'ava';
 import { type } from 'arktype';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { CallGate } from '../../../src/client/calls/call-gate.js';
-import { Collection, type CollectionStore } from '../../../src/client/collections/collection.js';
-import type { CollectionDeps } from '../../../src/client/collections/indexes/indexed-writes.js';
+import { Collection } from '../../../src/client/collections/collection.js';
+import type { CollectionDeps, CollectionStore } from '../../../src/client/collections/collection-store.js';
 
 const DEPS = { dispatch: { codec: new MsgpackValueCodec(), gate: new CallGate() } } as unknown as CollectionDeps;
 

@@ -76,6 +76,8 @@ simulated('a migration keeps undeclared indexes, and drops those that it names',
   await people.put('1', { email: 'a', city: 'x' });
   await db.collection('person/', Person).migrate({ change: () => ({ email: 'b', city: 'y' }) });
   await checkIndexes(db, people);
+  const outer = db.collection('pers').migrate({ change: () => ({}) });
+  await t.throwsAsync(outer, { message: /"person\/" has indexes of its own/ });
   const fewer = db.collection('person/', Person, { indexes: { email: { unique: true } } });
   await fewer.migrate({ dropIndexes: ['place', 'email'] });
   t.is(await db.count(), 3);

@@ -9,9 +9,6 @@
  */
 import { tagOf } from '../value-diff.js';
 
-/** Starts with the highest code point, so that the index keys follow a collection's values. */
-export const INDEX_MARK = '\u{10FFFF}index/';
-
 /** A value that an index can hold. */
 export type IndexValue = string | number | bigint | boolean | Date;
 export const INDEX_VALUE_TYPES = 'a string, a number, a bigint of up to 128 bits, a boolean or a Date';
@@ -26,9 +23,6 @@ export interface IndexDefinition {
 export function indexId({ fields, unique }: IndexDefinition): string {
   return (unique ? 'unique' : '') + JSON.stringify(fields);
 }
-
-/** Sorts after every index ID. */
-export const AFTER_INDEX_IDS = '~';
 
 export const MISSING_PART = '-';
 

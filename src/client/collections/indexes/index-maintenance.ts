@@ -6,9 +6,24 @@ import { EXPIRY_MARGIN_MS } from '../../../core/defaults.js';
 import { FulcrumError } from '../../../core/errors.js';
 import { TTL_MS_MAX } from '../../../core/limits/key-value-limits.js';
 import { KEEP_EXPIRY } from '../../../core/register/operation.js';
-import { DELETION } from '../../transaction/key-writes.js';
-import type { ReadWriteSet } from '../../transaction/read-write-set.js';
+import { DELETION, type ItemWrite, type ValueWrite } from '../../../core/register/transaction.js';
+import type { EncodedValue } from '../../../ports/value-codec.js';
+import type { EncodedReadResult } from '../../update/key-requests.js';
 import type { Catalog, Indexes, StoredIndex } from './indexes.js';
+
+/** The SDK's own access to a transaction's reads and writes, which lasts after its function has returned. */
+export interface CommitDraft {
+  /** Returns the key's state before the transaction. The key is read once, and the commit checks it. */
+  stored(key: string): Promise<EncodedReadResult>;
+  finalWrite(key: string): ItemWrite | undefined;
+  /** Returns the key's value after its final write. A sum that only the node knows counts as no value. */
+  finalValue(key: string): Promise<unknown>;
+  setFinalWrite(key: string, write: ValueWrite): void;
+  setFinalValue(key: string, value: unknown, ttlMs?: number): void;
+  decode(encoded: EncodedValue | undefined): unknown;
+  /** Returns the collection's maintenance, which runs before the commit. */
+  maintenanceOf(indexes: Indexes): IndexMaintenance;
+}
 
 interface EntryChange {
   readonly index: StoredIndex;
@@ -25,7 +40,7 @@ export class IndexMaintenance {
 
   constructor(
     private readonly indexes: Indexes,
-    private readonly buffer: ReadWriteSet,
+    private readonly draft: CommitDraft,
   ) {}
 
   /** Rejects with CONDITION_FAILED if a unique index would get a duplicate. */
@@ -34,16 +49,16 @@ export class IndexMaintenance {
     const [, ...lists] = await Promise.all([catalog, ...this.keys.values().map((key) => this.#changes(key, catalog))]);
     const changes = lists.flat();
     const entries = changes.flatMap(({ from, to }) => [from, to]).filter((entry) => entry !== undefined);
-    await Promise.all(entries.map((entry) => this.buffer.stored(entry)));
+    await Promise.all(entries.map((entry) => this.draft.stored(entry)));
     // One at a time, because two values of the transaction may claim or swap an entry.
     for (const change of changes) await this.#apply(change);
   }
 
   /** Returns the catalog, after adding the declared indexes that it lacks. */
   async catalog(): Promise<Catalog> {
-    const stored = (await this.buffer.finalValue(this.indexes.catalogKey)) as Catalog | undefined;
+    const stored = (await this.draft.finalValue(this.indexes.catalogKey)) as Catalog | undefined;
     const catalog = await this.indexes.complete(stored);
-    if (catalog !== stored) this.buffer.setFinalValue(this.indexes.catalogKey, catalog);
+    if (catalog !== stored) this.draft.setFinalValue(this.indexes.catalogKey, catalog);
     return catalog ?? [];
   }
 
@@ -51,13 +66,13 @@ export class IndexMaintenance {
   async removeIfStale(entry: string): Promise<void> {
     const index = (await this.catalog()).find((one) => entry.startsWith(this.indexes.entryPrefix(one)));
     if (index === undefined || (await this.#holderOf(index, entry)) === undefined)
-      this.buffer.setFinalWrite(entry, DELETION);
+      this.draft.setFinalWrite(entry, DELETION);
   }
 
   async #changes(key: string, catalog: Promise<Catalog>): Promise<EntryChange[]> {
-    const { indexes, buffer } = this;
-    const before = await indexes.fieldsOf(buffer.decode((await buffer.stored(indexes.prefix + key)).encoded));
-    const after = await indexes.fieldsOf(await buffer.finalValue(indexes.prefix + key));
+    const { indexes, draft } = this;
+    const before = await indexes.fieldsOf(draft.decode((await draft.stored(indexes.prefix + key)).encoded));
+    const after = await indexes.fieldsOf(await draft.finalValue(indexes.prefix + key));
     return (await catalog).map((index) => {
       const [from, to] = [indexes.entryOf(index, key, before), indexes.entryOf(index, key, after)];
       if (to instanceof FulcrumError) throw this.#naming(index, key, to);
@@ -66,22 +81,22 @@ export class IndexMaintenance {
   }
 
   async #apply({ index, key, from, to }: EntryChange): Promise<void> {
-    const { buffer } = this;
-    if (from !== undefined && from !== to && (await buffer.finalValue(from)) === key)
-      buffer.setFinalWrite(from, DELETION);
+    const { draft } = this;
+    if (from !== undefined && from !== to && (await draft.finalValue(from)) === key)
+      draft.setFinalWrite(from, DELETION);
     if (to === undefined) return;
-    const isOwn = (await buffer.finalValue(to)) === key;
+    const isOwn = (await draft.finalValue(to)) === key;
     const holder = isOwn ? undefined : await this.#holderOf(index, to);
     if (holder !== undefined) throw this.#duplicateError(index, key, holder);
     const { ttlMs, isCovered } = await this.#lifetime(key, to);
-    if (!isOwn || !isCovered) buffer.setFinalValue(to, key, ttlMs && Math.min(ttlMs + EXPIRY_MARGIN_MS, TTL_MS_MAX));
+    if (!isOwn || !isCovered) draft.setFinalValue(to, key, ttlMs && Math.min(ttlMs + EXPIRY_MARGIN_MS, TTL_MS_MAX));
   }
 
   /** Returns the time that a value has left, or 0 for no expiry, and whether its stored entry expires with it. */
   async #lifetime(key: string, entry: string): Promise<{ ttlMs: number; isCovered: boolean }> {
-    const { indexes, buffer } = this;
-    const [value, { expiresAtMs }] = [await buffer.stored(indexes.prefix + key), await buffer.stored(entry)];
-    const ttlMs = buffer.finalWrite(indexes.prefix + key)?.ttlMs ?? KEEP_EXPIRY;
+    const { indexes, draft } = this;
+    const [value, { expiresAtMs }] = [await draft.stored(indexes.prefix + key), await draft.stored(entry)];
+    const ttlMs = draft.finalWrite(indexes.prefix + key)?.ttlMs ?? KEEP_EXPIRY;
     if (ttlMs !== KEEP_EXPIRY && ttlMs !== 0) return { ttlMs, isCovered: false };
     if (ttlMs === 0 || value.expiresAtMs === undefined) return { ttlMs: 0, isCovered: expiresAtMs === undefined };
     const leftMs = Math.max(1, Math.ceil(value.expiresAtMs - indexes.deps.clusterTimeMs()));
@@ -90,10 +105,10 @@ export class IndexMaintenance {
 
   /** Returns the key that an entry names, if that key's value matches the entry after the transaction. */
   async #holderOf(index: StoredIndex, entry: string): Promise<string | undefined> {
-    const { indexes, buffer } = this;
-    const key = await buffer.finalValue(entry);
+    const { indexes, draft } = this;
+    const key = await draft.finalValue(entry);
     if (typeof key !== 'string') return undefined;
-    const fields = await indexes.fieldsOf(await buffer.finalValue(indexes.prefix + key));
+    const fields = await indexes.fieldsOf(await draft.finalValue(indexes.prefix + key));
     return indexes.entryOf(index, key, fields) === entry ? key : undefined;
   }
 

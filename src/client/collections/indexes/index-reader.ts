@@ -14,7 +14,7 @@ import {
   type ScanOptions,
 } from '../../scan/scan-options.js';
 import { splitOnInvalid, type CollectionReads, type SkipOptions } from '../collection-reads.js';
-import type { CollectionStore } from '../collection.js';
+import type { CollectionStore } from '../collection-store.js';
 import {
   encodePart,
   INDEX_VALUE_TYPES,

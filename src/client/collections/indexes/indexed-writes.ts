@@ -3,32 +3,21 @@ import { FulcrumError } from '../../../core/errors.js';
 import { checkOptions } from '../../../core/options/option-names.js';
 import type { Receipt } from '../../../core/receipt.js';
 import { KEEP_EXPIRY, type Mutation } from '../../../core/register/operation.js';
-import type { ValueWrite } from '../../../core/register/transaction.js';
-import { formatVersion, type Version } from '../../../core/register/version.js';
+import { DELETION, type ValueWrite } from '../../../core/register/transaction.js';
+import { formatVersion } from '../../../core/register/version.js';
 import { sameBytes } from '../../../core/register/state.js';
-import type { Dispatch } from '../../calls/dispatch.js';
 import { UPDATE_OPTION_NAMES, type MutateOptions, type UpdateOptions } from '../../calls/options.js';
 import { checkTtl } from '../../calls/writes.js';
 import { queueTimeoutError } from '../../failures.js';
 import type { GetResult, MutateResult } from '../../results.js';
-import type { TransactionPlan } from '../../transaction/pending-transaction.js';
-import { DELETION } from '../../transaction/key-writes.js';
-import { Transaction } from '../../transaction/transaction.js';
-import type { TransactionOptions } from '../../transaction/types.js';
 import { readEncoded, type EncodedReadResult } from '../../update/key-requests.js';
 import { DELETE_KEY, KEEP_BYTES } from '../../update/pending-update.js';
 import type { Change, UpdateResult } from '../../update/types.js';
+import type { CollectionDeps, DraftOptions } from '../collection-store.js';
+import type { CommitDraft } from './index-maintenance.js';
 import type { Indexes } from './indexes.js';
 
 const WRITE_SUMMARY = { title: 'write', mutates: true, isSafeToRepeat: false, unresolved: 0 };
-
-export interface CollectionDeps {
-  readonly dispatch: Dispatch;
-  /** Like `client.transaction`, as a step of a call that is already running. */
-  transaction(run: TransactionPlan['run'], options: TransactionOptions): Promise<unknown>;
-  /** Returns a version that no value has. */
-  unusedVersion(): Version;
-}
 
 /** Returns the write to make, or undefined to leave the key as it is. */
 type Decision = (
@@ -120,23 +109,22 @@ export class IndexedWrites {
   }
 
   /** Reads a key, and commits the write that `decide` returns together with the changes of its entries. */
-  async #run(key: string, options: TransactionOptions, decide: Decision): Promise<Outcome> {
+  async #run(key: string, options: DraftOptions, decide: Decision): Promise<Outcome> {
     let last!: Pick<Outcome, 'read' | 'write'>;
     let receipt!: Receipt;
-    const run = async (tx: Transaction): Promise<boolean> => {
-      const buffer = Transaction.bufferOf(tx);
-      const [stored] = await Promise.all([buffer.stored(key), buffer.stored(this.indexes.catalogKey)]);
+    const run = async (draft: CommitDraft): Promise<boolean> => {
+      const [stored] = await Promise.all([draft.stored(key), draft.stored(this.indexes.catalogKey)]);
       const { encoded, ...state } = stored;
-      last = { read: { ...state, value: buffer.decode(encoded) }, write: undefined };
-      const write = await decide({ ...state, value: buffer.decode(encoded) }, stored);
+      last = { read: { ...state, value: draft.decode(encoded) }, write: undefined };
+      const write = await decide({ ...state, value: draft.decode(encoded) }, stored);
       if (write === undefined) return stored.found;
       last = { ...last, write };
-      buffer.setFinalWrite(key, write);
-      buffer.maintenanceOf(this.indexes).keys.add(key.slice(this.indexes.prefix.length));
+      draft.setFinalWrite(key, write);
+      draft.maintenanceOf(this.indexes).keys.add(key.slice(this.indexes.prefix.length));
       return stored.found;
     };
     const existed = await this.deps.transaction(run, { ...options, onReceipt: (given) => (receipt = given) });
-    return { read: last.read, write: receipt.replayed ? undefined : last.write, existed: existed === true, receipt };
+    return { read: last.read, write: receipt.replayed ? undefined : last.write, existed, receipt };
   }
 
   /**

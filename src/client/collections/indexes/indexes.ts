@@ -4,16 +4,10 @@ import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import { checkFlag, checkOptions } from '../../../core/options/option-names.js';
 import { isList } from '../../calls/batch.js';
 import { refuse } from '../../calls/settings.js';
+import { INDEX_MARK } from '../../scan/index-omission.js';
 import type { SchemaCheck } from '../schema-check.js';
 import { isObject } from '../value-diff.js';
-import {
-  encodePart,
-  INDEX_MARK,
-  INDEX_VALUE_TYPES,
-  indexId,
-  MISSING_PART,
-  type IndexDefinition,
-} from './index-keys.js';
+import { encodePart, INDEX_VALUE_TYPES, indexId, MISSING_PART, type IndexDefinition } from './index-keys.js';
 
 /** A write uses up to three keys per index, and a transaction has at most 100. */
 const INDEXES_MAX = 30;
@@ -36,7 +30,7 @@ export interface StoredIndex extends IndexDefinition {
 export type Catalog = readonly StoredIndex[];
 type Fields = Readonly<Record<string, unknown>>;
 
-export interface IndexDeps {
+interface IndexDeps {
   /** Whether the collection has no value, by a read at QUORUM. */
   isEmpty(): Promise<boolean>;
   clusterTimeMs(): number;
