@@ -15,7 +15,7 @@ import { messageOf } from '../../src/core/errors.js';
 import { LargeValues } from './large-values.js';
 import { buildRelease, CURRENT, PREVIOUS_RELEASE, Release, terminate } from './release.js';
 import { UpgradeLoad } from './upgrade-load.js';
-import { checkComputedWrites, checkSharedTransactions } from './upgrade-transactions.js';
+import { checkComputedWrites, checkIndexesAndResults, checkSharedTransactions } from './upgrade-transactions.js';
 
 const IDS = ['n1', 'n2', 'n3'];
 const READY_TIMEOUT_MS = 120_000;
@@ -82,6 +82,7 @@ async function upgradeAndRollBack(old: Release, folder: string, operations: numb
     await load.advance(operations);
     await checkSharedTransactions([oldClient, newClient], step);
     await checkComputedWrites(oldClient, newClient);
+    await checkIndexesAndResults(oldClient, newClient, step);
   };
   try {
     await load.start();

@@ -56,3 +56,18 @@ export async function checkComputedWrites(oldClient: Client, newClient: Client):
       await assert.rejects(client.atomic().put('hold', 0).check(key, 'absent').commit(), { key });
   }
 }
+
+/** Checks that indexes and stored results work beside the nodes and SDKs of the previous release. */
+export async function checkIndexesAndResults(oldClient: Client, newClient: Client, step: number): Promise<void> {
+  const users = newClient.collection<{ email: string }>('indexed/', undefined, {
+    indexes: { email: { unique: true } },
+  });
+  const [email, opId] = [`${step}@example.com`, `sign-up-${step}`];
+  const signUp = (id: string) =>
+    newClient.transaction((tx) => (tx.collection(users).put(id, { email }), id), { opId, request: email });
+  assert.deepEqual([await signUp(`a${step}`), await signUp(`b${step}`)], [`a${step}`, `a${step}`]);
+  await oldClient.transaction((tx) => tx.put(`indexed/c${step}`, { email }), { opId });
+  await assert.rejects(users.put(`d${step}`, { email }), { index: 'email' });
+  assert.equal((await users.index('email').get(email))?.key, `a${step}`);
+  assert.equal((await oldClient.get(`indexed/c${step}`)).found, false);
+}

@@ -44,5 +44,7 @@ export function checkDeleteOptions(options: unknown): void {
 }
 
 export function throwTooManyKeys(): never {
-  refuse(`a transaction has at most ${TRANSACTION_KEYS_MAX} keys. Split it`);
+  refuse(
+    `a transaction has at most ${TRANSACTION_KEYS_MAX} keys, including index entries and a stored result. Split it`,
+  );
 }

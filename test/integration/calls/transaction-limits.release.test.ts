@@ -38,8 +38,9 @@ test.serial('100 keys of 1 KiB are accepted, and 101 keys are refused', async (t
   const [db, { prefix, a, opId }] = [await connect(t), newKeys()];
   const keys = range(100).map((at) => `${prefix}${at}`.padEnd(1_024, '.'));
   const addTo = (all: string[]) => (tx: Transaction) => Promise.all(all.map((key, at) => add(tx, key, at)));
-  await db.transaction(addTo(keys), { opId });
   const tooMany = { code: 'INVALID_ARGUMENT', message: /at most 100 keys/ };
+  await t.throwsAsync(db.transaction(addTo(keys), { opId }), { ...tooMany, message: /a stored result/ });
+  await db.transaction((tx) => addTo(keys)(tx).then(() => undefined), { opId });
   await t.throwsAsync(db.transaction(addTo([...keys, a])), tooMany);
   await t.throwsAsync(db.snapshot([...keys, a]), tooMany);
   t.throws(() => [...keys, a].reduce((atomic, key) => atomic.delete(key), db.atomic()), tooMany);
