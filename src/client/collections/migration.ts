@@ -171,7 +171,9 @@ export class Migration {
     const { dispatch, validator, indexes } = this.deps;
     const given = await this.options.change?.(dispatch.codec.decode(stored.bytes, stored.encoding), key);
     if (given === undefined) return undefined;
-    const next = dispatch.encode((await validator.written(indexes.prefix + key, given)).stored);
+    const { value } = await validator.written(indexes.prefix + key, given);
+    // As in an update, the fields that the schema does not know are kept.
+    const next = dispatch.encode((await validator.written(indexes.prefix + key, value, given)).stored);
     return next.encoding === stored.encoding && sameBytes(next.bytes, stored.bytes) ? undefined : next;
   }
 

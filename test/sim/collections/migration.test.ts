@@ -1,5 +1,9 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { Client } from '../../../src/client/client.js';
+import { fc } from '../../property-testing.js';
+import { inputs, LIBRARIES, schemaOf, shapes, type Row } from './generated-schemas.js';
 import { checkIndexes, isDuplicate, peopleOf, Person, valuesOf } from './indexed-people.js';
 import { simulated } from './simulated-client.js';
 
@@ -84,3 +88,37 @@ simulated('a migration keeps undeclared indexes, and drops those that it names',
   t.is((await fewer.index('email').get('b'))?.key, '1');
   await t.throwsAsync(people.index('place').page(), NOT_BUILT);
 });
+
+simulated(
+  'a migration stores the fields that it carries over, also those that the schema does not know',
+  async (t, db) => {
+    const day = z.string().transform((text) => new Date(text));
+    const schema = z.object({ id: z.string().default(randomUUID), day, tags: z.array(z.object({ name: z.string() })) });
+    const old = { day: '2027-01-01', tag: { name: 'a', color: 'red' }, newer: 1 };
+    await db.put('post/1', old);
+    const change = (stored: unknown) => {
+      const { tag, ...rest } = stored as Partial<typeof old> & { day: string };
+      return tag && { ...rest, tags: [tag] };
+    };
+    await db.collection('post/', schema).migrate({ change });
+    const { id, ...stored } = (await db.get<{ id: string }>('post/1')).value!;
+    t.deepEqual([typeof id, stored], ['string', { day: old.day, tags: [old.tag], newer: 1 }]);
+  },
+);
+
+simulated(
+  'for generated schemas, a migration stores defaults, loses no field and ends after one run',
+  async (t, db) => {
+    const cases = shapes().chain((shape) => fc.tuple(fc.constantFrom(...LIBRARIES), fc.constant(shape), inputs(shape)));
+    const property = fc.property(cases, async ([library, shape, input]) => {
+      const [older, newer] = [false, true].map((isNewer) => db.collection('row/', schemaOf(library, shape, isNewer)));
+      await db.put('row/k', input);
+      const migrate = () => older!.migrate({ change: (stored) => stored as Row });
+      await migrate();
+      const [first, second] = [await newer!.get('k'), await newer!.get('k')];
+      assert.deepEqual([first.value, first.value!['extra']], [second.value, input['extra']]);
+      assert.equal((await migrate()).changed, 0);
+    });
+    await t.notThrowsAsync(fc.assert(property, { numRuns: 40 }));
+  },
+);
