@@ -27,6 +27,8 @@ const ACCEPTED_CHANGES: Readonly<Record<string, readonly string[]>> = {
     'fulcrum redis --strict-transactions',
   ],
   types: [
+    // The overload without `opId` is gone. These options remain in TransactionOptions, which is checked by its name.
+    ...['opId', 'attempts', 'onReceipt', 'timeoutMs', 'signal'].map((name) => `. type Client.transaction(1).${name}`),
     ...REMOVED_CLIENT_MEMBERS.map((name) => `. type Client.${name}`),
     '. type ClusterWatch.isWhole',
     '. type CollectionEntry',

@@ -36,7 +36,7 @@ export const BUILT_CHECKOUT_STEPS: Steps = new Map<string, Step>([
   ['npx fulcrum console', serves('--port 0', /Console for \S+: (http\S+)\n/, '', /<title>/)],
   ['npx fulcrum inspect greeting', prints(/n1 .*"hi".*\n.*n2 .*"hi".*\n.*n3 .*"hi"/)],
   ['node hello.mjs', withFile('hello.mjs', prints(HELLO_OUTPUT))],
-  ['npm run example shop', example('shop')],
+  ['npm run example crm', example('crm')],
   ['node --test partition.test.mjs', withFile('partition.test.mjs', prints(/ pass 1$/m))],
   [
     'npm start -- --direct',
