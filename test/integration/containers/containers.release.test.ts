@@ -109,6 +109,8 @@ containerTest('Compose runs three nodes and the console, for the host and for ot
   await t.throwsAsync(host.run('npx fulcrum get greeting --nodes 127.0.0.1:7402'), { message: /UNAUTHENTICATED/ });
   const container = (service: string): string =>
     `$(podman ps --all --quiet --filter label=com.docker.compose.service=${service})`;
+  // The manual's loop does not wait for the links here, because podman-compose 1.0 drops the exit code of `exec`.
+  await host.run(`until podman exec ${container('n1')} fulcrum status; do sleep 1; done`);
   const network = await host.run('podman network ls --quiet | grep _default');
   const applications = [
     applicationOnHost(urlFor('On the host', rootToken), 3),
