@@ -74,6 +74,7 @@ simulated('an index is paged by bounds, cursors and direction', async (t, db) =>
   for (const bad of [
     { equals: undefined },
     { equals: null },
+    { equals: [] },
     { equals: ['x', 1, 2] },
     { from: 'a', to: 1 },
     { prefix: 'x' },

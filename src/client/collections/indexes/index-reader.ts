@@ -128,7 +128,7 @@ export class CollectionIndex<Output = unknown> {
     return indexes.entryOf(this.#definition, key.slice(indexes.prefix.length), await indexes.fieldsOf(value)) === entry;
   }
 
-  /** An undefined `equals` is refused, because a missing parameter of a request would otherwise select every value. */
+  /** An undefined or empty `equals` is refused, because a request's missing parameter would select every value. */
   #rangeOf(query: IndexQuery): RangeOptions {
     const { name, fields } = this.#definition;
     const partOf = (value: unknown): string => {
@@ -138,6 +138,7 @@ export class CollectionIndex<Output = unknown> {
         : part;
     };
     const parts = ('equals' in query ? [query.equals].flat() : []).map(partOf);
+    if ('equals' in query && parts.length === 0) refuse('equals needs a value. Omit it to select all values');
     const [from, to] = [query.from, query.to].map((bound) => (bound === undefined ? undefined : partOf(bound)));
     const type = (from ?? to)?.[0] ?? '';
     if (parts.length + type.length > fields.length || (to !== undefined && !to.startsWith(type)))
