@@ -5,7 +5,7 @@ import type { MutateOptions } from './options.js';
 
 export const SCOPE = Symbol('collection scope');
 
-/** With a scope, listings omit the keys of indexes. */
+/** With a scope, listings omit index entries and transaction results. */
 export interface CollectionScope {
   /** For an indexed collection: applies a validated write instead of the client. */
   readonly mutate?: (key: string, write: Mutation, options: MutateOptions, deadlineMs: number) => Promise<MutateResult>;

@@ -36,7 +36,7 @@ import {
   type ScanItem,
   type ScanOptions,
 } from '../scan/scan-options.js';
-import { INDEX_MARK } from '../scan/index-omission.js';
+import { isInternalKey } from '../scan/internal-keys.js';
 import { tagWithOrigin } from './read-origins.js';
 import { SchemaCheck } from './schema-check.js';
 import type { CheckedValue } from './schema-writer.js';
@@ -370,7 +370,7 @@ export class Collection<Input = unknown, Output = Input, IndexName extends strin
         : { ...copyOptions(options), key: this.#prefixedKey(options.key) },
     );
     return new CollectionWatcher(this.#store.watch(within), async (change) =>
-      change.key.includes(INDEX_MARK) ? undefined : this.#reads.convert(change, onInvalid),
+      isInternalKey(change.key) ? undefined : this.#reads.convert(change, onInvalid),
     );
   }
 
@@ -379,7 +379,7 @@ export class Collection<Input = unknown, Output = Input, IndexName extends strin
     return LiveMap.open<Output>(
       {
         watch: (given) => this.#store.watch({ ...this.#prefixedRange({}), ...given }),
-        keyOf: (key) => (key.includes(INDEX_MARK) ? undefined : key.slice(this.prefix.length)),
+        keyOf: (key) => (isInternalKey(key) ? undefined : key.slice(this.prefix.length)),
         valueOf: ({ key, value, version }) => this.#validator.read(key, value, version),
       },
       options,
@@ -395,7 +395,8 @@ export class Collection<Input = unknown, Output = Input, IndexName extends strin
   #prefixedKey(key: string): string {
     if (typeof key !== 'string' || key === '') return key;
     const stored = this.prefix + key;
-    if (stored.includes(INDEX_MARK)) refuse('keys that contain U+10FFFF followed by "index/" are reserved for indexes');
+    if (isInternalKey(stored))
+      refuse('keys with U+10FFFF and "index/" are reserved for indexes, and those under "#result/" for transactions');
     return stored;
   }
 

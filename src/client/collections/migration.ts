@@ -8,7 +8,7 @@ import type { EncodedValue } from '../../ports/value-codec.js';
 import { ENTRIES_IN_FLIGHT_MAX, isList } from '../calls/batch.js';
 import type { CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
-import { INDEX_MARK } from '../scan/index-omission.js';
+import { INDEX_MARK } from '../scan/internal-keys.js';
 import { checkOnProgress, type PageOptions, type ScanItem } from '../scan/scan-options.js';
 import type { CollectionDeps, CollectionStore } from './collection-store.js';
 import { indexId } from './indexes/index-keys.js';

@@ -12,7 +12,7 @@ import { runBatch } from '../calls/batch.js';
 import { requestPage, startPageCall } from './request-page.js';
 import { GetCall } from '../calls/get-call.js';
 import { listIndexedKeys } from './list-call.js';
-import { isOmitted } from './index-omission.js';
+import { isOmitted } from './internal-keys.js';
 import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { isLockQueue } from '../../core/requests/lock-queue.js';
 import { withoutDecoding } from './raw-value-reader.js';

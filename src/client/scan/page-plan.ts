@@ -20,8 +20,8 @@ export interface PagePlan extends PageRequestOptions {
   readonly range: KeyRange;
   readonly level: Level;
   readonly allowStale: boolean | undefined;
-  /** Whether the keys of collections' indexes are left out. */
-  readonly omitsIndexes?: boolean;
+  /** Whether index entries and transaction results are left out. */
+  readonly omitsInternalKeys?: boolean;
   readonly returns: 'values' | 'keys';
   /** The maximum number of items. */
   readonly items: number;

@@ -7,7 +7,7 @@ import type { PageReply, ValueReply } from '../../core/requests/request.js';
 import { rangeAfterKey } from '../../core/scan/key-range.js';
 import { readError } from '../failures.js';
 import { readIndexedPage } from './indexed-page.js';
-import { isOmitted, pastOmitted } from './index-omission.js';
+import { isOmitted, pastOmitted } from './internal-keys.js';
 import type { PageDeps, PagePlan, PageResult } from './page-plan.js';
 import { requestPage } from './request-page.js';
 import { isLockQueue, mayBeLockQueue } from '../../core/requests/lock-queue.js';

@@ -44,7 +44,7 @@ const SOFT_DEADLINE_SHARE = 0.5;
 /** The options that apply to each page. */
 interface PageTerms {
   readonly allowStale: boolean | undefined;
-  readonly omitsIndexes: boolean;
+  readonly omitsInternalKeys: boolean;
   readonly timeoutMs: number;
   readonly isExtendable: boolean;
   readonly signal: AbortSignal | undefined;
@@ -224,7 +224,7 @@ export class Scanner {
     }
   }
 
-  readonly #read: PageReader = (plan, { allowStale, omitsIndexes, timeoutMs, isExtendable, signal }) => {
+  readonly #read: PageReader = (plan, { allowStale, omitsInternalKeys, timeoutMs, isExtendable, signal }) => {
     const nowMs = this.deps.engine.exactNow();
     const [deadlineMs, softDeadlineMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
     const { range, anchor, level, returns, items, enough, skip } = plan;
@@ -233,7 +233,7 @@ export class Scanner {
       anchor,
       level,
       allowStale,
-      omitsIndexes,
+      omitsInternalKeys,
       returns,
       items,
       enough,
@@ -256,10 +256,10 @@ export class Scanner {
   #termsOf(options: StaleReadOptions): PageTerms {
     const { allowStale = this.settings.allowStale, timeoutMs = this.settings.timeoutMs } = options;
     const isExtendable = options.timeoutMs === undefined && this.settings.hasDefaultTimeout;
-    const omitsIndexes = scopeOf(options) !== undefined;
+    const omitsInternalKeys = scopeOf(options) !== undefined;
     return {
       allowStale,
-      omitsIndexes,
+      omitsInternalKeys,
       timeoutMs: checkTimeout('timeoutMs', timeoutMs),
       isExtendable,
       signal: signalOf(options),

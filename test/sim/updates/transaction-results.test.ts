@@ -1,5 +1,6 @@
 /** A transaction with an opId applies once, and every repeat of the same request gets its result. */
 import test from 'ava';
+import { z } from 'zod';
 import type { Client } from '../../../src/client/client.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import { SEED } from '../../property-testing.js';
@@ -76,4 +77,17 @@ test('concurrent repeats agree on one result, while nodes crash and replies are 
   }
   cluster.losesReply = () => false;
   t.is(await cluster.settle(clients[0]!.count({ prefix: 'order/' })), 20);
+});
+
+simulated('a collection of all keys omits the stored results', async (t, db) => {
+  const all = db.collection('', z.string());
+  await create(db, 'op');
+  const keys = [`order/${(await create(db, 'op')).id}`];
+  const watch = all.watch({ snapshot: true });
+  watch.caughtUp.then(() => watch.return()).catch(() => undefined);
+  t.deepEqual(await Array.fromAsync(watch, ({ key }) => key), keys);
+  t.deepEqual(await Array.fromAsync(all.scan({ limit: 1 }), ({ key }) => key), keys);
+  t.is(await all.count(), 1);
+  await using map = await db.collection('').liveMap();
+  t.deepEqual([...map.keys()], keys);
 });

@@ -4,7 +4,7 @@ import { keyProblem } from '../../../core/limits/key-value-limits.js';
 import { checkFlag, checkOptions } from '../../../core/options/option-names.js';
 import { isList } from '../../calls/batch.js';
 import { refuse } from '../../calls/settings.js';
-import { INDEX_MARK } from '../../scan/index-omission.js';
+import { INDEX_MARK } from '../../scan/internal-keys.js';
 import type { SchemaCheck } from '../schema-check.js';
 import { isObject } from '../value-diff.js';
 import { encodePart, INDEX_VALUE_TYPES, indexId, MISSING_PART, type IndexDefinition } from './index-keys.js';
