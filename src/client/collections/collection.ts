@@ -156,7 +156,7 @@ export class Collection<Input = unknown, Output = Input, IndexName extends strin
    *
    * @throws CONDITION_FAILED if two values are duplicates in a unique index.
    * @example
-   * await users.migrate({ change: (user: any) => (user.tags ? undefined : { ...user, tags: [] }) });
+   * await users.migrate({ change: (stored) => (User.safeParse(stored).success ? undefined : fromOldUser(stored)) });
    */
   migrate(options: MigrateOptions<Input> = {}): Promise<MigrationResult> {
     const deps = {

@@ -24,7 +24,7 @@ export interface UpdatePlan {
 
 /** An internal update callback returns this to delete the key. Its `ttlMs` must be 0, and it must have no opId. */
 export const DELETE_KEY = Symbol('delete key');
-/** An internal update callback returns this to write the stored bytes again, without encoding the value anew. */
+/** An internal update callback returns this to write the stored bytes again, without re-encoding the value. */
 export const KEEP_BYTES = Symbol('keep bytes');
 
 export type ChangeOutcome =
